@@ -81,7 +81,13 @@ test('when a majority comes back with older data, the leader that was elected si
   }, LIMIT);
   const second = leaderOf(members);
   const token = second?.pool.fencingToken('nightly') ?? Number.NaN;
-  const { last_seq: newest } = (await cluster.stream(STREAM)).state;
+  // A key of the test's own shows the loss. The newest revision would not, since the members go on writing.
+  const marker = '$KV.graft-pools.marker';
+  const keys = async () => Object.keys((await cluster.stream(STREAM)).state.subjects ?? {});
+  await vi.waitFor(async () => {
+    await cluster.ask(marker);
+    expect(await keys()).toContain(marker);
+  }, LIMIT);
 
   await two.kill();
   await one.kill();
@@ -89,7 +95,7 @@ test('when a majority comes back with older data, the leader that was elected si
   await cp(old, store, { recursive: true });
   await Promise.all([one.restart(), three.restart()]);
   // The confirmed writes are gone.
-  expect((await cluster.stream(STREAM)).state.last_seq).toBeLessThan(newest);
+  expect(await keys()).not.toContain(marker);
   await vi.waitFor(() => expect(leaderOf(members)?.pool.fencingToken('nightly')).toBeGreaterThan(token), LIMIT);
   expect(overlaps).toEqual([]);
   await two.restart();

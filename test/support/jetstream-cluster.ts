@@ -14,7 +14,6 @@ export interface StreamInfo {
   readonly config: Readonly<Record<string, unknown>>;
   readonly state: {
     readonly messages: number;
-    readonly last_seq: number;
     readonly subjects?: Readonly<Record<string, number>>;
   };
   readonly cluster?: { readonly leader?: string; readonly replicas?: readonly { readonly name: string }[] };
