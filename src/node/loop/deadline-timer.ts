@@ -1,4 +1,5 @@
 import type { Clock, Timer, Timers } from './clock.js';
+import { EventQueue } from './event-queue.js';
 
 /** Connects a {@link DeadlineTimer} to its owner. None of these functions may throw. */
 export interface DeadlineTimerPorts {
@@ -17,7 +18,8 @@ export interface DeadlineTimerPorts {
 export class DeadlineTimer implements Timers {
   readonly #clock: Clock;
   readonly #ports: DeadlineTimerPorts;
-  readonly #alarms = new Set<{ readonly atMs: number; readonly ring: () => void }>();
+  /** Kept in order, since a member of a pool that loses thousands of shards sets an alarm for each. */
+  readonly #alarms = new EventQueue();
   #stopped = false;
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
@@ -30,17 +32,15 @@ export class DeadlineTimer implements Timers {
 
   /** Sets an alarm: calls `ring` once, in `delayMs` milliseconds. */
   setTimer(delayMs: number, ring: () => void): Timer {
-    const alarm = { atMs: this.#clock.nowMs() + delayMs, ring };
-    this.#alarms.add(alarm);
+    const alarm = this.#alarms.push(this.#clock.nowMs() + delayMs, ring);
     this.arm();
-    return { cancel: () => this.#alarms.delete(alarm) };
+    return { cancel: () => this.#alarms.remove(alarm) };
   }
 
   /** Sets the timer anew. Must be called whenever the next deadline may have come nearer. */
   arm(): void {
     if (this.#stopped) return;
-    let atMs = this.#ports.nextDeadlineMs();
-    for (const alarm of this.#alarms) atMs = Math.min(atMs, alarm.atMs);
+    const atMs = Math.min(this.#ports.nextDeadlineMs(), this.#alarms.peek()?.atMs ?? Number.POSITIVE_INFINITY);
     // A timer that fires too early is left as it is, since waking up early does no harm. A follower's deadline moves
     // with every heartbeat, and moving the timer each time would be most of an idle node's work.
     if (this.#timer !== undefined && this.#timerAtMs <= atMs) return;
@@ -93,11 +93,7 @@ export class DeadlineTimer implements Timers {
     this.#timer = undefined;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.nowMs();
-    for (const alarm of this.#alarms) {
-      if (alarm.atMs > nowMs) continue;
-      this.#alarms.delete(alarm);
-      alarm.ring();
-    }
+    this.#alarms.runUntil(nowMs);
     if (this.#ports.nextDeadlineMs() <= nowMs) this.#ports.due();
     // The timer is needed even if a write to a hanging disk has begun just now: alarms must still ring.
     this.arm();

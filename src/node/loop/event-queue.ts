@@ -47,6 +47,18 @@ export class EventQueue {
     this.#siftDown(last);
   }
 
+  /** Removes and runs the events that are due at `nowMs`, one after the other. */
+  runUntil(nowMs: number): void {
+    for (let next = this.peek(); next !== undefined && next.atMs <= nowMs; next = this.peek()) {
+      this.remove(next);
+      next.run();
+    }
+  }
+
+  clear(): void {
+    for (const event of this.#heap.splice(0)) event.slot = -1;
+  }
+
   #siftUp(event: QueuedEvent): void {
     while (event.slot > 0) {
       const parentSlot = (event.slot - 1) >> 1;

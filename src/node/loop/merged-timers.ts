@@ -59,12 +59,8 @@ export class MergedTimers {
   readonly #onTimer = (): void => {
     this.#timer = undefined;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
-    const nowMs = this.#native.nowMs();
     try {
-      for (let next = this.#queue.peek(); next !== undefined && next.atMs <= nowMs; next = this.#queue.peek()) {
-        this.#queue.remove(next);
-        next.run();
-      }
+      this.#queue.runUntil(this.#native.nowMs());
     } finally {
       // One callback that throws must not cost the others their timers.
       this.#arm();
