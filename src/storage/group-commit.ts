@@ -46,7 +46,7 @@ export class GroupCommit<Item> {
     if (this.#state === 'failed' && !canRewrite) return;
     this.#newest = write;
     if (canRewrite && this.#waiting.length + records.length > MOST_WAITING) this.#dropWaiting();
-    else if (!this.#isIncomplete) this.#waiting.push(...records);
+    else if (!this.#isIncomplete) for (const record of records) this.#waiting.push(record);
     if (this.#state === 'idle') this.#running = this.#run();
   }
 

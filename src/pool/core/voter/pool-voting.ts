@@ -90,7 +90,7 @@ export class PoolVoting {
       (election) => this.#elections.get(election) === undefined && !recent.has(election),
     );
     if (unwanted.length === 0) return;
-    this.raiseFloor(Math.max(...unwanted.map((election) => this.#newestTerm(election))));
+    this.raiseFloor(unwanted.reduce((floor, election) => Math.max(floor, this.#newestTerm(election)), 0));
     for (const election of unwanted) outbox.record({ kind: 'forget', pool: this.pool, election });
   }
 

@@ -55,7 +55,7 @@ export class VoterOutbox {
       this.#writes += 1;
       effects.push({ kind: 'write', write: this.#writes, records: this.#records });
     }
-    effects.push(...this.#messages);
+    for (const message of this.#messages) effects.push(message);
     this.#records = [];
     this.#reports = [];
     this.#messages = [];

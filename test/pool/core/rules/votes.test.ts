@@ -101,6 +101,12 @@ describe('rule P2: an election that nobody has wanted for long is forgotten', ()
     ]);
   });
 
+  test('also when there are more of them than a function takes arguments', () => {
+    const records = Array.from({ length: 150_000 }, (_, index) => vote(1_005, 9, election(`e${index}`)));
+    const [write] = new VoterSubject({ options, records }).wakesUntil(1_000);
+    expect(write?.kind === 'write' && write.records.length).toBe(1 + records.length);
+  });
+
   test('but not while a session takes part in it, or soon after that', () => {
     const subject = metAt500(new VoterSubject({ options, records: [vote(1_005, 9)] }));
     subject.hears(frame(7, 2, [claim('waits')], 1));
