@@ -54,14 +54,18 @@ export class MachineLoop<Happening, Effect> {
     this.#waiting.push(first);
     if (this.#isBusy) return;
     this.#isBusy = true;
+    // Inputs are removed all at once: each `shift()` would move the thousands that may wait.
+    let taken = 0;
     try {
-      for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
+      for (const next of this.#waiting) {
+        taken += 1;
         const { effects, nextDeadlineMs } = this.#ports.handle(next);
         this.#nextDeadlineMs = nextDeadlineMs;
         for (const effect of effects) this.#ports.perform(effect);
       }
     } finally {
       // Runs after a broken assertion too. Otherwise the machine would silently take no input ever again.
+      this.#waiting.splice(0, taken);
       this.#isBusy = false;
       this.timer.arm();
     }

@@ -100,7 +100,7 @@ export class ShardedWork {
   }
 
   #workOn(shard: number): Work {
-    return (leadership) => this.#work({ ...leadership, shard, ledShards: () => this.#ledShards() });
+    return (leadership) => this.#work({ shard, ledShards: () => this.#ledShards(), ...leadership });
   }
 
   #ledShards(): readonly number[] {

@@ -54,7 +54,7 @@ export class VoterMembership implements Membership {
     this.#rules = new MemberRules({ settings: member, session: drawIncarnation(rng), rng });
     this.#silence = new SilenceWatch(pool, ports.report);
     this.#loop = new MachineLoop(clock, {
-      handle: (happening) => this.#rules.handle({ ...happening, ...this.#now() }),
+      handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),
     });

@@ -96,7 +96,7 @@ export class Voter implements AsyncDisposable {
     });
     this.#events = new GuardedEvents<VoterEvents>(this.#reporter.guard, { asyncError: true });
     this.#loop = new MachineLoop(clock, {
-      handle: (happening) => this.#rules.handle({ ...happening, nowMs: clock.nowMs() }),
+      handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
     });
   }

@@ -46,7 +46,8 @@ export class ClaimQueue {
     needOf: (election: ElectionName) => ClaimNeed,
   ): readonly ElectionName[] {
     const taken: ElectionName[] = [];
-    const repeated = [...this.#said];
+    // Claims that are said now go to the end, and must not come up a second time.
+    let repeatable = this.#said.size;
     for (const election of this.#unsaid) {
       if (taken.length === most) break;
       this.#unsaid.delete(election);
@@ -55,8 +56,9 @@ export class ClaimQueue {
       if (need === 'say') taken.push(election);
     }
     const limit = Math.min(most, taken.length + mostRepeated);
-    for (const election of repeated) {
-      if (taken.length >= limit) break;
+    for (const election of this.#said) {
+      if (taken.length >= limit || repeatable === 0) break;
+      repeatable -= 1;
       const need = needOf(election);
       if (need === 'keep') continue;
       this.#said.delete(election);

@@ -5,6 +5,9 @@ import type { KnownGroup, SharingMember } from './known-group.js';
 /** With more open invitations than this, one after every frame would only cause more frames (rule P11). */
 const MANY_INVITED = 100;
 
+/** With more elections due than this, their order is not kept up to date after every change (rule P11). */
+const LONG_QUEUE = 5_000;
+
 /** An election in which a known session takes part, in memory only (rule P2, memory). The vote is in the journal. */
 export interface KnownElection {
   readonly election: ElectionName;
@@ -137,7 +140,9 @@ export class FreeElections {
    * which fewer members were invited, and then by the number of the shard.
    */
   #sort(): void {
-    if (this.#unsorted === 0) return;
+    // A few newcomers stay at the end of a long queue. To sort it for each of them would keep frames waiting.
+    const isLong = this.#due > LONG_QUEUE && this.#unsorted < this.#due / 4;
+    if (this.#unsorted === 0 || isLong) return;
     this.#unsorted = 0;
     this.#queue = this.#queue.filter(({ turn }) => turn === 'due');
     this.#queue.sort((one, other) => one.invited.size - other.invited.size || one.shard - other.shard);

@@ -334,12 +334,12 @@ export class PoolVoting {
     const { settings, durable, outbox } = this.memory;
     const { list } = durable;
     if (list === undefined) return;
-    const { promiseMs } = settings;
-    const promise = { list, promiseMs, idleMs: this.#sessions.idleMs };
-    const answer = { kind: 'answer', voter: settings.id, session, frame: number } as const;
+    const { id: voter, promiseMs } = settings;
+    const { epoch, shares } = relation;
+    const { idleMs } = this.#sessions;
     outbox.answer(
       this.pool,
-      { ...answer, ...relation, ...promise, stances },
+      { kind: 'answer', voter, session, frame: number, epoch, shares, list, promiseMs, idleMs, stances },
       Math.max(after, this.writeBehindPromise()),
     );
   }
