@@ -116,18 +116,16 @@ export interface Rhythm {
   readonly heartbeatMs: number;
   /** The interval after which claims without an acknowledgement are repeated. 0.3 heartbeats: 30 at the default. */
   readonly repeatMs: number;
-  /** The time for which an invitation counts (rule P7). 3 heartbeats: 300 at the default. */
-  readonly invitationMs: number;
   /**
-   * The interval between frames of a session that only waits, in a pool with few of them (rule P7). 3 heartbeats too.
+   * The interval between frames of a session that only waits, in a pool with few of them (rule P7). 3 heartbeats: 300
+   * at the default.
    */
   readonly idleMs: number;
 }
 
 export function rhythmOf(promiseMs: number): Rhythm {
   const heartbeatMs = promiseMs / 5;
-  const few = heartbeatMs * 3;
-  return Object.freeze({ heartbeatMs, repeatMs: heartbeatMs * 0.3, invitationMs: few, idleMs: few });
+  return Object.freeze({ heartbeatMs, repeatMs: heartbeatMs * 0.3, idleMs: heartbeatMs * 3 });
 }
 
 function flag(name: string, value: boolean | undefined): boolean {

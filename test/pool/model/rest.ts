@@ -27,7 +27,7 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
     // The elections of a voter: the time until a new member gets shards is a length, and no instant.
     if ('$settleMs' in fields) fields['$settleMs'] = 0;
     // A voter: the time since which it is in step is only displayed.
-    if ('declinedLeaderMs' in fields) fields['declinedLeaderMs'] = 0;
+    if ('outOfStepMs' in fields) fields['outOfStepMs'] = 0;
     // A participation: without a candidacy or a leadership, nothing can end.
     if ('claimedIn' in fields && fields['kind'] !== 'stands' && fields['kind'] !== 'leads') {
       fields['endMs'] = 0;

@@ -31,6 +31,11 @@ export class ClaimQueue {
     this.#unsaid.add(election);
   }
 
+  /** Adds an election whose claim can wait for its turn among those that are repeated. */
+  repeat(election: ElectionName): void {
+    if (!this.#unsaid.has(election)) this.#said.add(election);
+  }
+
   delete(election: ElectionName): void {
     this.#said.delete(election);
     this.#unsaid.delete(election);

@@ -8,6 +8,7 @@ import type { MemberStatus } from '../status.js';
 import { quorumEnd, type VoterLink, VoterLinks } from '../voter/voter-links.js';
 import { type ClaimNeed, ClaimQueue } from './claim-queue.js';
 import { type FrameNeeds, FrameSchedule } from './frame-schedule.js';
+import { Invitations } from './invitations.js';
 import type { LossReason, MemberInput, MemberOutcome, MemberStart } from './member-io.js';
 import { MemberOutbox } from './member-outbox.js';
 import { NEVER, Participation } from './participation.js';
@@ -23,6 +24,7 @@ import { Shares } from './shares.js';
  *       ├─────── Participation   for each election: its claim, the voters that stand by it, its lease
  *       ├─────── PendingEnds     which of these end together, so that no answer has to touch them all
  *       ├─────── ClaimQueue      the claims that some voter does not know yet
+ *       ├─────── Invitations     the voters that have invited it, until they are a quorum
  *       ├─────── Shares          its share of each shard group
  *       ├─────── FrameSchedule   when it sends the next frame
  *       └─────── MemberOutbox    its effects, in order
@@ -34,6 +36,7 @@ export class MemberRules {
   readonly settings: MemberSettings;
   readonly session: Session;
   protected readonly voters: VoterLinks;
+  protected readonly invitations = new Invitations();
   readonly #rng: Rng;
   readonly #outbox = new MemberOutbox();
   readonly #participations = new Map<ElectionName, Participation>();
@@ -139,6 +142,14 @@ export class MemberRules {
   }
 
   /**
+   * Returns the most claims that a frame repeats: this member's part of what one frame can carry. After the restart of a
+   * voter, all members repeat all their shards, and the other voters have to read that too (rule P11, limits).
+   */
+  protected mostRepeated(): number {
+    return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#shares.shards));
+  }
+
+  /**
    * Returns the most claims that a frame repeats while no quorum has answered the last ones. The voters are busy then, and
    * would get even more to do (rule P11, limits).
    */
@@ -168,6 +179,7 @@ export class MemberRules {
         break;
       case 'leaveGroup':
         this.#shares.leave(input.group);
+        this.invitations.keepOnly((election) => this.#isWilling(election));
         this.#sayGroups(nowMs);
         break;
       case 'stepDown':
@@ -237,6 +249,7 @@ export class MemberRules {
       this.#shares.lose(participation.election);
       this.#outbox.lose(participation.election, participation.term, reason);
     }
+    this.invitations.delete(participation.election);
     participation.returnMs = Number.POSITIVE_INFINITY;
     // A member waits for shards by naming their group.
     participation.change(participation.isShard ? 'leaves' : kind, 0, this.voters.nextFrame);
@@ -276,12 +289,11 @@ export class MemberRules {
     }
   }
 
-  /** Ends leases, candidacies and invitations that are over, and returns to elections after a step-down. */
+  /** Ends leases and candidacies that are over, and returns to elections after a step-down. */
   #endWhatIsOver(at: Instant): void {
     for (const elections of [...this.#ends.groups()]) {
       for (const participation of this.#overAmong(elections, at)) {
-        if (participation.claimedIn > 0) this.#giveUp(participation, 'waits', at.nowMs, 'leaseExpired');
-        else this.#drop(participation);
+        this.#giveUp(participation, 'waits', at.nowMs, 'leaseExpired');
       }
     }
   }
@@ -327,9 +339,10 @@ export class MemberRules {
 
   #meetAnew(link: VoterLink, nowMs: number): void {
     for (const participation of this.#participations.values()) {
-      if (participation.claimedIn === 0) continue;
       this.forgetStancesOf(link, participation);
-      this.#note(participation);
+      this.#ends.sort(participation);
+      if (participation.isShard && participation.kind === 'leads') this.#claims.repeat(participation.election);
+      else this.#claims.add(participation.election);
       if (participation.kind === 'leaves') this.#dropIfKnown(participation);
     }
     this.#groupsIn = this.voters.nextFrame;
@@ -370,22 +383,21 @@ export class MemberRules {
     if (voters.link(voter) === undefined) return;
     const { nowMs, wallMs } = at;
     let shardsMs: number | undefined;
-    for (const { election, term } of elections) {
-      const participation = this.#participations.get(election) ?? this.#shardOf(election);
-      if (participation === undefined || !this.#isWilling(participation)) continue;
-      const invitations = participation.invite(voter, term, nowMs, voters.pace.invitationMs);
-      if (invitations < voters.quorum) {
-        if (participation.claimedIn > 0) continue;
-        const { invitationMs } = voters.pace;
-        participation.lastUntil({ endMs: nowMs + invitationMs, endWallMs: wallMs + invitationMs });
-        this.#ends.sort(participation);
-        continue;
-      }
-      if (participation.newestTerm >= Number.MAX_SAFE_INTEGER) {
+    for (const invited of elections) {
+      const { election } = invited;
+      if (!this.#isWilling(election)) continue;
+      const open = this.invitations.add(voter, invited);
+      if (open.voters.length < voters.quorum) continue;
+      this.invitations.delete(election);
+      const known = this.#participations.get(election);
+      const newestTerm = Math.max(open.term, known?.newestTerm ?? 0);
+      if (newestTerm >= Number.MAX_SAFE_INTEGER) {
         const text = `election ${election} has reached the greatest term, which some member has made up: rename it`;
         this.#outbox.reportOnce('TERM_EXHAUSTED', text);
         continue;
       }
+      const participation = known ?? this.#enterShard(election);
+      participation.newestTerm = newestTerm;
       // Candidacies for shards that begin together also end together. Otherwise each end would cost a frame.
       if (participation.isShard) shardsMs ??= this.candidacyMs();
       const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
@@ -395,18 +407,18 @@ export class MemberRules {
     }
   }
 
-  /** Begins to take part in an election of a shard group, since a voter has invited this member. */
-  #shardOf(election: ElectionName): Participation | undefined {
-    if (!this.#shares.wants(election)) return undefined;
+  /** Begins to take part in an election of a shard group, since a quorum has invited this member. */
+  #enterShard(election: ElectionName): Participation {
     const participation = new Participation(election);
     participation.isShard = true;
-    participation.kind = 'leaves';
     this.#participations.set(election, participation);
     return participation;
   }
 
-  #isWilling({ kind, isShard, election }: Participation): boolean {
-    return kind === 'waits' || (kind === 'leaves' && isShard && this.#shares.wants(election));
+  #isWilling(election: ElectionName): boolean {
+    const known = this.#participations.get(election);
+    if (known === undefined || (known.kind === 'leaves' && known.isShard)) return this.#shares.wants(election);
+    return known.kind === 'waits';
   }
 
   /** Hands elections over if this member leads more than its share (rule P12, fair share). */
@@ -427,7 +439,7 @@ export class MemberRules {
       participation.stand(voters.nextFrame, participation);
       this.#note(participation);
     }
-    const mostRepeated = this.#isHeard(this.#claimsIn) ? MAX_CLAIMS : this.mostRepeatedUnheard();
+    const mostRepeated = this.#isHeard(this.#claimsIn) ? this.mostRepeated() : this.mostRepeatedUnheard();
     const elections = this.#claims.take({ most: MAX_CLAIMS, mostRepeated }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
     this.#outbox.broadcast({

@@ -6,12 +6,6 @@ import type { ElectionName, FrameNumber } from '../ids.js';
 import type { Claim, ClaimKind, Stance } from '../messages.js';
 import type { MemberElectionStatus } from '../status.js';
 
-interface ReceivedInvitation {
-  readonly voter: NodeId;
-  /** The end of the time for which this invitation counts. */
-  readonly untilMs: number;
-}
-
 /** The end of something that has not begun. */
 export const NEVER: LeaseEnd = Object.freeze({
   endMs: Number.NEGATIVE_INFINITY,
@@ -31,9 +25,8 @@ export class Participation {
   /** True if a voter would vote for this member in a greater term. */
   isTermTooLow = false;
   /**
-   * The end of the candidacy, or of the invitations, by the monotonic clock and by wall time; `-Infinity` if there are
-   * none. The end of a lease follows from the promises of the voters, and this is a part of it that is kept when a voter
-   * has a new epoch.
+   * The end of the candidacy, by the monotonic clock and by wall time; `-Infinity` if there is none. The end of a lease
+   * follows from the promises of the voters, and this is a part of it that is kept when a voter has a new epoch.
    */
   endMs = Number.NEGATIVE_INFINITY;
   endWallMs = Number.NEGATIVE_INFINITY;
@@ -52,7 +45,6 @@ export class Participation {
   claimedIn: FrameNumber = 0;
   /** The first frame of the present candidacy. It stays the same for the leadership that follows. */
   askedIn: FrameNumber = 0;
-  #invitations: readonly ReceivedInvitation[] = [];
 
   constructor(election: ElectionName) {
     this.election = election;
@@ -67,7 +59,7 @@ export class Participation {
     return this.returnMs === Number.POSITIVE_INFINITY ? this.endMs : this.returnMs;
   }
 
-  /** Tells whether the candidacy, the invitation or the absence is over. */
+  /** Tells whether the candidacy or the absence is over. */
   isOver({ nowMs, wallMs }: Instant): boolean {
     return nowMs >= this.nextMs || (this.returnMs === Number.POSITIVE_INFINITY && wallMs >= this.endWallMs);
   }
@@ -91,7 +83,7 @@ export class Participation {
     this.lastUntil(end);
   }
 
-  /** Sets the end of the candidacy or of the invitations. */
+  /** Sets the end of the candidacy, or of the lease that is kept. */
   lastUntil({ endMs, endWallMs }: LeaseEnd): void {
     this.endMs = endMs;
     this.endWallMs = endWallMs;
@@ -107,7 +99,6 @@ export class Participation {
   #startAnew(frame: FrameNumber): void {
     this.askedIn = frame;
     this.standingBy.clear();
-    this.#invitations = [];
     this.isTermTooLow = false;
   }
 
@@ -127,17 +118,6 @@ export class Participation {
   forget(voter: NodeId): void {
     this.standingBy.delete(voter);
     this.acknowledgedBy.delete(voter);
-  }
-
-  /**
-   * Notes an invitation.
-   * @returns the number of voters that have invited this member lately, including this one (rule P7, invitations).
-   */
-  invite(voter: NodeId, term: Term, nowMs: number, countsForMs: number): number {
-    this.newestTerm = Math.max(this.newestTerm, term);
-    const others = this.#invitations.filter((other) => other.voter !== voter && nowMs <= other.untilMs);
-    this.#invitations = [...others, { voter, untilMs: nowMs + countsForMs }];
-    return this.#invitations.length;
   }
 
   /**

@@ -58,11 +58,10 @@ export class PendingEnds {
 const LEADS = 'leads ';
 const STANDS = 'stands ';
 
-function reasonOf({ kind, isShard, standingBy, returnMs, endMs, claimedIn }: Participation): string {
+function reasonOf({ kind, isShard, standingBy, returnMs, endMs }: Participation): string {
   if (kind === 'leads') return LEADS + namesOf(standingBy);
   if (kind === 'stands') return `${STANDS}${isShard ? endMs : ''} ${namesOf(standingBy)}`;
-  if (returnMs !== Number.POSITIVE_INFINITY) return 'returns';
-  return claimedIn === 0 ? `invited ${endMs}` : '';
+  return returnMs === Number.POSITIVE_INFINITY ? '' : 'returns';
 }
 
 function namesOf(voters: ReadonlySet<NodeId>): string {

@@ -24,6 +24,11 @@ export class Shares {
     return this.#groups.size;
   }
 
+  /** The number of shards in all groups. */
+  get shards(): number {
+    return [...this.#groups.values()].reduce((sum, { shards }) => sum + shards, 0);
+  }
+
   /** The groups, as frames name them; `undefined` if there are none. */
   get claims(): readonly ShardGroup[] | undefined {
     if (this.#groups.size === 0) return undefined;

@@ -226,6 +226,21 @@ export class Elections {
     this.#free.delay(known, Math.max(known.inviteMs, nowMs + 2 * this.#rhythm.heartbeatMs));
   }
 
+  /**
+   * Notes that a session leads a shard which this voter took for free. A member names thousands of shards bit by bit to a
+   * voter that has just met it. The rest only seem free, so nobody is invited meanwhile (rule P11, limits).
+   * @returns true if this voter is still learning who leads the group.
+   */
+  learnLeader({ session }: KnownSession, { group }: KnownElection, nowMs: number): boolean {
+    const joinedMs = group?.get(session)?.joinedMs;
+    if (group === undefined || joinedMs === undefined) return false;
+    const gapMs = 3 * this.#rhythm.heartbeatMs;
+    if (nowMs > Math.max(joinedMs + gapMs, group.learnsUntilMs)) return false;
+    group.learnsUntilMs = nowMs + gapMs;
+    this.#free.pause(group.learnsUntilMs);
+    return true;
+  }
+
   /** Chooses the next sessions to invite: one for each election whose turn it is (rule P7). */
   *invitations(nowMs: number): Generator<{ readonly election: ElectionName; readonly session: Session }> {
     for (const known of this.#free.awaken(nowMs)) this.#hold(known, 0);

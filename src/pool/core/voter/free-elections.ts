@@ -45,7 +45,7 @@ export class FreeElections {
   readonly #waiting = new Set<KnownElection>();
   /** No waiting election is due before this time. */
   #waitMs = Number.POSITIVE_INFINITY;
-  /** The earliest time of the next invitations while many are open. */
+  /** The earliest time of the next invitations, while many are open or after {@link pause}. */
   #roundMs = 0;
 
   /** @param mostInvited the most elections for which members may be invited at a time (rule P11, limits). */
@@ -75,6 +75,11 @@ export class FreeElections {
     known.inviteMs = untilMs;
     this.#waiting.add(known);
     this.#waitMs = Math.min(this.#waitMs, untilMs);
+  }
+
+  /** Invites nobody until `untilMs`. */
+  pause(untilMs: number): void {
+    this.#roundMs = Math.max(this.#roundMs, untilMs);
   }
 
   delete(known: KnownElection): void {

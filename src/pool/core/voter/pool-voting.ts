@@ -23,8 +23,8 @@ export interface VoterMemory {
   votesFromMs: number;
   /** The write that says how long promises last; 0 if the journal has said so since before the start (rule P4). */
   promiseWrite: WriteNumber;
-  /** The last time at which this voter has declined a session that leads, and so was out of step with a leader. */
-  declinedLeaderMs: number;
+  /** The last time at which this voter was out of step with a leader: it declined one, or was still learning of them. */
+  outOfStepMs: number;
 }
 
 /**
@@ -195,6 +195,14 @@ export class PoolVoting {
   }
 
   /**
+   * Notes a leader that this voter did not know. While it learns of more and more, it is not in step. A rolling update
+   * would otherwise go on to the next voter, and end the leases of the rest (rule P10).
+   */
+  protected learnLeader(session: KnownSession, known: KnownElection, nowMs: number): void {
+    if (this.#elections.learnLeader(session, known, nowMs)) this.memory.outOfStepMs = nowMs;
+  }
+
+  /**
    * Makes this election free at once. Promises to the session in other elections are not touched (rule P8, handover).
    */
   protected leave(session: KnownSession, election: ElectionName, _nowMs: number): void {
@@ -233,6 +241,7 @@ export class PoolVoting {
     const { maxElections } = this.memory.settings;
     if (this.#elections.size >= maxElections && this.#elections.get(election) === undefined) return say('full');
     const known = this.#elections.enter(session, election, nowMs);
+    if (kind === 'leads' && known.standsBy === 0) this.learnLeader(session, known, nowMs);
     const stance = kind === 'waits' ? 'noted' : this.#judge(kind, term, session, known, nowMs);
     if (stance === 'standsBy') {
       this.#rememberPromise();
@@ -241,7 +250,7 @@ export class PoolVoting {
     // The session has given up whatever it asked for before.
     else this.#elections.release(session, known);
     if (kind === 'leads' && stance !== 'standsBy') {
-      this.memory.declinedLeaderMs = nowMs;
+      this.memory.outOfStepMs = nowMs;
       this.#elections.leaveToLeader(known, nowMs);
     }
     return say(stance);

@@ -54,7 +54,7 @@ export class VoterRules {
       epoch: incarnation,
       votesFromMs: Number.POSITIVE_INFINITY,
       promiseWrite: 0,
-      declinedLeaderMs: Number.NEGATIVE_INFINITY,
+      outOfStepMs: Number.NEGATIVE_INFINITY,
     };
   }
 
@@ -113,7 +113,7 @@ export class VoterRules {
   }
 
   status(nowMs: number): VoterStatus {
-    const { votesFromMs, declinedLeaderMs } = this.#memory;
+    const { votesFromMs, outOfStepMs } = this.#memory;
     const { hasBegun, isListed, list } = this.#durable;
     const votes = hasBegun && isListed && nowMs >= votesFromMs;
     return {
@@ -122,7 +122,7 @@ export class VoterRules {
       membership: this.#membership(),
       waitsFor: [...this.#firstStart.waitsFor, ...this.#newcomer.waitsFor],
       votes,
-      inStepMs: votes ? nowMs - Math.max(votesFromMs, declinedLeaderMs) : undefined,
+      inStepMs: votes ? nowMs - Math.max(votesFromMs, outOfStepMs) : undefined,
       pools: [...this.#pools.values()].map((pool) => pool.status(nowMs)),
     };
   }

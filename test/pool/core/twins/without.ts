@@ -405,6 +405,34 @@ export class WithAllRepeated extends MemberRules {
   }
 }
 
+/** Without rule P11 (limits): each member repeats a whole frame of claims, however many members do so. */
+export class WithAllShardsRepeatedAtOnce extends MemberRules {
+  protected override mostRepeated(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Without rule P10: a voter takes the shards of which it has not heard yet for free ones. */
+export const WithoutLearningLeaders = votingAs(
+  class extends PoolVoting {
+    protected override learnLeader(): void {}
+  },
+);
+
+/** Without rule P7 (invitations): a member forgets its invitation to the election `report` after 300 ms. */
+export class WithInvitationsThatExpire extends MemberRules {
+  #invitedMs = 0;
+
+  override handle(input: MemberInput): MemberOutcome {
+    const invited = input.kind === 'invitation' ? input.invitation.elections : [];
+    for (const { election } of invited.filter(({ election }) => election === 'report')) {
+      if (input.nowMs > this.#invitedMs + 300) this.invitations.delete(election);
+      this.#invitedMs = input.nowMs;
+    }
+    return super.handle(input);
+  }
+}
+
 /** Without rule P12 (fair share): elections are handed over all at once. */
 export class WithAllHandedOverAtOnce extends MemberRules {
   protected override mostHandedOver(shards: number): number {
