@@ -183,7 +183,7 @@ export class VoterMembership implements Membership {
         return;
       case 'broadcast':
         this.#channel?.say(toVoters(this.#settings.pool), effect.frame);
-        this.#silence.look(this.#settings.clock.nowMs(), () => this.status().voters);
+        this.#silence.look(this.#settings.clock.nowMs(), () => this.#rules.voterStatus(this.#now()));
         return;
       case 'won':
         this.#led += 1;

@@ -86,15 +86,19 @@ export class MemberRules {
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs(input.nowMs) };
   }
 
-  status(at: Instant): MemberStatus {
-    const voters = this.voters.all.map((link) => ({
+  /** The part of {@link status} that is about voters. It costs the same with any number of elections. */
+  voterStatus(at: Instant): MemberStatus['voters'] {
+    return this.voters.all.map((link) => ({
       voter: link.voter,
       answeredMs: link.answered === 0 ? undefined : at.nowMs - this.voters.sentAtMs(link.answered),
     }));
+  }
+
+  status(at: Instant): MemberStatus {
     const elections = [...this.#participations.values()].flatMap((participation) => {
       return participation.status(at, this.#leaseOf(participation)) ?? [];
     });
-    return { name: this.settings.name, session: this.session, voters, elections };
+    return { name: this.settings.name, session: this.session, voters: this.voterStatus(at), elections };
   }
 
   // ------------------------------------------------------------ rules
@@ -328,8 +332,9 @@ export class MemberRules {
     if (news === 'newEpoch') this.#meetAnew(link, at.nowMs);
     for (const stance of answer.stances) {
       const participation = this.#participations.get(stance.election);
+      const supporters = participation?.standingBy.size;
       participation?.note(answer.voter, stance, answer.frame);
-      if (participation !== undefined) this.#ends.sort(participation);
+      if (participation !== undefined && participation.standingBy.size !== supporters) this.#ends.sort(participation);
       if (participation?.kind === 'leaves') this.#dropIfKnown(participation);
       if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
     }
