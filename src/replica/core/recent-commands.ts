@@ -1,4 +1,5 @@
 import type { LogIndex } from '../log/log-storage.js';
+import { CommandQueue } from './command-queue.js';
 import type { ProposedCommand, RequestId } from './messages.js';
 
 /** The number of entries whose commands are remembered. */
@@ -23,35 +24,26 @@ export type CommandFinding =
  * replicated state: all nodes find the same about each entry.
  */
 export class RecentCommands {
-  /** All commands, the oldest first. */
-  readonly #commands: Map<string, RememberedCommand>;
+  readonly #commands = new CommandQueue<RememberedCommand>();
 
   /** @param remembered the commands of a snapshot, the oldest first. */
   constructor(remembered: readonly RememberedCommand[] = []) {
-    this.#commands = new Map(remembered.map((command) => [keyOf(command), command]));
+    for (const command of remembered) this.#commands.add(command);
   }
 
   /** Returns all commands, the oldest first, for a snapshot. */
   all(): readonly RememberedCommand[] {
-    return [...this.#commands.values()];
+    return this.#commands.all();
   }
 
   /** Judges the command of the next entry, and remembers it. */
   take(command: RequestId & Pick<ProposedCommand, 'appliedIndex'>, index: LogIndex): CommandFinding {
-    for (const [key, oldest] of this.#commands) {
-      if (oldest.index > index - REMEMBERED) break;
-      this.#commands.delete(key);
-    }
+    while ((this.#commands.oldest?.index ?? index) <= index - REMEMBERED) this.#commands.dropOldest();
     // All copies come after what the proposing node had applied when it made the command. So if that is remembered, they
     // all are.
     if (command.appliedIndex < index - REMEMBERED) return 'expired';
-    const key = keyOf(command);
-    if (this.#commands.has(key)) return 'repeated';
-    this.#commands.set(key, { origin: command.origin, serial: command.serial, index });
+    if (this.#commands.has(command)) return 'repeated';
+    this.#commands.add({ origin: command.origin, serial: command.serial, index });
     return 'new';
   }
-}
-
-function keyOf({ origin, serial }: RequestId): string {
-  return `${origin}/${serial}`;
 }

@@ -12,7 +12,8 @@ export interface WritePlace extends BatchPlace {
 /** Entries that follow each other in the log, and that one write has. */
 export interface EntryRange {
   readonly first: LogIndex;
-  readonly last: LogIndex;
+  /** It grows only while the write is taken in. */
+  last: LogIndex;
   readonly place: WritePlace;
 }
 
@@ -89,7 +90,7 @@ export class EntryPlaces {
 
   #append(index: LogIndex, place: WritePlace): void {
     const last = this.#ranges.at(-1);
-    if (last?.place === place) this.#ranges[this.#ranges.length - 1] = { ...last, last: index };
+    if (last?.place === place) last.last = index;
     else this.#ranges.push({ first: index, last: index, place });
   }
 
@@ -130,11 +131,11 @@ export function indexAfter(records: readonly LogRecord[], next: LogIndex): LogIn
 
 /** Returns the entries of a write that are in `range`. An entry that the same write has replaced is not among them. */
 export function entriesIn(records: readonly LogRecord[], { first, last }: EntryRange): readonly LogEntry[] {
-  const entries = new Map<LogIndex, LogEntry>();
+  const entries: LogEntry[] = [];
   for (const record of records) {
     if (record.kind !== 'entry' || record.index < first || record.index > last) continue;
     const { index, term, payload, voters } = record;
-    entries.set(index, { index, term, payload, ...(voters && { voters }) });
+    entries[index - first] = voters === undefined ? { index, term, payload } : { index, term, payload, voters };
   }
-  return [...entries.values()].sort((one, other) => one.index - other.index);
+  return entries;
 }

@@ -46,7 +46,7 @@ export class ReplicatedState<Command, Result> {
     if (payload.length === 0) return undefined;
     const { origin, serial, appliedIndex, timeMs, data } = this.#read(index, () => decodeCommand(payload));
     const id = { origin, serial };
-    const finding = this.#recent.take({ ...id, appliedIndex }, index);
+    const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
     // If the proposing node has applied the earlier copy, it has the result already, and this is no news for it.
     if (finding !== 'new') return { id, outcome: { kind: 'unknown' } };
     // A new leader's clock may be behind that of the former one (rule 27, applying).
