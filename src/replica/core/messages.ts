@@ -90,6 +90,26 @@ export interface Refusal extends RequestId {
 export interface ReadRequest extends RequestId {
   readonly kind: 'readRequest';
   readonly from: NodeId;
+  /** True if the leader must not go by its lease, and has to ask a quorum. */
+  readonly byQuorum: boolean;
+}
+
+/** Asks a voter whether it knows a newer term, for reads by quorum (rule 24, reads). */
+export interface ReadRound {
+  readonly kind: 'readRound';
+  readonly term: Term;
+  readonly leader: NodeId;
+  /** The number of the round, from 1 in each term. */
+  readonly round: number;
+}
+
+/** Says that a voter knew no newer term when a {@link ReadRound} arrived. */
+export interface ReadRoundAnswer {
+  readonly kind: 'readRoundAnswer';
+  readonly term: Term;
+  readonly voter: NodeId;
+  readonly storageId: StorageId;
+  readonly round: number;
 }
 
 /** Answers a {@link ReadRequest}. */
@@ -132,5 +152,7 @@ export type ReplicaMessage =
   | Refusal
   | ReadRequest
   | ReadAnswer
+  | ReadRound
+  | ReadRoundAnswer
   | SnapshotPart
   | SnapshotProgress;

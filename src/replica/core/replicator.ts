@@ -1,3 +1,4 @@
+import type { Electorate } from '../../election/electorate.js';
 import type { Term } from '../../protocol/messages.js';
 import type { LogEntry, LogIndex } from '../log/log-storage.js';
 import type { ReplicatorOutcome } from './effects.js';
@@ -7,6 +8,7 @@ import { FlushedEntries } from './flushed-entries.js';
 import type { ElectionFacts, ReplicatorInput } from './inputs.js';
 import type { LogMessage } from './messages.js';
 import { type Candidate, isAtLeast, type LogPosition } from './position.js';
+import type { KnownSeats } from './reads/read-rounds.js';
 import { type ReplicationMemory, ReplicationState, type ReplicatorStart } from './replication-state.js';
 import { SeatDuties } from './seats/seat-duties.js';
 import { SeatLists } from './seats/seat-lists.js';
@@ -98,6 +100,16 @@ export class Replicator {
   mayVoteFor({ position, storageIds }: Candidate): boolean {
     const { voters } = this.#state;
     return voters.isSeated && voters.isListedBy(storageIds) && isAtLeast(position, this.position);
+  }
+
+  /** The voters of the cluster. */
+  get electorate(): Electorate {
+    return this.#state.electorate;
+  }
+
+  /** The directories that count (rule 22, lost disk). */
+  get seats(): KnownSeats {
+    return this.#state.voters;
   }
 
   /** Returns the term of an entry; undefined where the log does not have it. */

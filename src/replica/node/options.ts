@@ -43,6 +43,12 @@ export interface ReplicationOptions {
    * twice that, and twice the state. At least 1. Default 32 MiB.
    */
   readonly snapshotAfterBytes?: number | undefined;
+  /**
+   * The way in which the leader makes sure, for the reads of this replica, that it has not been replaced. `lease` goes by
+   * its clock. `quorum` asks a majority, which costs a round trip and holds whatever the clocks do. Replicas may differ in
+   * this. Default `lease`.
+   */
+  readonly reads?: 'lease' | 'quorum' | undefined;
   /** As for `Node`. Default 5000. */
   readonly drainTimeoutMs?: number | undefined;
   /** Hears of changes of leadership, and of errors that no call could throw. */
@@ -87,6 +93,7 @@ export const REPLICATION_OPTIONS: OptionNames<ReplicationOptions> = {
   priority: true,
   timeoutMs: true,
   snapshotAfterBytes: true,
+  reads: true,
   drainTimeoutMs: true,
   handler: true,
   logger: true,
@@ -142,9 +149,15 @@ export function parseReplicaOptions<Command, Result>(
     const text = `snapshotAfterBytes is ${describe(snapshotAfterBytes)}: bytes, at least 1`;
     throw new GraftError('INVALID_OPTION', text);
   }
+  checkReads(options);
   const id = parseNodeId(options.id);
   const storage = parseStorage(options, { cluster: name, id });
   return { ...options, name, id, codec, storage, timeoutMs, snapshotAfterBytes, clock, rng };
+}
+
+function checkReads({ reads = 'lease' }: ReplicationOptions): void {
+  if (reads === 'lease' || reads === 'quorum') return;
+  throw new GraftError('INVALID_OPTION', `reads is ${describe(reads)}: give 'lease' or 'quorum'`);
 }
 
 function parseStorage(

@@ -74,6 +74,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     const send = (to: NodeId, message: ReplicaMessage): void => this.#channel?.send(to, message);
     this.#requests = new RequestRouter({
       ...{ id, clock, rng, timeoutMs, election, replicator, send },
+      readsByQuorum: settings.reads === 'quorum',
       leader: () => this.#election.node?.leader,
       append: (payload) => this.#replication.append(payload),
       longestCommand: () => this.#channel?.longestData ?? 0,
@@ -244,6 +245,8 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       case 'refusal':
       case 'readRequest':
       case 'readAnswer':
+      case 'readRound':
+      case 'readRoundAnswer':
         this.#requests.receive(message);
         return;
       default:

@@ -3,6 +3,7 @@ import { WireReader } from '../../drivers/wire/reader.js';
 import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { AppendRequest, ProposedCommand, ReplicaMessage, SnapshotPart } from '../core/messages.js';
+import { fromWireRound, toWireRound } from './read-rounds.js';
 import type * as wire from './replica.pb.js';
 import { readCommand, readReplicaMessage, writeCommand, writeReplicaMessage } from './replica.pb.js';
 import { fromWireEntryContent, fromWireVoters, toWireEntryContent, toWireVoters } from './voters.js';
@@ -67,7 +68,12 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
         Refusal: { Origin: message.origin, Serial: message.serial, LongestCommand: message.longestCommand ?? 0 },
       };
     case 'readRequest':
-      return { ReadRequest: { From: message.from, Origin: message.origin, Serial: message.serial } };
+      return {
+        ReadRequest: { From: message.from, Origin: message.origin, Serial: message.serial, ByQuorum: message.byQuorum },
+      };
+    case 'readRound':
+    case 'readRoundAnswer':
+      return toWireRound(message);
     case 'readAnswer':
       return { ReadAnswer: { Origin: message.origin, Serial: message.serial, Index: message.index } };
     case 'snapshotPart':
@@ -149,7 +155,12 @@ function fromWire(message: wire.ReplicaMessage): ReplicaMessage {
   }
   if (ReadRequest !== undefined) {
     const kind = 'readRequest';
-    return { kind, from: readId(kind, 'From', ReadRequest.From), ...readRequestId(kind, ReadRequest) };
+    return {
+      kind,
+      from: readId(kind, 'From', ReadRequest.From),
+      ...readRequestId(kind, ReadRequest),
+      byQuorum: ReadRequest.ByQuorum,
+    };
   }
   if (ReadAnswer !== undefined) {
     const kind = 'readAnswer';
@@ -175,7 +186,10 @@ function fromWire(message: wire.ReplicaMessage): ReplicaMessage {
       voters: SeatNotice.Voters && fromWireVoters(kind, SeatNotice.Voters),
     };
   }
-  return refuse('replica message', 'Message', undefined, 'a message of a kind that this version knows');
+  return (
+    fromWireRound(message) ??
+    refuse('replica message', 'Message', undefined, 'a message of a kind that this version knows')
+  );
 }
 
 function fromWireAppend(request: wire.AppendRequest): AppendRequest {

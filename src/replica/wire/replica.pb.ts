@@ -493,10 +493,12 @@ export interface ReplicaMessage {
   SnapshotPart?: SnapshotPart | undefined;
   SnapshotProgress?: SnapshotProgress | undefined;
   SeatNotice?: SeatNotice | undefined;
+  ReadRound?: ReadRound | undefined;
+  ReadRoundAnswer?: ReadRoundAnswer | undefined;
 }
 
 function noReplicaMessage(): ReplicaMessage {
-  return { AppendRequest: undefined, Acknowledgement: undefined, Mismatch: undefined, Proposal: undefined, Refusal: undefined, ReadRequest: undefined, ReadAnswer: undefined, SnapshotPart: undefined, SnapshotProgress: undefined, SeatNotice: undefined };
+  return { AppendRequest: undefined, Acknowledgement: undefined, Mismatch: undefined, Proposal: undefined, Refusal: undefined, ReadRequest: undefined, ReadAnswer: undefined, SnapshotPart: undefined, SnapshotProgress: undefined, SeatNotice: undefined, ReadRound: undefined, ReadRoundAnswer: undefined };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -533,6 +535,12 @@ export function readReplicaMessage(reader: WireReader, fields = noReplicaMessage
         break;
       case 82:
         fields = { ...noReplicaMessage(), SeatNotice: reader.nested(readSeatNotice, fields.SeatNotice) };
+        break;
+      case 114:
+        fields = { ...noReplicaMessage(), ReadRound: reader.nested(readReadRound, fields.ReadRound) };
+        break;
+      case 122:
+        fields = { ...noReplicaMessage(), ReadRoundAnswer: reader.nested(readReadRoundAnswer, fields.ReadRoundAnswer) };
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -590,6 +598,16 @@ export function writeReplicaMessage(writer: WireWriter, fields: ReplicaMessage):
   if (fields.SeatNotice !== undefined) {
     writer.tag(82).fork();
     writeSeatNotice(writer, fields.SeatNotice);
+    writer.ldelim();
+  }
+  if (fields.ReadRound !== undefined) {
+    writer.tag(114).fork();
+    writeReadRound(writer, fields.ReadRound);
+    writer.ldelim();
+  }
+  if (fields.ReadRoundAnswer !== undefined) {
+    writer.tag(122).fork();
+    writeReadRoundAnswer(writer, fields.ReadRoundAnswer);
     writer.ldelim();
   }
 }
@@ -963,10 +981,11 @@ export interface ReadRequest {
   From: string;
   Origin: WireInteger;
   Serial: WireInteger;
+  ByQuorum: boolean;
 }
 
 function noReadRequest(): ReadRequest {
-  return { From: '', Origin: 0, Serial: 0 };
+  return { From: '', Origin: 0, Serial: 0, ByQuorum: false };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -982,6 +1001,9 @@ export function readReadRequest(reader: WireReader, fields = noReadRequest()): R
         break;
       case 24:
         fields.Serial = reader.integer();
+        break;
+      case 32:
+        fields.ByQuorum = reader.bool();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -999,6 +1021,102 @@ export function writeReadRequest(writer: WireWriter, fields: ReadRequest): void 
   }
   if (fields.Serial) {
     writer.tag(24).integer(fields.Serial);
+  }
+  if (fields.ByQuorum) {
+    writer.tag(32).bool(fields.ByQuorum);
+  }
+}
+
+export interface ReadRound {
+  Term: WireInteger;
+  Leader: string;
+  Round: WireInteger;
+}
+
+function noReadRound(): ReadRound {
+  return { Term: 0, Leader: '', Round: 0 };
+}
+
+/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
+export function readReadRound(reader: WireReader, fields = noReadRound()): ReadRound {
+  while (reader.pos < reader.len) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8:
+        fields.Term = reader.integer();
+        break;
+      case 18:
+        fields.Leader = reader.text();
+        break;
+      case 24:
+        fields.Round = reader.integer();
+        break;
+      default:
+        reader.skipType(tag & 7, 0, tag >>> 3);
+    }
+  }
+  return fields;
+}
+
+export function writeReadRound(writer: WireWriter, fields: ReadRound): void {
+  if (fields.Term) {
+    writer.tag(8).integer(fields.Term);
+  }
+  if (fields.Leader) {
+    writer.tag(18).string(fields.Leader);
+  }
+  if (fields.Round) {
+    writer.tag(24).integer(fields.Round);
+  }
+}
+
+export interface ReadRoundAnswer {
+  Term: WireInteger;
+  Voter: string;
+  Round: WireInteger;
+  StorageId: WireInteger;
+}
+
+function noReadRoundAnswer(): ReadRoundAnswer {
+  return { Term: 0, Voter: '', Round: 0, StorageId: 0 };
+}
+
+/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
+export function readReadRoundAnswer(reader: WireReader, fields = noReadRoundAnswer()): ReadRoundAnswer {
+  while (reader.pos < reader.len) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8:
+        fields.Term = reader.integer();
+        break;
+      case 18:
+        fields.Voter = reader.text();
+        break;
+      case 24:
+        fields.Round = reader.integer();
+        break;
+      case 32:
+        fields.StorageId = reader.integer();
+        break;
+      default:
+        reader.skipType(tag & 7, 0, tag >>> 3);
+    }
+  }
+  return fields;
+}
+
+export function writeReadRoundAnswer(writer: WireWriter, fields: ReadRoundAnswer): void {
+  if (fields.Term) {
+    writer.tag(8).integer(fields.Term);
+  }
+  if (fields.Voter) {
+    writer.tag(18).string(fields.Voter);
+  }
+  if (fields.Round) {
+    writer.tag(24).integer(fields.Round);
+  }
+  if (fields.StorageId) {
+    writer.tag(32).integer(fields.StorageId);
   }
 }
 

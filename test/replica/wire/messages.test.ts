@@ -75,7 +75,15 @@ const messages: Messages = {
     ...requestId,
     longestCommand: fc.option(fc.integer({ min: 1 }), { nil: undefined }),
   }),
-  readRequest: fc.record({ kind: fc.constant('readRequest'), from: id, ...requestId }),
+  readRequest: fc.record({ kind: fc.constant('readRequest'), from: id, ...requestId, byQuorum: fc.boolean() }),
+  readRound: fc.record({ kind: fc.constant('readRound'), term: count, leader: id, round: count }),
+  readRoundAnswer: fc.record({
+    kind: fc.constant('readRoundAnswer'),
+    term: count,
+    voter: id,
+    storageId: count,
+    round: count,
+  }),
   readAnswer: fc.record({ kind: fc.constant('readAnswer'), ...requestId, index: number }),
   snapshotPart: fc.record({
     kind: fc.constant('snapshotPart'),

@@ -1,6 +1,6 @@
 import type { GraftError } from '../../../src/protocol/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
-import { type Entry, Replica, type StateMachine } from '../../../src/replica/index.js';
+import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
 import type { SimulatedDisk } from '../../../src/testing/simulation/machine/simulated-disk.js';
@@ -50,9 +50,9 @@ export class SimulatedReplicas {
   readonly network = new MemoryNetwork({ clock: this.clock, rng: seededRng(1), delayMs: [1, 3] });
   readonly replicas: SimulatedReplica[] = [];
 
-  static async start(): Promise<SimulatedReplicas> {
+  static async start(more: Partial<ReplicationOptions> = {}): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
-    const starting = VOTERS.map((id, at) => world.#start(id, at));
+    const starting = VOTERS.map((id, at) => world.#start(id, at, more));
     await world.until(() => world.replicas.length === VOTERS.length);
     await Promise.all(starting);
     await world.until(() => world.leader !== undefined);
@@ -79,7 +79,7 @@ export class SimulatedReplicas {
     return await promise;
   }
 
-  async #start(id: string, at: number): Promise<void> {
+  async #start(id: string, at: number, more: Partial<ReplicationOptions>): Promise<void> {
     const clock = new NodeClock(this.clock);
     const tally = new Tally();
     const rng = seededRng(10 + at);
@@ -98,7 +98,7 @@ export class SimulatedReplicas {
     const cluster = { name: 'tally', voters: VOTERS };
     const errors: string[] = [];
     const handler = { asyncError: ({ code }: GraftError) => void errors.push(code) };
-    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally };
+    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...more };
     const replica = await Replica.start<string, number, Tally>(options);
     const { disk } = storage;
     const started = { id, replica, tally, clock, disk, errors, isDiskFull: false, isDiskHanging: false };

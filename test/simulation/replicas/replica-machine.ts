@@ -30,6 +30,7 @@ export interface MachineSurroundings {
   readonly voters: readonly string[];
   readonly snapshotAfterBytes: number;
   readonly longestSyncMs: number;
+  readonly reads: 'lease' | 'quorum';
   /** The operations of all clients. */
   readonly history: RegisterOperation[];
   /** Hears of errors that a replica reports, and of operations that have succeeded. */
@@ -88,6 +89,7 @@ export class ReplicaMachine {
       clock,
       rng: this.#rng,
       timeoutMs: 3_000,
+      reads: this.#world.reads,
       snapshotAfterBytes: this.#world.snapshotAfterBytes,
       handler: { asyncError: ({ code, message }) => this.#world.tell({ error: `${this.id}: ${code} ${message}` }) },
     }).then(
@@ -122,6 +124,8 @@ export class ReplicaMachine {
     const clock = this.#life?.clock;
     if (isSuspended) clock?.suspend();
     else clock?.pause();
+    // A leader then wakes with a lease that seems to hold.
+    if (isSuspended && this.#world.reads === 'quorum') clock?.stepWall(-forMs);
     this.#world.clock.setTimer(forMs, () => clock?.resume());
   }
 

@@ -41,6 +41,8 @@ export interface ReplicaPlan {
   readonly longestSyncMs: number;
   readonly dropProbability: number;
   readonly reorder: boolean;
+  /** With `quorum`, no clock of a suspended machine shows that time has passed. */
+  readonly reads: 'lease' | 'quorum';
   readonly schedule: readonly ReplicaFault[];
 }
 
@@ -60,6 +62,7 @@ export function drawReplicaPlan(seed: number): ReplicaPlan {
     longestSyncMs: rng.next() < 0.5 ? 8 : 300,
     dropProbability,
     reorder: rng.next() < 0.5,
+    reads: seed % 4 === 0 ? 'quorum' : 'lease',
     schedule,
   };
 }
@@ -70,10 +73,11 @@ export function describeReplicaPlan({
   longestDelayMs,
   longestSyncMs,
   reorder,
+  reads,
 }: ReplicaPlan): string {
   const lost = `${(dropProbability * 100).toFixed(1)} % of the messages are lost`;
   const order = reorder ? 'in any order' : 'in order';
-  return `${voters.length} replicas; messages take up to ${longestDelayMs.toFixed(0)} ms, and come ${order}; ${lost}; a sync takes up to ${longestSyncMs} ms`;
+  return `${voters.length} replicas; messages take up to ${longestDelayMs.toFixed(0)} ms, and come ${order}; ${lost}; a sync takes up to ${longestSyncMs} ms; reads by ${reads}`;
 }
 
 export function describeReplicaSchedule(

@@ -63,6 +63,7 @@ export class ReplicaWorld {
     this.#network = network;
     const surroundings = {
       ...{ clock: this.#clock, network, voters, snapshotAfterBytes, longestSyncMs, history: this.#history },
+      reads: plan.reads,
       tell: (event: { readonly error: string } | { readonly returned: RegisterOperation | undefined }): void => {
         if ('returned' in event) this.#note(`a ${event.returned?.kind} returns`);
         else this.#hear(event.error);

@@ -4,13 +4,22 @@ import { GraftError } from '../../../protocol/errors.js';
 import type { NodeId } from '../../../protocol/names.js';
 import type { Rng } from '../../../protocol/random.js';
 import type { ElectionFacts } from '../../core/inputs.js';
-import type { Proposal, ReadAnswer, ReadRequest, Refusal, ReplicaMessage } from '../../core/messages.js';
+import type {
+  Proposal,
+  ReadAnswer,
+  ReadRequest,
+  ReadRound,
+  ReadRoundAnswer,
+  Refusal,
+  ReplicaMessage,
+} from '../../core/messages.js';
 import type { Replicator } from '../../core/replicator.js';
 import type { LogIndex } from '../../log/log-storage.js';
 import { encodeCommand } from '../../wire/messages.js';
 import type { AppliedCommand, CommandOutcome } from '../replicated-state.js';
 import { AppendedCommands } from './appended-commands.js';
 import { type Delivery, LeaderRequests } from './leader-requests.js';
+import { QuorumReads } from './quorum-reads.js';
 
 /** The functions that connect a {@link RequestRouter}. None of them may throw. */
 export interface RequestRouterPorts {
@@ -19,6 +28,8 @@ export interface RequestRouterPorts {
   readonly rng: Rng;
   /** The milliseconds after which a request is given up. */
   readonly timeoutMs: number;
+  /** True if the reads of this node do not trust the leader's lease. */
+  readonly readsByQuorum: boolean;
   /** Returns what the election says at this instant. */
   readonly election: () => ElectionFacts;
   /** Returns the node that leads, as far as this one knows. */
@@ -33,7 +44,7 @@ export interface RequestRouterPorts {
 }
 
 /** A message about a request, from another node. */
-export type RequestMessage = Proposal | Refusal | ReadRequest | ReadAnswer;
+export type RequestMessage = Proposal | Refusal | ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer;
 
 /**
  * Brings proposals and reads to the leader. They are answered at once if that is this node. While it leads, it also answers
@@ -44,11 +55,13 @@ export class RequestRouter<Result> {
   readonly #proposals: LeaderRequests<Proposal, CommandOutcome<Result>>;
   readonly #reads: LeaderRequests<ReadRequest, LogIndex>;
   readonly #appended = new AppendedCommands();
+  readonly #quorumReads: QuorumReads;
   #canServe = false;
 
   constructor(ports: RequestRouterPorts) {
     const { clock, rng, timeoutMs } = ports;
     this.#ports = ports;
+    this.#quorumReads = new QuorumReads(ports, (answer) => this.receive(answer));
     const shared = {
       origin: drawIncarnation(rng),
       timers: clock,
@@ -92,8 +105,8 @@ export class RequestRouter<Result> {
    * @throws GraftError as {@link LeaderRequests.ask}.
    */
   async readIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
-    const { id: from } = this.#ports;
-    return await this.#reads.ask((id) => ({ kind: 'readRequest', from, ...id }), signal);
+    const { id: from, readsByQuorum: byQuorum } = this.#ports;
+    return await this.#reads.ask((id) => ({ kind: 'readRequest', from, byQuorum, ...id }), signal);
   }
 
   /** Takes in that this node has applied a command, which may be one that it has proposed. */
@@ -119,9 +132,14 @@ export class RequestRouter<Result> {
       case 'readRequest': {
         const index = replicator()?.readIndex(election());
         const { from, origin, serial } = message;
-        if (index !== undefined) send(from, { kind: 'readAnswer', origin, serial, index });
+        if (message.byQuorum) this.#quorumReads.receive(message);
+        else if (index !== undefined) send(from, { kind: 'readAnswer', origin, serial, index });
         return;
       }
+      case 'readRound':
+      case 'readRoundAnswer':
+        this.#quorumReads.receive(message);
+        return;
       case 'readAnswer':
         this.#reads.settle(message, message.index);
         return;
@@ -181,7 +199,8 @@ export class RequestRouter<Result> {
     if (!facts.leads) return this.#sendToLeader(request);
     const index = replicator()?.readIndex(facts);
     if (index === undefined) return 'noLeader';
-    this.#reads.settle(request, index);
+    if (request.byQuorum) this.#quorumReads.receive(request);
+    else this.#reads.settle(request, index);
     return 'sent';
   }
 
