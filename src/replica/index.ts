@@ -9,6 +9,7 @@
  */
 
 export type { Channel, ChannelContext, ChannelDriver } from '../drivers/channel-driver.js';
+export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../drivers/peer-channel-driver.js';
 export type { RpcDriver } from '../drivers/rpc-driver.js';
 export type { Timings, TimingsName } from '../election/options.js';
 export type { ElectionNode, Waiting } from '../node/election-node.js';

@@ -1,8 +1,11 @@
 import { GraftError } from '../../protocol/errors.js';
 import type { Message } from '../../protocol/messages.js';
 import { describe, type NodeId } from '../../protocol/names.js';
+import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../peer-channel-driver.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
 import { decodeMessage } from '../wire/codec.js';
+import type { ChannelCounts } from './channel/channel-link.js';
+import { LONGEST_CHANNEL_PAYLOAD } from './channel/frames.js';
 import { CredentialWatch } from './credentials/credential-watch.js';
 import { Credentials } from './credentials/credentials.js';
 import { decodeJson } from './json-body.js';
@@ -26,6 +29,8 @@ export interface HttpTransportCounts {
   readonly rejected: Readonly<Partial<Record<Rejection, number>>>;
   /** The messages to each peer. Empty unless a node is served. */
   readonly peers: Readonly<Record<string, PeerCounts>>;
+  /** The messages of the replicated log to each peer. Absent unless a replica is served. */
+  readonly replicas?: Readonly<Record<string, ChannelCounts>>;
 }
 
 interface Opened {
@@ -39,11 +44,12 @@ interface Opened {
  *
  * It opens a server of its own, or {@link HttpRpcDriver.handler} is mounted into one of yours.
  */
-export class HttpRpcDriver implements RpcDriver {
+export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
   readonly #settings: HttpSettings;
   readonly #credentials: Credentials;
   readonly #rejections = new RejectionCounts();
   readonly #requestHandler: RequestHandler;
+  #receiver: PeerReceiver | undefined;
   #breakOff: AbortController | undefined;
   #opening: Promise<Opened> | undefined;
   #opened: Opened | undefined;
@@ -70,7 +76,9 @@ export class HttpRpcDriver implements RpcDriver {
 
   /** The messages that were sent and the requests that were refused, since the driver was made. */
   get counts(): HttpTransportCounts {
-    return { rejected: this.#rejections.all, peers: this.#opened?.session.peers ?? {} };
+    const session = this.#opened?.session;
+    const counts = { rejected: this.#rejections.all, peers: session?.peers ?? {} };
+    return this.#receiver === undefined ? counts : { ...counts, replicas: session?.channels ?? {} };
   }
 
   /**
@@ -98,7 +106,7 @@ export class HttpRpcDriver implements RpcDriver {
       this.#opening = undefined;
       throw error;
     }
-    this.#requestHandler.open({ context, transport: () => this.counts });
+    this.#requestHandler.open({ context, transport: () => this.counts, receiver: () => this.#receiver });
   }
 
   broadcast(message: Message): void {
@@ -107,6 +115,23 @@ export class HttpRpcDriver implements RpcDriver {
 
   send(to: NodeId, message: Message): void {
     this.#opened?.session.send(to, message);
+  }
+
+  /** {@inheritDoc PeerChannelDriver.openPeerChannel} A message has 1 MiB at most. */
+  openPeerChannel(receive: PeerReceiver): PeerChannel {
+    if (this.#receiver !== undefined) {
+      throw new GraftError('DRIVER_IN_USE', 'this HttpRpcDriver serves a replica: give each replica its own driver');
+    }
+    this.#receiver = receive;
+    return {
+      longestPayload: LONGEST_CHANNEL_PAYLOAD,
+      send: (to, payload) => {
+        if (this.#receiver === receive) this.#opened?.session.sendOnChannel(to, payload);
+      },
+      close: async () => {
+        if (this.#receiver === receive) this.#receiver = undefined;
+      },
+    };
   }
 
   warmUp(message: Message): void {

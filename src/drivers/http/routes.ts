@@ -21,12 +21,14 @@ export type PublicQuestion = 'id' | 'status' | 'stepdown';
 /** The purpose of a route, and its method. */
 export type Route =
   | { readonly method: 'POST'; readonly kind: MessageKind }
+  | { readonly method: 'POST'; readonly isChannel: true }
   | { readonly method: 'GET' | 'POST'; readonly inquiry: PublicQuestion };
 
 const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ...(Object.keys(MESSAGE_ROUTES) as MessageKind[])
     .filter((kind) => kind !== 'presence')
     .map((kind) => [MESSAGE_ROUTES[kind], { method: 'POST', kind }] as const),
+  ['replica', { method: 'POST', isChannel: true }],
   ['id', { method: 'GET', inquiry: 'id' }],
   ['status', { method: 'GET', inquiry: 'status' }],
   ['stepdown', { method: 'POST', inquiry: 'stepdown' }],
@@ -39,6 +41,9 @@ export function pathOf(kind: MessageKind): string {
 
 /** The path that tells which node answers there. */
 export const ID_PATH = '/id';
+
+/** The path for the messages between replicas. */
+export const CHANNEL_PATH = '/replica';
 
 export function routeOf(name: string): Route | undefined {
   return ROUTES.get(name);

@@ -1,4 +1,5 @@
 import type { ChannelDriver } from '../../drivers/channel-driver.js';
+import type { PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
 import type { RpcDriver } from '../../drivers/rpc-driver.js';
 import { CLUSTER_GROUP, parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../../election/options.js';
 import type { Handler } from '../../node/events/handlers/handler.js';
@@ -20,8 +21,8 @@ export interface ReplicationOptions {
   readonly cluster: { readonly name: string; readonly voters: readonly string[] };
   /** The id of this replica: one of `cluster.voters`. */
   readonly id: string;
-  /** Carries the messages: a `NatsRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one replica. */
-  readonly rpc: RpcDriver & ChannelDriver;
+  /** Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one replica. */
+  readonly rpc: RpcDriver & (ChannelDriver | PeerChannelDriver);
   /**
    * The directory for log and votes. It is made if it is missing, but its parent must exist. It has to survive restarts,
    * and each replica has its own.
@@ -132,8 +133,9 @@ export function parseReplicaOptions<Command, Result>(
   if (missing !== undefined) {
     throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
   }
-  if (typeof rpc?.openChannel !== 'function') {
-    const text = 'rpc has no openChannel(): a replicated log needs a driver that has it, such as a NatsRpcDriver';
+  if (!['openChannel', 'openPeerChannel'].some((method) => typeof Object(rpc)[method] === 'function')) {
+    const text =
+      'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver or an HttpRpcDriver';
     throw new GraftError('MISSING_DRIVER', text);
   }
   if (priority === 0) {

@@ -1,13 +1,15 @@
-import type { Channel, ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
+import type { ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
+import type { PeerChannel, PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { ClusterName, NodeId } from '../../protocol/names.js';
 import type { AppendRequest, ReplicaMessage } from '../core/messages.js';
 import type { LogIndex } from '../log/log-storage.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../wire/messages.js';
+import { encodeReplicaMessage } from '../wire/messages.js';
+import { openPeerChannel } from './open-peer-channel.js';
 
 /** The arguments of {@link ReplicaChannel.open}. */
 export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
-  readonly driver: ChannelDriver;
+  readonly driver: ChannelDriver | PeerChannelDriver;
   readonly cluster: ClusterName;
   /** Takes a message of another node. Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
@@ -19,33 +21,19 @@ const ENVELOPE_BYTES = 1_024;
 
 /** Carries the messages between replicas. They go beside those of the election, each to one node. */
 export class ReplicaChannel {
-  readonly #channel: Channel;
+  readonly #channel: PeerChannel;
   readonly #start: ReplicaChannelStart;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
 
-  private constructor(channel: Channel, start: ReplicaChannelStart) {
+  private constructor(channel: PeerChannel, start: ReplicaChannelStart) {
     this.#channel = channel;
     this.#start = start;
   }
 
   /** Resolves when messages of others will arrive. Rejects as `ChannelDriver.openChannel` does. */
   static async open(start: ReplicaChannelStart): Promise<ReplicaChannel> {
-    const { driver, cluster, id, receive, report, ended, signal } = start;
-    const take = (_subject: string, payload: Uint8Array): void => {
-      try {
-        receive(decodeReplicaMessage(payload));
-      } catch (cause) {
-        const text = 'a message of another replica could not be handled';
-        report(cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause }));
-      }
-    };
-    const subjects = [subjectOf(cluster, id)];
-    const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
-    return new ReplicaChannel(
-      await driver.openChannel({ id, subjects, receive: take, report, ended, permissions }, signal),
-      start,
-    );
+    return new ReplicaChannel(await openPeerChannel(start), start);
   }
 
   /** The most bytes that a command can have, or a part of a snapshot, so that it fits into one message. */
@@ -57,7 +45,7 @@ export class ReplicaChannel {
     const payload = encodeReplicaMessage(message);
     const isTooLong = payload.length > (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY);
     if (isTooLong && message.kind === 'appendRequest') this.#sendHalves(to, message);
-    else this.#channel.publish(subjectOf(this.#start.cluster, to), payload);
+    else this.#channel.send(to, payload);
   }
 
   close(): Promise<void> {
@@ -89,9 +77,4 @@ export class ReplicaChannel {
     const text = `entry ${index} is longer than a message over the NATS server of replica ${id}, so nobody gets it from there`;
     report(new GraftError('COMMAND_TOO_LARGE', `${text}: give all servers the same max_payload, the greatest one`));
   }
-}
-
-/** Returns the subject on which a replica listens. All subjects of a cluster begin alike, so one permission covers them. */
-function subjectOf(cluster: ClusterName, id: NodeId): string {
-  return `graft.${cluster}.${id}.replica`;
 }

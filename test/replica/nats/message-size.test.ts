@@ -28,7 +28,7 @@ test('a command fits exactly up to the limit of a server that takes 64 KiB', asy
     expect(await replica.propose(new Uint8Array(longest))).toBe(longest);
     await expect(replica.propose(new Uint8Array(longest + 1))).rejects.toMatchObject({
       code: 'COMMAND_TOO_LARGE',
-      message: `the command of ${longest + 1} bytes does not fit into a message, which has room for ${longest} bytes: split it, or raise max_payload on all NATS servers`,
+      message: `the command of ${longest + 1} bytes does not fit into a message, which has room for ${longest} bytes: split it, or over NATS raise max_payload on all servers`,
     });
   }
   // Together these do not fit into a message. They reach a follower that was away, all of them.

@@ -33,7 +33,7 @@ const LINGER_MS = 1_000;
  * Milliseconds until an idle connection is closed. Peers send something every second, so it is one that was forgotten.
  */
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
-/** A peer has one connection, or two for a moment. The other connections are for people. */
+/** A peer has one connection, or two for a moment, and a replica has one more. The other connections are for people. */
 const CONNECTIONS_PER_PEER = 4;
 const CONNECTIONS_FOR_PEOPLE = 64;
 /** The hosts that listen on every interface, and so on a node's own address too. */

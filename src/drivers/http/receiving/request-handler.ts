@@ -5,8 +5,10 @@ import type { Message, MessageKind } from '../../../protocol/messages.js';
 import { describe, isNodeId } from '../../../protocol/names.js';
 import { answerStatus, answerStepDown } from '../../control/answer.js';
 import { decodeQuestion, MAX_QUESTION_BYTES } from '../../control/question.js';
+import type { PeerReceiver } from '../../peer-channel-driver.js';
 import type { DriverContext } from '../../rpc-driver.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/codec.js';
+import { channelPayloads, LONGEST_CHANNEL_BODY, MOST_CHANNEL_FRAMES } from '../channel/frames.js';
 import type { Credentials } from '../credentials/credentials.js';
 import { CLUSTER_HEADER, FROM_HEADER, JSON_TYPE, PROTOBUF_TYPE, TO_HEADER } from '../headers.js';
 import { decodeJson, MAX_JSON_BYTES } from '../json-body.js';
@@ -40,6 +42,8 @@ export interface Served {
   readonly context: DriverContext;
   /** Returns the driver's counts for `GET /status`. */
   readonly transport: () => object;
+  /** Returns the receiver of the messages between replicas, if the node belongs to one. */
+  readonly receiver: () => PeerReceiver | undefined;
 }
 
 /** Answers every request, and counts those that it refuses. Nothing that arrives makes it throw. */
@@ -108,6 +112,9 @@ export class RequestHandler {
       this.#checkSite(route, request, served.context);
     if (refusal !== undefined || route === undefined) {
       if (refusal !== undefined) this.#refuse(response, refusal);
+    } else if ('isChannel' in route) {
+      // Counted apart, so that long bodies on a slow link never leave a heartbeat without a place.
+      await this.#withinOpenLimit(request, response, () => this.#takeFrames(served, { request, response }), 'replica');
     } else if ('inquiry' in route) {
       await this.#withinOpenLimit(request, response, () =>
         this.#answerInquiry(route.inquiry, served, { request, response }),
@@ -127,9 +134,10 @@ export class RequestHandler {
     request: IncomingMessage,
     response: ServerResponse,
     serve: () => Promise<void>,
+    kind: 'election' | 'replica' = 'election',
   ): Promise<void> {
-    // Senders have been checked before, so there is at most one entry for each peer, and one for people.
-    const sender = String(request.headers[FROM_HEADER] ?? '');
+    // Senders have been checked before, so each kind has at most one entry for each peer, and one for people.
+    const sender = `${kind} ${request.headers[FROM_HEADER] ?? ''}`;
     const openBefore = this.#open.get(sender) ?? 0;
     if (openBefore >= MAX_OPEN_PER_SENDER) {
       this.#refuse(response, { rejection: 'tooManyAtOnce', message: `${openBefore} requests of this sender are open` });
@@ -239,6 +247,31 @@ export class RequestHandler {
     } else {
       context.receive(message);
       answerTaken(response);
+    }
+  }
+
+  /** Takes the messages of another replica. Its right to the name in the header has been checked. */
+  async #takeFrames({ context, receiver }: Served, { request, response }: Exchange): Promise<void> {
+    const from = request.headers[FROM_HEADER];
+    if (!isNodeId(from)) {
+      this.#refuse(response, forgedId(from));
+      return;
+    }
+    const bytes = await this.#bodyOf({ request, response }, LONGEST_CHANNEL_BODY);
+    if (bytes === undefined) return;
+    const payloads = channelPayloads(bytes);
+    const receive = receiver();
+    if (this.#served === undefined) {
+      this.#refuse(response, NOT_SERVING);
+    } else if (receive === undefined) {
+      this.#refuse(response, { rejection: 'unknownRoute', message: `node ${context.id} is no replica` });
+    } else if (payloads === undefined) {
+      const message = `the body from ${from} is no list of up to ${MOST_CHANNEL_FRAMES} messages, each after its length`;
+      context.report(new GraftError('MALFORMED_MESSAGE', message));
+      this.#refuse(response, { rejection: 'malformed', message });
+    } else {
+      answerTaken(response);
+      for (const payload of payloads) receive(from, payload);
     }
   }
 

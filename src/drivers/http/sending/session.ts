@@ -1,8 +1,10 @@
 import { GraftError } from '../../../protocol/errors.js';
+import { LONGEST_TIMER_MS } from '../../../protocol/instants.js';
 import type { Message } from '../../../protocol/messages.js';
 import { describe, type NodeId } from '../../../protocol/names.js';
 import type { DriverContext } from '../../rpc-driver.js';
 import { TimeLimit } from '../../time-limit.js';
+import { type ChannelCounts, ChannelLink } from '../channel/channel-link.js';
 import { toPeerNamed } from '../credentials/certificate-names.js';
 import { authorization, type Credentials } from '../credentials/credentials.js';
 import { certificateNameOf } from '../credentials/options.js';
@@ -28,26 +30,25 @@ export interface HttpSessionStart {
 
 /** Sends one node's messages to all peers, from start to close. */
 export class HttpSession {
+  readonly #start: HttpSessionStart;
   readonly #settings: HttpSettings;
   readonly #context: DriverContext;
   readonly #links: ReadonlyMap<NodeId, PeerLink>;
+  /** The links for the messages of a replica. Each is made when it is first needed. */
+  readonly #channelLinks = new Map<NodeId, ChannelLink>();
   readonly #unknown = new Set<string>();
   #look: TimeLimit | undefined;
   #isClosed = false;
 
   constructor(start: HttpSessionStart) {
-    const { settings, context, undici, credentials, requestTimeoutMs } = start;
+    const { settings, context, requestTimeoutMs } = start;
+    this.#start = start;
     this.#settings = settings;
     this.#context = context;
-    const headers = { [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id };
     const linkTo = (id: NodeId, address: URL): PeerLink =>
       new PeerLink({
-        id,
-        base: new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address),
-        pool: new undici.Pool(address.origin, poolOptions(connectTo(id, start))),
-        headers: () => ({ ...headers, [TO_HEADER]: id, ...authorization(credentials) }),
+        ...this.#wayTo(id, address, CONNECTIONS),
         requestTimeoutMs,
-        report: (error) => this.#report(error),
         gone: () => !this.#isClosed && context.peerGone?.(id),
       });
     this.#links = new Map([...settings.peers].map(([id, address]) => [id, linkTo(id, address)] as const));
@@ -59,6 +60,11 @@ export class HttpSession {
     return Object.fromEntries([...this.#others()].map(([id, link]) => [id, link.counts]));
   }
 
+  /** The counts of every peer that a replica has sent to. */
+  get channels(): Readonly<Record<string, ChannelCounts>> {
+    return Object.fromEntries([...this.#channelLinks].map(([id, link]) => [id, link.counts]));
+  }
+
   broadcast(message: Message): void {
     const encoded = encodeForPost(message, this.#settings.body);
     for (const [, link] of this.#others()) link.send(encoded);
@@ -66,9 +72,42 @@ export class HttpSession {
 
   send(to: NodeId, message: Message): void {
     const link = this.#links.get(to);
-    if (link !== undefined) {
-      link.send(encodeForPost(message, this.#settings.body));
-    } else if (!this.#unknown.has(to) && this.#unknown.size < this.#links.size) {
+    if (link === undefined) this.#reportUnknown(to);
+    else link.send(encodeForPost(message, this.#settings.body));
+  }
+
+  /** Sends a message of a replica. */
+  sendOnChannel(to: NodeId, payload: Uint8Array): void {
+    const link = this.#channelLinks.get(to) ?? this.#addChannelLink(to);
+    if (link === undefined) this.#reportUnknown(to);
+    else link.send(payload);
+  }
+
+  #addChannelLink(to: NodeId): ChannelLink | undefined {
+    const { peers, connectTimeoutMs, bodyTimeoutMs } = this.#settings;
+    const address = peers.get(to);
+    if (address === undefined) return undefined;
+    const limitMs = Math.min(LONGEST_TIMER_MS, connectTimeoutMs + bodyTimeoutMs);
+    const link = new ChannelLink({ ...this.#wayTo(to, address, 1), limitMs });
+    this.#channelLinks.set(to, link);
+    return link;
+  }
+
+  /** Returns what a link of either kind needs: the address, connections of its own, and the credentials. */
+  #wayTo(id: NodeId, address: URL, connections: number) {
+    const { settings, context, undici, credentials } = this.#start;
+    const headers = { [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id, [TO_HEADER]: id };
+    return {
+      id,
+      base: new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address),
+      pool: new undici.Pool(address.origin, poolOptions(connectTo(id, this.#start), connections)),
+      headers: () => ({ ...headers, ...authorization(credentials) }),
+      report: (error: GraftError) => this.#report(error),
+    };
+  }
+
+  #reportUnknown(to: NodeId): void {
+    if (!this.#unknown.has(to) && this.#unknown.size < this.#links.size) {
       // Reported once for each id, and for a limited number of them: ids from the wire are without number.
       this.#unknown.add(to);
       this.#report(
@@ -84,7 +123,7 @@ export class HttpSession {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#look?.end();
-    await Promise.all([...this.#links.values()].map((link) => link.close()));
+    await Promise.all([...this.#links.values(), ...this.#channelLinks.values()].map((link) => link.close()));
   }
 
   *#others(): Iterable<readonly [NodeId, PeerLink]> {
@@ -113,10 +152,10 @@ function connectTo(id: NodeId, { settings, undici, credentials }: HttpSessionSta
     undici.buildConnector({ ...toPeer, secureContext: credentials.current.tls?.context })(...args);
 }
 
-function poolOptions(connect: object) {
+function poolOptions(connect: object, connections: number) {
   return {
     connect,
-    connections: CONNECTIONS,
+    connections,
     pipelining: 1,
     // Each request has its own limits, which are shorter and cover all of it.
     headersTimeout: 0,

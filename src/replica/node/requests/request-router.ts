@@ -219,5 +219,5 @@ function busy(): GraftError {
 
 function tooLarge(what: string, longest: number): GraftError {
   const text = `${what} does not fit into a message, which has room for ${longest} bytes`;
-  return new GraftError('COMMAND_TOO_LARGE', `${text}: split it, or raise max_payload on all NATS servers`);
+  return new GraftError('COMMAND_TOO_LARGE', `${text}: split it, or over NATS raise max_payload on all servers`);
 }

@@ -1,0 +1,54 @@
+import type { PeerChannel } from '../../drivers/peer-channel-driver.js';
+import { GraftError } from '../../protocol/errors.js';
+import type { ClusterName, NodeId } from '../../protocol/names.js';
+import type { ReplicaMessage } from '../core/messages.js';
+import { decodeReplicaMessage } from '../wire/messages.js';
+import type { ReplicaChannelStart } from './replica-channel.js';
+
+/** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
+export async function openPeerChannel(start: ReplicaChannelStart): Promise<PeerChannel> {
+  const { driver, cluster, id, report, ended, signal } = start;
+  const take = (from: NodeId | undefined, payload: Uint8Array): void => {
+    try {
+      const message = decodeReplicaMessage(payload);
+      if (from !== undefined) checkSender(message, from);
+      start.receive(message);
+    } catch (cause) {
+      const text = 'a message of another replica could not be handled';
+      report(cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause }));
+    }
+  };
+  if ('openPeerChannel' in driver) return driver.openPeerChannel(take);
+  const subjects = [subjectOf(cluster, id)];
+  const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
+  const receive = (_subject: string, payload: Uint8Array): void => take(undefined, payload);
+  const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
+  return {
+    get longestPayload() {
+      return channel.longestPayload;
+    },
+    send: (to, payload) => channel.publish(subjectOf(cluster, to), payload),
+    close: () => channel.close(),
+  };
+}
+
+/** Refuses a message in the name of another replica. Otherwise one certificate could acknowledge for a majority. */
+function checkSender(message: ReplicaMessage, from: NodeId): void {
+  const named = senderNamedIn(message) ?? from;
+  if (named === from) return;
+  throw new GraftError(
+    'MALFORMED_MESSAGE',
+    `replica ${from} has sent a message (${message.kind}) in the name of ${named}`,
+  );
+}
+
+function senderNamedIn(message: ReplicaMessage): NodeId | undefined {
+  if ('leader' in message) return message.leader;
+  if ('voter' in message) return message.voter;
+  return 'from' in message ? message.from : undefined;
+}
+
+/** Returns the subject on which a replica listens. All subjects of a cluster begin alike, so one permission covers them. */
+function subjectOf(cluster: ClusterName, id: NodeId): string {
+  return `graft.${cluster}.${id}.replica`;
+}
