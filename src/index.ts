@@ -22,6 +22,7 @@ export { GraftError, type GraftErrorCode } from './protocol/errors.js';
 export type { Incarnation, Term } from './protocol/messages.js';
 export type { NodeId } from './protocol/names.js';
 export type { Rng } from './protocol/random.js';
+export type { ReplicaStatus } from './protocol/replica-status.js';
 export type { ChangeReason, State } from './protocol/roles.js';
 export type { VoteRefusal } from './protocol/vote-refusal.js';
 export type { WorkState } from './protocol/work-state.js';

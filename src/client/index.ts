@@ -5,6 +5,7 @@
 
 export type { NodeReport } from '../drivers/control/node-report.js';
 export type { Timings } from '../election/options.js';
+export type { ReplicaStatus } from '../protocol/replica-status.js';
 export type { State } from '../protocol/roles.js';
 export type { RecommendedTimings, TimingsAdvice, TimingsReason, TimingsVerdict } from '../timings/advise-timings.js';
 export type { Measured, Spread } from '../timings/measured.js';

@@ -10,6 +10,7 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...unlisted(nodes, voters),
     ...otherTimings(nodes),
     ...withoutWork(nodes),
+    ...notCounting(nodes),
   ];
 }
 
@@ -81,6 +82,16 @@ function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
     if (work === 'failed') return [`${id} does not stand for election, since its work has failed: see its log`];
     return [];
   });
+}
+
+/** Finds replicas that answer, and are of no use for a majority (rule 22, lost disk). */
+function notCounting(nodes: readonly NodeReport[]): readonly string[] {
+  return nodes
+    .filter(({ replica }) => replica?.counts === false)
+    .map(
+      ({ id }) =>
+        `${id} does not count yet: its directory is new, or cannot be written; keep all other replicas running`,
+    );
 }
 
 function listed(voters: readonly NodeId[] | undefined): string {

@@ -68,7 +68,10 @@ function readAtScrape(maker: MetricMaker, statuses: () => readonly NodeStatus[])
   for (const { name, help, read } of READINGS) {
     maker.gauge({ name, help }, (gauge) => {
       gauge.reset();
-      for (const status of statuses()) gauge.set(labelsOf(status), read(status));
+      for (const status of statuses()) {
+        const value = read(status);
+        if (value !== undefined) gauge.set(labelsOf(status), value);
+      }
     });
   }
   for (const { name, help, label, values, read } of ALTERNATIVES) {

@@ -7,7 +7,8 @@ import { WORK_STATES } from '../protocol/work-state.js';
 export interface MetricReading {
   readonly name: string;
   readonly help: string;
-  readonly read: (status: NodeStatus) => number;
+  /** Returns undefined for a node that has no such value. */
+  readonly read: (status: NodeStatus) => number | undefined;
 }
 
 /**
@@ -108,6 +109,26 @@ export const READINGS: readonly MetricReading[] = [
     name: 'graft_recommended_election_timeout_min_seconds',
     help: 'electionTimeoutMinMs, as this node recommends it by what it has measured; 0 while that is too little.',
     read: ({ tuning }) => (tuning.recommended?.electionTimeoutMinMs ?? 0) / 1000,
+  },
+  {
+    name: 'graft_replica_counts',
+    help: '1 while this replica votes and its copy counts; 0 with a new directory, or one that cannot be written.',
+    read: ({ replica }) => replica && Number(replica.counts),
+  },
+  {
+    name: 'graft_replica_last_index',
+    help: 'The last entry in the log of this replica.',
+    read: ({ replica }) => replica?.lastIndex,
+  },
+  {
+    name: 'graft_replica_commit_index',
+    help: 'The last entry that this replica knows to be committed.',
+    read: ({ replica }) => replica?.commitIndex,
+  },
+  {
+    name: 'graft_replica_applied_index',
+    help: 'The last entry that this replica has applied.',
+    read: ({ replica }) => replica?.appliedIndex,
   },
 ];
 

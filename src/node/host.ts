@@ -1,6 +1,7 @@
 import type { Elector } from '../election/elector.js';
 import type { Settings } from '../election/options.js';
 import type { GraftError } from '../protocol/errors.js';
+import type { ReplicaStatus } from '../protocol/replica-status.js';
 import type { WorkState } from '../protocol/work-state.js';
 import type { EventLoopDelay } from './health/event-loop-delay.js';
 import type { Node } from './node.js';
@@ -30,6 +31,8 @@ export interface HostedNode {
   readonly setNeeded: (isNeeded: boolean) => void;
   /** Notes the state of the work under `lead()`, which runs in that thread. Resolves when the node has acted on it. */
   readonly noteWork: (work: WorkState) => Promise<void>;
+  /** Adds the state of a replicated log to the status of this node. */
+  readonly showReplica: (status: () => ReplicaStatus) => void;
   /** Reports an error as if it were the node's own. */
   readonly report: (error: GraftError) => void;
 }

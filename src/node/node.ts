@@ -8,6 +8,7 @@ import { causeText } from '../protocol/cause.js';
 import { GraftError } from '../protocol/errors.js';
 import type { Message, ProcessLocation, Term } from '../protocol/messages.js';
 import { type NodeId, parseNodeId } from '../protocol/names.js';
+import type { ReplicaStatus } from '../protocol/replica-status.js';
 import type { State } from '../protocol/roles.js';
 import type { DurableState } from '../storage/term-log.js';
 import type { ElectionNode, TransferOptions, Waiting } from './election-node.js';
@@ -72,6 +73,7 @@ export class Node implements ElectionNode {
   readonly #leaderWatch: LeaderWatch;
   readonly #warmUps: WarmUpSchedule | undefined;
   #listening = false;
+  #replicaStatus: (() => ReplicaStatus) | undefined;
   #closing: Promise<void> | undefined;
 
   /**
@@ -210,6 +212,9 @@ export class Node implements ElectionNode {
       setHostAlive: (isAlive) => this.#eligibility.setHostAlive(isAlive),
       setNeeded: (isNeeded) => this.#eligibility.setNeeded(isNeeded),
       noteWork: (work) => this.#eligibility.noteWork(work),
+      showReplica: (status) => {
+        this.#replicaStatus = status;
+      },
       report: (error) => this.#notifier.report(error),
     };
   }
@@ -307,13 +312,14 @@ export class Node implements ElectionNode {
     const { measured } = this.#measurements;
     const { work } = this.#eligibility;
     const { errorCounts: errors } = this.#notifier;
-    return this.#view.status(this.#loop.now(), {
+    const status = this.#view.status(this.#loop.now(), {
       work,
       errors,
       delay: this.#delay,
       measured,
       location: this.#location,
     });
+    return this.#replicaStatus === undefined ? status : { ...status, replica: this.#replicaStatus() };
   }
 
   // ---------------------------------------------------------------- actions

@@ -19,6 +19,7 @@ export type { LeadOptions } from '../node/work/lead-options.js';
 export type { Leadership, Work } from '../node/work/leader-task.js';
 export { GraftError, type GraftErrorCode } from '../protocol/errors.js';
 export type { ClusterName, NodeId } from '../protocol/names.js';
+export type { ReplicaStatus } from '../protocol/replica-status.js';
 export type {
   HardState,
   LogEntry,

@@ -19,17 +19,20 @@ const HEADINGS: readonly string[] = [
   'round trip',
 ];
 
+const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied'];
+
 /** The status of a cluster, in lines for people. */
 export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
   const { cluster, leader, term, nodes, missing, missingCount, troubles } = status;
   const head =
     leader === undefined ? terminal.paint('red', 'nobody leads') : terminal.paint('green', `${leader} leads`);
+  const headings = nodes.some(({ replica }) => replica !== undefined) ? [...HEADINGS, ...REPLICA_HEADINGS] : HEADINGS;
   const unnamed = missingCount - missing.length;
   return [
     `${terminal.paint('bold', cluster)}: ${head}, term ${term}`,
     '',
     ...table([
-      HEADINGS.map((heading) => terminal.paint('dim', heading)),
+      headings.map((heading) => terminal.paint('dim', heading)),
       ...nodes.map((node) => row(node, terminal)),
       ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
     ]),
@@ -55,5 +58,12 @@ function row(node: NodeReport, terminal: Terminal): readonly string[] {
     version,
     elapsed(uptimeMs),
     brief(roundTripMs),
+    ...replicaCells(node, terminal),
   ];
+}
+
+function replicaCells({ replica }: NodeReport, terminal: Terminal): readonly string[] {
+  if (replica === undefined) return [];
+  const { counts, commitIndex, appliedIndex } = replica;
+  return [counts ? 'yes' : terminal.paint('red', 'no'), String(commitIndex), String(appliedIndex)];
 }

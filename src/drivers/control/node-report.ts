@@ -1,5 +1,6 @@
 import type { Timings } from '../../election/options.js';
 import { type ClusterName, isNodeId, type NodeId } from '../../protocol/names.js';
+import type { ReplicaStatus } from '../../protocol/replica-status.js';
 import type { State } from '../../protocol/roles.js';
 import { WORK_STATES, type WorkState } from '../../protocol/work-state.js';
 import type { Measured } from '../../timings/measured.js';
@@ -37,6 +38,8 @@ export interface NodeReport {
   /** The node's timings and measurements; `undefined` if its version does not tell. */
   readonly timings: Timings | undefined;
   readonly measured: Measured | undefined;
+  /** The state of its replicated log. Absent unless the node belongs to a replica. */
+  readonly replica?: ReplicaStatus;
   /** The number of times that each error has occurred, by code. */
   readonly errors: Readonly<Record<string, number>>;
   /** Milliseconds from the question to the answer, by the asker's clock. */
@@ -130,12 +133,19 @@ function readReport(fields: Fields, roundTripMs: number): NodeReport | undefined
       errors: readErrors(fields.get('errors')),
       roundTripMs,
     },
+    ...readReplica(fields.get('replica')),
   };
 }
 
 /** Returns `undefined` for a state that only a newer version knows, since it cannot be shown. */
 function readWork(value: unknown): WorkState | undefined {
   return WORK_STATES.find((state) => state === value);
+}
+
+function readReplica(value: unknown): Pick<NodeReport, 'replica'> {
+  const { counts, lastIndex, commitIndex, appliedIndex }: Readonly<Record<string, unknown>> = Object(value);
+  if (!isFlag(counts) || !isCount(lastIndex) || !isCount(commitIndex) || !isCount(appliedIndex)) return {};
+  return { replica: { counts, lastIndex, commitIndex, appliedIndex } };
 }
 
 function readHost(value: unknown): string | undefined {

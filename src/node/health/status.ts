@@ -2,6 +2,7 @@ import type { Timings } from '../../election/options.js';
 import type { GraftErrorCode } from '../../protocol/errors.js';
 import type { Incarnation, Term } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
+import type { ReplicaStatus } from '../../protocol/replica-status.js';
 import type { State } from '../../protocol/roles.js';
 import type { WorkState } from '../../protocol/work-state.js';
 import type { TimingsAdvice } from '../../timings/advise-timings.js';
@@ -56,6 +57,8 @@ export interface NodeStatus {
   readonly measured: Measured;
   /** The verdict on `timings` after these measurements. `adviseTimings(measured, timings)` also gives the reasons. */
   readonly tuning: Pick<TimingsAdvice, 'verdict' | 'recommended'>;
+  /** The state of the replicated log. Absent unless this node is the election of a replica. */
+  readonly replica?: ReplicaStatus;
   /** The number of errors of each code. */
   readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
 }

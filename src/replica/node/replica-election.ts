@@ -3,6 +3,7 @@ import { Node } from '../../node/node.js';
 import { type NodeOptions, parseNodeOptions } from '../../node/options.js';
 import type { GraftError } from '../../protocol/errors.js';
 import { isNodeId } from '../../protocol/names.js';
+import type { ReplicaStatus } from '../../protocol/replica-status.js';
 import type { TermLog } from '../../storage/term-log.js';
 import type { ElectionFacts } from '../core/inputs.js';
 import { decodeCandidate, encodeCandidate } from '../core/position.js';
@@ -15,6 +16,8 @@ export interface ReplicaElectionPorts {
   readonly log: TermLog;
   /** Returns the rules for the log; undefined while that is closed after a failure. */
   readonly replicator: () => Replicator | undefined;
+  /** Returns the last entry that this replica has applied. */
+  readonly applied: () => number;
   /** The node has begun or ceased to lead, or follows another one. */
   readonly changed: () => void;
   readonly leaderChanged: () => void;
@@ -62,6 +65,7 @@ export class ReplicaElection {
   /** Joins the election. The log has to be open. Rejects as `Node.start` does. */
   async start(): Promise<void> {
     this.#hosted = await Node.startInside(this.#options);
+    this.#hosted.showReplica(() => this.#status());
     this.#hosted.node.on('leaderChange', () => this.#ports.leaderChanged());
     for (const error of this.#early.values()) this.#hosted.report(error);
     this.#early.clear();
@@ -113,6 +117,17 @@ export class ReplicaElection {
   /** Hands leadership over if this node leads, and leaves. */
   async close(): Promise<void> {
     await this.#hosted?.node.close();
+  }
+
+  #status(): ReplicaStatus {
+    const replicator = this.#ports.replicator();
+    const appliedIndex = this.#ports.applied();
+    return {
+      counts: replicator?.isSeated === true,
+      lastIndex: replicator?.position.index ?? appliedIndex,
+      commitIndex: replicator?.commitIndex ?? appliedIndex,
+      appliedIndex,
+    };
   }
 
   /** Decides about a vote by the candidate's log, and by the directories that count for it. */

@@ -93,6 +93,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     });
     this.#election = new ReplicaElection(settings, {
       log: this.#replication.termLog,
+      applied: () => this.#replication.applied,
       replicator,
       changed: () => this.#replication.electionChanged(),
       leaderChanged: () => this.#requests.leaderChanged(),

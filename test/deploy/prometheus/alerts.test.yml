@@ -2,6 +2,7 @@
 rule_files:
   - ../../../deploy/prometheus/alerts.yml
   - ../../../deploy/prometheus/pool-alerts.yml
+  - ../../../deploy/prometheus/replica-alerts.yml
 evaluation_interval: 15s
 tests:
   - name: nobody leads
@@ -274,3 +275,49 @@ tests:
       - expr: count by (member) (ALERTS{alertname="GraftPoolWorkFails",alertstate="firing"})
         eval_time: 7m
         exp_samples: [{ labels: '{member="m1"}', value: 1 }]
+
+  - name: a replica of three has lost its disk, and one of five
+    interval: 15s
+    input_series:
+      - { series: 'graft_voters{cluster="three",id="a"}', values: '3x40' }
+      - { series: 'graft_replica_counts{cluster="three",id="a"}', values: '1x40' }
+      - { series: 'graft_replica_counts{cluster="three",id="b"}', values: '1x40' }
+      - { series: 'graft_replica_counts{cluster="three",id="c"}', values: '0x40' }
+      - { series: 'graft_voters{cluster="five",id="a"}', values: '5x40' }
+      - { series: 'graft_replica_counts{cluster="five",id="a"}', values: '1x40' }
+      - { series: 'graft_replica_counts{cluster="five",id="b"}', values: '1x40' }
+      - { series: 'graft_replica_counts{cluster="five",id="c"}', values: '0x40' }
+      - { series: 'graft_replica_counts{cluster="five",id="d"}', values: '1x40' }
+      - { series: 'graft_replica_counts{cluster="five",id="e"}', values: '1x40' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftReplicaDoesNotCount",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{id="c"}', value: 2 }]
+      - expr: count by (cluster) (ALERTS{alertname="GraftReplicasOneLossFromOutage",alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{cluster="three"}', value: 1 }]
+
+  - name: one replica stands still, and another one is always a moment behind
+    interval: 15s
+    input_series:
+      - { series: 'graft_replica_commit_index{cluster="x",id="a"}', values: '100+100x40' }
+      - { series: 'graft_replica_applied_index{cluster="x",id="b"}', values: '0+100x40' }
+      - { series: 'graft_replica_applied_index{cluster="x",id="c"}', values: '100x40' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftReplicaBehind",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{ labels: '{id="c"}', value: 1 }]
+
+  - name: one leader commits nothing, and another one always has entries under way
+    interval: 15s
+    input_series:
+      - { series: 'graft_is_leader{cluster="stuck",id="a"}', values: '1x40' }
+      - { series: 'graft_replica_last_index{cluster="stuck",id="a"}', values: '8x40' }
+      - { series: 'graft_replica_commit_index{cluster="stuck",id="a"}', values: '7x40' }
+      - { series: 'graft_is_leader{cluster="busy",id="a"}', values: '1x40' }
+      - { series: 'graft_replica_last_index{cluster="busy",id="a"}', values: '50+100x40' }
+      - { series: 'graft_replica_commit_index{cluster="busy",id="a"}', values: '0+100x40' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GraftReplicasCommitNothing",alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{cluster="stuck"}', value: 1 }]

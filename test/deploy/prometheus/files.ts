@@ -3,7 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-export const ALERT_FILES = ['alerts.yml', 'pool-alerts.yml'].map((name) => `${root}deploy/prometheus/${name}`);
+export const ALERT_FILES = ['alerts.yml', 'pool-alerts.yml', 'replica-alerts.yml'].map(
+  (name) => `${root}deploy/prometheus/${name}`,
+);
 export const ALERT_STORIES = `${root}test/deploy/prometheus/alerts.test.yml`;
 const DASHBOARD = `${root}deploy/grafana/dashboard.json`;
 

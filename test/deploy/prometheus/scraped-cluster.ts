@@ -96,12 +96,14 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');
-  const node = await Node.start({
+  const { node, showReplica } = await Node.startInside({
     cluster: { name, voters: VOTERS },
     id,
     rpc: new MockRpcDriver(network),
     log: new MemoryLog(),
   });
+  // Gives the node the metrics of a replica. test/replica/worlds/status.test.ts has their real values.
+  showReplica(() => ({ counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1 }));
   metrics.watch(node);
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);
   return { node, pool, server, address: `127.0.0.1:${address.port}` };

@@ -1,0 +1,46 @@
+# Alerts on the logs of replicas, and of `graft kv`. Those in alerts.yml watch their election.
+groups:
+  - name: graft-election-replicas
+    rules:
+      - alert: GraftReplicaDoesNotCount
+        expr: graft_replica_counts == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} runs, and does not count for a majority'
+          description: 'Its directory is new, or its disk refuses writes. Restart no other replica until it counts.'
+
+      - alert: GraftReplicasOneLossFromOutage
+        expr: >-
+          sum by (cluster) (graft_replica_counts) <= floor(max by (cluster) (graft_voters) / 2) + 1
+          and sum by (cluster) (graft_replica_counts) < max by (cluster) (graft_voters)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Only {{ $value }} replicas of {{ $labels.cluster }} count: with one more loss, nothing can be changed'
+          description: 'Bring the others back; `graft status` names them.'
+
+      # Replicas are not scraped at one instant. So each is compared with what was committed a minute before.
+      - alert: GraftReplicaBehind
+        expr: >-
+          graft_replica_applied_index
+          < on (cluster) group_left () max by (cluster) (graft_replica_commit_index offset 1m)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} is more than a minute behind'
+          description: 'Reads on it fail. Look at its disk, and at its connection to the leader.'
+
+      - alert: GraftReplicasCommitNothing
+        expr: >-
+          graft_replica_commit_index < (graft_replica_last_index offset 1m)
+          and on (cluster, id) graft_is_leader == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.id }} leads {{ $labels.cluster }}, and its entries are not committed'
+          description: 'Heartbeats reach a majority, and entries do not. Look at the disks, and at limits on the size of messages.'
