@@ -1,5 +1,7 @@
 // Rule 24, reads: on followers, and where clocks are not trusted.
 import { expect, test } from 'vitest';
+import { ReplicatedMap } from '../../../src/replica/index.js';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { SimulatedReplicas, type Tally } from './simulated-replicas.js';
 
 const count = ({ commands }: Tally): number => commands;
@@ -53,4 +55,12 @@ test('reads by quorum write nothing to the log', async () => {
   await world.settled(Promise.all([leader.replica.read(count), follower.replica.read(count)]));
   await world.settled(follower.replica.propose('second'));
   expect(follower.tally.lastIndex).toBe(before + 1);
+});
+
+test('another word for reads is refused, and not taken for the lease', async () => {
+  const options = { cluster: { name: 'x', voters: ['a'] }, id: 'a', rpc: new MockRpcDriver(new MemoryNetwork()) };
+  await expect(ReplicatedMap.start({ ...options, reads: JSON.parse('"Quorum"') })).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+    message: `reads is "Quorum": give 'lease' or 'quorum'`,
+  });
 });
