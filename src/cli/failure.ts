@@ -13,6 +13,7 @@ const EXIT_OF: ReadonlyMap<GraftErrorCode, number> = new Map([
     (code) => [code, EXIT.unreachable] as const,
   ),
   ['NO_ANSWER', EXIT.unanswered],
+  ['ENTRIES_LOST', EXIT.log],
   ['VOTER_DISK_LOST', EXIT.log],
   ['VOTER_REPLACED', EXIT.log],
   ...(['LOG_CORRUPT', 'LOG_LOCKED', 'LOG_OWNED_BY_OTHER_ID', 'LOG_TERM_TOO_LARGE'] as const).map(

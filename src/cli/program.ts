@@ -2,6 +2,7 @@ import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
 import { dashboardCommand } from './commands/dashboard.js';
 import { demoCommand } from './commands/demo.js';
+import { kvCommand } from './commands/kv.js';
 import { logCommand } from './commands/log.js';
 import { runCommand } from './commands/run.js';
 import { statusCommand } from './commands/status.js';
@@ -33,6 +34,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['step-down', stepDownCommand],
   ['tune', tuneCommand],
   ['log', logCommand],
+  ['kv', kvCommand],
   ['demo', demoCommand],
 ]);
 

@@ -1,6 +1,5 @@
 import { HttpRpcDriver } from '../../drivers/http/http-rpc-driver.js';
 import { NatsRpcDriver } from '../../drivers/nats/nats-rpc-driver.js';
-import type { RpcDriver } from '../../drivers/rpc-driver.js';
 import { GREATEST_FIRST_TERM } from '../../election/options.js';
 import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
 import { Node } from '../../node/node.js';
@@ -101,7 +100,7 @@ async function joinCluster(call: CommandCall, { log, margins, metrics, ...how }:
     timings: readTimingFlags(given),
     priority: given.count('priority', { min: 0, max: 255 }),
     firstTerm: given.count('first-term', { min: 1, max: GREATEST_FIRST_TERM }),
-    rpc: await createDriver(call),
+    rpc: await createDriver(call, 'run'),
     handler: { asyncError: ({ code, message }) => log.note({ what: 'error', code, message }) },
   });
   metrics?.watch(node);
@@ -129,7 +128,11 @@ function readClusterFlags(given: FlagValues) {
   throw new UsageError('--voters IDS is missing (or --size N)');
 }
 
-async function createDriver({ given, env }: CommandCall): Promise<RpcDriver> {
+/** Makes the driver of a node. A NATS server shows `command` in the name of the connection. */
+export async function createDriver(
+  { given, env }: CommandCall,
+  command: string,
+): Promise<HttpRpcDriver | NatsRpcDriver> {
   const http = await readHttpFlags(given);
   const allowStepDown = given.switch('allow-step-down');
   const listenText = given.text('listen');
@@ -138,7 +141,7 @@ async function createDriver({ given, env }: CommandCall): Promise<RpcDriver> {
     return new HttpRpcDriver({ ...http, listen, allowStepDown });
   }
   if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP: give --peers too');
-  const source = await natsSource(given, env, `graft run ${given.required('id')}`);
+  const source = await natsSource(given, env, `graft ${command} ${given.required('id')}`);
   // Waits for a first connection without an end, as it does for a lost one.
   return new NatsRpcDriver(source, { allowStepDown, initTimeoutMs: LONGEST_TIMER_MS });
 }

@@ -50,7 +50,18 @@ describe('graft', () => {
     expect(await graft(['--version'])).toEqual({ code: 0, stdout: `${VERSION}\n`, stderr: '' });
     const { stdout } = await graftHere(['--help']);
     const commands = [...stdout.matchAll(/^ {2}([a-z-]+) +\w/gm)].map(([, name = '']) => name);
-    expect(commands).toEqual(['run', 'status', 'watch', 'dashboard', 'step-down', 'tune', 'log', 'demo', 'voters']);
+    expect(commands).toEqual([
+      'run',
+      'status',
+      'watch',
+      'dashboard',
+      'step-down',
+      'tune',
+      'log',
+      'kv',
+      'demo',
+      'voters',
+    ]);
     for (const command of commands) {
       const help = await graftHere([command, '--help']);
       expect(help).toMatchObject({ code: 0, stderr: '' });

@@ -14,9 +14,11 @@ const FORWARDED: readonly string[] = ['forwarded', 'via', 'x-forwarded-for', 'x-
 /** The reasons to refuse a sender. */
 export type AuthenticationRejection = 'notLoopback' | 'webPage' | 'wrongSecret' | 'noCertificate';
 
+type Settings = Pick<HttpSettings, 'peers' | 'hasSecret' | 'tls'>;
+
 /** Decides whose requests are accepted, and which node each sender may speak for. */
 export class PeerAuthentication {
-  readonly #settings: HttpSettings;
+  readonly #settings: Settings;
   /**
    * A random key for digests. Digests are compared in place of secrets: then the time shows neither the length of the
    * secret nor the position of the first wrong character.
@@ -26,7 +28,7 @@ export class PeerAuthentication {
   /** The digests of the accepted secrets, with the secrets that they were made of. These may be renewed. */
   #accepted: { readonly secrets: readonly string[]; readonly digests: readonly Buffer[] } | undefined;
 
-  constructor(settings: HttpSettings, credentials: Credentials) {
+  constructor(settings: Settings, credentials: Credentials) {
     this.#settings = settings;
     this.#credentials = credentials;
   }

@@ -1,0 +1,167 @@
+# A replicated map: three nodes of graft kv, which talk over HTTP. docs/kv.md says how to make the secret graft-kv. The image
+# is made from deploy/docker/kv.Dockerfile.
+apiVersion: v1
+kind: Service
+metadata:
+  name: graft-kv
+  labels:
+    app.kubernetes.io/name: graft-kv
+spec:
+  # For clients. It leads to any node that is ready.
+  selector:
+    app.kubernetes.io/name: graft-kv
+  ports:
+    - name: kv
+      port: 7500
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: graft-kv-peers
+  labels:
+    app.kubernetes.io/name: graft-kv
+spec:
+  # Headless. The nodes find each other by it, and have to before any of them is ready.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: graft-kv
+  ports:
+    - name: peers
+      port: 7400
+    - name: http
+      port: 8080
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: graft-kv
+  labels:
+    app.kubernetes.io/name: graft-kv
+spec:
+  serviceName: graft-kv-peers
+  # As many as --voters names.
+  replicas: 3
+  # All at once: at the first start every voter has to be there before any is ready.
+  podManagementPolicy: Parallel
+  # One after the other when they are updated, each only when the one before is ready: a majority stays.
+  updateStrategy:
+    type: RollingUpdate
+  # A node gives no vote for a moment after its start.
+  minReadySeconds: 5
+  # Logs are kept until a person deletes them.
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: graft-kv
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: graft-kv
+      annotations:
+        prometheus.io/scrape: 'true'
+        prometheus.io/port: '8080'
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 20
+      # One host that is lost must not take the majority along.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: graft-kv
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: kv
+          image: registry.example/graft-kv:1
+          args:
+            - --cluster=graft-kv
+            - --id=$(POD_NAME)
+            - --voters=graft-kv-0,graft-kv-1,graft-kv-2
+            - --peers=graft-kv-0=http://graft-kv-0.graft-kv-peers:7400,graft-kv-1=http://graft-kv-1.graft-kv-peers:7400,graft-kv-2=http://graft-kv-2.graft-kv-peers:7400
+            - --listen=0.0.0.0:7400
+            - --secret-file=/etc/graft/peers
+            - --dir=/var/lib/graft/log
+            - --serve=0.0.0.0:7500
+            - --token-file=/etc/graft/tokens
+            - --http=0.0.0.0:8080
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+          ports:
+            - name: peers
+              containerPort: 7400
+            - name: kv
+              containerPort: 7500
+            - name: http
+              containerPort: 8080
+          # Ready: it counts and has the newest state, so the next node may restart. One with a new volume catches up first.
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 3
+          # Alive: its event loop turns. A voter that waits for the others is alive.
+          livenessProbe:
+            httpGet:
+              path: /alive
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: ['ALL']
+          resources:
+            requests:
+              cpu: 100m
+              memory: 256Mi
+            limits:
+              # No limit of CPU: a leader that is throttled loses its lease. Raise the memory with the size of the map.
+              memory: 1Gi
+          volumeMounts:
+            - name: log
+              mountPath: /var/lib/graft
+            - name: secrets
+              mountPath: /etc/graft
+              readOnly: true
+      volumes:
+        - name: secrets
+          secret:
+            secretName: graft-kv
+  volumeClaimTemplates:
+    - metadata:
+        name: log
+      spec:
+        accessModes: ['ReadWriteOncePod']
+        resources:
+          requests:
+            storage: 1Gi
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: graft-kv
+spec:
+  # Of three voters, one may be drained at a time.
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: IfHealthyBudget
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: graft-kv

@@ -1,0 +1,105 @@
+import { isUtf8 } from 'node:buffer';
+import type { IncomingMessage } from 'node:http';
+import { readBody } from '../../drivers/http/receiving/read-body.js';
+import { describe } from '../../protocol/names.js';
+import type { KvCommand } from './kv-machine.js';
+import { KvRefusal } from './kv-refusal.js';
+
+const LONGEST_KEY_BYTES = 1_024;
+/** JSON makes up to six bytes of one. Even then a value fits into a message of 1 MiB. */
+const LONGEST_VALUE_BYTES = 128 * 1_024;
+
+/** A request for the keys that begin with `prefix`: for their values, or for those and their changes. */
+export interface KvStreamRequest {
+  readonly kind: 'list' | 'changes';
+  readonly prefix: string;
+  readonly isStale: boolean;
+}
+
+export type KvRequest =
+  | { readonly kind: 'get'; readonly key: string; readonly isStale: boolean }
+  | { readonly kind: 'change'; readonly command: KvCommand }
+  | KvStreamRequest;
+
+/**
+ * Reads a request, with its body.
+ * @throws KvRefusal that says what is wrong with it.
+ */
+export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: number): Promise<KvRequest> {
+  // Not read as a URL, which would make the key `b` of `a/../b`.
+  const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '') ?? [];
+  if (path === '/kv' || path === '/changes') {
+    checkMethod(request, ['GET']);
+    if (path === '/kv') return { kind: 'list', ...readQuery(search, ['prefix', 'stale']) };
+    return { kind: 'changes', ...readQuery(search, ['prefix']) };
+  }
+  if (!path.startsWith('/kv/')) {
+    throw new KvRefusal('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv and /changes`);
+  }
+  checkMethod(request, ['GET', 'HEAD', 'PUT', 'DELETE']);
+  const key = readKey(path.slice('/kv/'.length));
+  const { method } = request;
+  if (method === 'GET' || method === 'HEAD') return { kind: 'get', key, isStale: readQuery(search, ['stale']).isStale };
+  readQuery(search, []);
+  const only = readCondition(request);
+  const value = method === 'PUT' ? await readValue(request, bodyTimeoutMs) : undefined;
+  return { kind: 'change', command: { key, value, only } };
+}
+
+function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): void {
+  const allow = allowed.join(', ');
+  if (!allowed.includes(method))
+    throw new KvRefusal('WRONG_METHOD', `this path takes ${allow}, not ${method}`, { allow });
+}
+
+/** Refuses unknown names. A client that writes `?version=3` expects a condition, and must not overwrite a newer value. */
+function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefix' | 'isStale'> {
+  const query = new URLSearchParams(search);
+  const unknown = [...query.keys()].find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw bad(`the query has ${describe(unknown)}: it takes ${known.join(', ') || 'nothing'} here`);
+  if (query.get('stale')) throw bad(`stale is ${describe(query.get('stale'))}: write ?stale alone, or leave it out`);
+  return { prefix: query.get('prefix') ?? '', isStale: query.has('stale') };
+}
+
+function readKey(encoded: string): string {
+  let key: string;
+  try {
+    key = decodeURIComponent(encoded);
+  } catch {
+    throw bad(`the key is ${describe(encoded)}: give UTF-8, and write % as %25`);
+  }
+  const bytes = Buffer.byteLength(key);
+  if (bytes === 0 || bytes > LONGEST_KEY_BYTES) throw bad(`the key has ${bytes} bytes: give 1 to ${LONGEST_KEY_BYTES}`);
+  return key;
+}
+
+function readCondition({ headers }: IncomingMessage): KvCommand['only'] {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (noneMatch !== undefined) {
+    if (noneMatch === '*' && match === undefined) return 'absent';
+    throw bad(`If-None-Match is ${describe(noneMatch)}: give *, and no If-Match beside it`);
+  }
+  if (match === undefined) return undefined;
+  if (match === '*') return 'present';
+  // The quotes may be missing, since a shell takes them away so easily.
+  const version = /^("?)(\d{1,15})\1$/.exec(match)?.[2];
+  if (version === undefined) throw bad(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
+  return Number(version);
+}
+
+async function readValue(request: IncomingMessage, timeoutMs: number): Promise<string> {
+  const body = await readBody(request, { maxBytes: LONGEST_VALUE_BYTES, timeoutMs });
+  if ('bytes' in body) {
+    if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
+    throw bad('the value is no text in UTF-8: give other bytes as base64');
+  }
+  if (body.rejection === 'bodyTooLarge') {
+    throw new KvRefusal('COMMAND_TOO_LARGE', `a value has ${LONGEST_VALUE_BYTES} bytes at most`);
+  }
+  throw new KvRefusal('SLOW_BODY', `the value did not come whole within ${timeoutMs} ms`);
+}
+
+function bad(message: string): KvRefusal {
+  return new KvRefusal('BAD_REQUEST', message);
+}

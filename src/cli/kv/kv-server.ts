@@ -1,0 +1,114 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { answerJson } from '../../drivers/http/receiving/answer.js';
+import { TimeLimit } from '../../drivers/time-limit.js';
+import { UsageError } from '../failure.js';
+import type { ListenAddress } from '../flags/listen-address.js';
+import type { KvAccess } from './kv-access.js';
+import type { KvMachine, KvReplica } from './kv-machine.js';
+import { KV_STATUS, KvRefusal } from './kv-refusal.js';
+import { readKvRequest } from './kv-request.js';
+import { KvRoutes } from './kv-routes.js';
+
+/** The bounds on what clients can take of a node. Times are milliseconds. */
+export const KV_LIMITS = {
+  /** Each connection has one request at a time, so this bounds the bodies in memory too. */
+  mostConnections: 512,
+  mostStreams: 128,
+  bodyTimeoutMs: 5_000,
+  confirmEveryMs: 5_000,
+  /** A connection on which nothing moves for so long is closed. A request waits less for a leader. */
+  stalledMs: 30_000,
+  /** The time that requests under way get when the server closes. */
+  closingMs: 2_000,
+};
+
+const HEADER_LIMITS = {
+  maxHeaderSize: 8_192,
+  headersTimeout: 5_000,
+  requestTimeout: 15_000,
+  connectionsCheckingInterval: 1_000,
+};
+
+/** The HTTP server for the clients of `graft kv`. */
+export class KvServer implements AsyncDisposable {
+  readonly #server: Server;
+  readonly #access: KvAccess;
+  readonly #limits: typeof KV_LIMITS;
+  #routes: KvRoutes | undefined;
+
+  /**
+   * Starts to listen. Requests are refused until {@link serve}.
+   * @throws UsageError when it cannot listen there.
+   */
+  static async start({ host, port }: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
+    const served = new KvServer(access, limits);
+    await new Promise<void>((resolve, reject) => {
+      // The listener stays, and ignores later errors: a client notices that its request has failed.
+      served.#server.on('error', reject).listen({ host, port }, resolve);
+    }).catch((cause: Error) => {
+      throw new UsageError(`--serve ${host}:${port} cannot be used: ${cause.message}`);
+    });
+    return served;
+  }
+
+  private constructor(access: KvAccess, limits: typeof KV_LIMITS) {
+    this.#access = access;
+    this.#limits = limits;
+    this.#server = createServer(HEADER_LIMITS, (request, response) => {
+      this.#answer(request, response).catch((error) => refuse(request, response, KvRefusal.of(error)));
+    });
+    this.#server.maxConnections = limits.mostConnections;
+    this.#server.timeout = limits.stalledMs;
+  }
+
+  /** The address at which it listens; empty once it is closed. */
+  get url(): string {
+    const place = this.#server.address();
+    if (place === null || typeof place === 'string') return '';
+    return `http://${place.family === 'IPv6' ? `[${place.address}]` : place.address}:${place.port}`;
+  }
+
+  serve(replica: KvReplica, machine: KvMachine): void {
+    this.#routes = new KvRoutes({ ...this.#limits, replica, machine });
+  }
+
+  /** Takes no more requests, ends the streams, and waits a moment for the answers under way. May be called twice. */
+  async close(): Promise<void> {
+    this.#routes?.close();
+    this.#routes = undefined;
+    const limit = new TimeLimit(this.#limits.closingMs, () => this.#server.closeAllConnections());
+    await new Promise((resolve) => this.#server.close(resolve));
+    limit.end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const over = new AbortController();
+    response.once('close', () => {
+      over.abort();
+      if (!this.#server.listening) request.socket.end();
+    });
+    response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
+    this.#access.check(request);
+    // An answer has no socket while an earlier one on its connection is still open.
+    if (response.socket === null) throw new KvRefusal('BUSY', 'a connection takes one request at a time');
+    const asked = await readKvRequest(request, this.#limits.bodyTimeoutMs);
+    if (this.#routes === undefined) throw new KvRefusal('NODE_CLOSED', 'this node starts or closes: ask another one');
+    await this.#routes.answer(asked, response, over.signal);
+  }
+}
+
+function refuse(request: IncomingMessage, response: ServerResponse, { code, message, headers }: KvRefusal): void {
+  if (response.headersSent) {
+    response.destroy();
+    return;
+  }
+  // A stranger keeps no connection, and the rest of a body is not awaited.
+  const hasBodyLeft = request.method === 'PUT' && !request.complete;
+  if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  answerJson(response, { error: code, message }, KV_STATUS[code]);
+}

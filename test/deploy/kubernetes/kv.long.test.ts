@@ -1,0 +1,94 @@
+/** deploy/kubernetes/kv.yaml: valid by Kubernetes' own schemas, and run as it says. */
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { StatefulSet } from 'kubernetes-models/apps/v1';
+import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
+import { Service } from 'kubernetes-models/v1';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import manifest from '../../../package.json' with { type: 'json' };
+import { GraftProcess, graft } from '../../cli/graft-process.js';
+import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
+
+const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
+const [clients, peers, set, budget] = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());
+const container = set.spec.template.spec.containers[0];
+const args: readonly string[] = container.args;
+const LIMIT = { timeout: 60_000, interval: 100 };
+
+test('the manifests are valid, speak of the same pods and ports, and run this version', async () => {
+  for (const model of [
+    new Service(clients),
+    new Service(peers),
+    new StatefulSet(set),
+    new PodDisruptionBudget(budget),
+  ]) {
+    expect(() => model.validate()).not.toThrow();
+  }
+  for (const selector of [clients.spec.selector, peers.spec.selector, budget.spec.selector.matchLabels]) {
+    expect(selector).toEqual(set.spec.template.metadata.labels);
+  }
+  expect(set.spec).toMatchObject({ serviceName: peers.metadata.name, replicas: 3, podManagementPolicy: 'Parallel' });
+  expect(peers.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+  expect(args).toContain(`--serve=0.0.0.0:${clients.spec.ports[0].port}`);
+  expect(await read('docker/kv.Dockerfile')).toContain(`graft-election@${manifest.version} `);
+});
+
+test('a pod with a new volume shows in readiness, metrics and status until it counts again', {
+  timeout: 240_000,
+}, async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'graft-kv-pods-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  for (const name of ['peers', 'tokens']) await writeFile(join(folder, name), `the-secret-of-the-${name}`);
+  await using ports = await ReservedPorts.reserve(9);
+  for (const port of ports.all) await ports.take(port);
+  const address = (pod: number, port: string) =>
+    `127.0.0.1:${ports.all[pod * 3 + ['7400', '7500', '8080'].indexOf(port)]}`;
+  const podName = new RegExp(`${set.metadata.name}-(\\d)\\.${peers.metadata.name}:(\\d+)`, 'g');
+  const argsOf = (pod: number) =>
+    args.map((arg) =>
+      arg
+        .replace('$(POD_NAME)', `${set.metadata.name}-${pod}`)
+        .replace('/var/lib/graft/log', join(folder, String(pod)))
+        .replace('/etc/graft', folder)
+        .replace(/0\.0\.0\.0:(\d+)/, (_, port) => address(pod, port))
+        .replace(podName, (_, other, port) => address(Number(other), port)),
+    );
+  const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod)]);
+  const shows = (pod: number, path: string, pattern: RegExp) =>
+    vi.waitFor(async () => {
+      const answer = await fetch(`http://${address(pod, '8080')}${path}`);
+      expect(`${answer.status} ${await answer.text()}`).toMatch(pattern);
+    }, LIMIT);
+  const ready = container.readinessProbe.httpGet.path;
+  const headers = { authorization: 'Bearer the-secret-of-the-tokens' };
+  const key = `http://${address(0, '7500')}/kv/k`;
+
+  await using first = await start(0);
+  await using second = await start(1);
+  await using _third = await start(2);
+  for (const pod of [0, 1, 2]) await shows(pod, ready, /^200/);
+  expect((await fetch(key)).status).toBe(401);
+  expect((await fetch(key, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
+
+  // While the second one stands still, no majority can give the first one its seat.
+  second.signal('SIGSTOP');
+  await first.end('SIGKILL');
+  await rm(join(folder, '0'), { recursive: true });
+  await using _anew = await start(0);
+  await shows(0, '/metrics', /^graft_replica_counts\S* 0$/m);
+  await shows(0, container.livenessProbe.httpGet.path, /^200/);
+  await shows(0, ready, /^503 does not count yet/);
+  await shows(2, ready, /^503 has no leader/);
+  const asking = argsOf(0).filter((arg) => /^--(?:cluster|peers|secret-file)=/.test(arg));
+  await vi.waitFor(
+    async () => expect((await graft(['status', ...asking])).stdout).toContain('! graft-kv-0 does not count yet'),
+    LIMIT,
+  );
+
+  second.signal('SIGCONT');
+  await shows(0, ready, /^200/);
+  await shows(0, '/metrics', /^graft_replica_counts\S* 1$/m);
+  expect(await (await fetch(key, { headers })).text()).toBe('kept');
+});

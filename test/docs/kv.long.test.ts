@@ -1,0 +1,101 @@
+// docs/kv.md: its first section is typed into real shells, and nothing is lost in the ways that it invites to try.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ReservedPorts } from '../drivers/http/reserved-ports.js';
+import { codeBlocks } from './code-blocks.js';
+import { InstalledCommand } from './installed-command.js';
+import { readPage } from './pages.js';
+import { ShellCommand } from './shell-command.js';
+
+const LIMIT = { timeout: 60_000, interval: 100 };
+const IDS = ['a', 'b', 'c'];
+
+test('three terminals and curl, as shown; kill -9 of the leader, its lost disk and kill -9 of all lose nothing', {
+  timeout: 240_000,
+}, async () => {
+  await using command = await InstalledCommand.create();
+  await using ports = await ReservedPorts.reserve(6);
+  const page = await readPage('docs/kv.md');
+  const text = page.text.replace(/\b7([45])0([012])\b/g, (_, kind, at) =>
+    String(ports.all[(kind === '5' ? 0 : 3) + Number(at)]),
+  );
+  const marked = (mark: string) =>
+    codeBlocks(page.path, text).find((block) => block.mark === `runs: ${mark}`)?.code ?? '';
+  const exported = [...marked('in every terminal').matchAll(/(GRAFT_\w+)=(\S+)/g)].map(([, name, value]) => [
+    name,
+    value,
+  ]);
+  const cwd = await mkdtemp(join(tmpdir(), 'graft-docs-kv-'));
+  const shells: ShellCommand[] = [];
+  onTestFinished(async () => {
+    await Promise.all(shells.map((shell) => shell.end('SIGKILL')));
+    await rm(cwd, { recursive: true });
+  });
+  const type = (line = '') => {
+    const shell = new ShellCommand(line, { cwd, env: { PATH: command.path, ...Object.fromEntries(exported) } });
+    shells.push(shell);
+    return shell;
+  };
+  const outputOf = async (line: string) => {
+    const shell = type(line);
+    await shell.end();
+    return await vi.waitUntil(() => shell.output.trim(), LIMIT);
+  };
+  const start = (at: number) => type(marked('three terminals').split('\n')[at]);
+  const ask = (at: number, path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${ports.all[at]}${path}`, init);
+  const succeeds = (...args: Parameters<typeof ask>) =>
+    vi.waitFor(async () => {
+      const answer = await ask(...args);
+      expect(answer.status).toBe(200);
+      return await answer.text();
+    }, LIMIT);
+  /** Resolves with the place of the leader, when all three count. */
+  const whole = () =>
+    vi.waitFor(async () => {
+      const status = await outputOf('graft status');
+      expect(status.match(/ yes /g), status).toHaveLength(3);
+      expect(status).toMatch(/^flags: [abc] leads/);
+      return IDS.findIndex((id) => status.startsWith(`flags: ${id} leads`));
+    }, LIMIT);
+
+  for (const port of ports.all) await ports.take(port);
+  const nodes = [0, 1, 2].map(start);
+  for (const at of [0, 1, 2]) await succeeds(at, '/kv');
+  const changes = type(/`(curl -sN [^`]+)`/.exec(text)?.[1]);
+  await vi.waitUntil(() => changes.output.includes('current'), LIMIT);
+
+  // Each election takes a version, so those of the page are mapped to the real ones.
+  const VERSION = /(?<=version":|version |If-Match: ")\d+/g;
+  const versions = new Map<string, string>();
+  const real = (line: string) => line.replace(VERSION, (shown) => versions.get(shown) ?? shown);
+  const dialogue = [...marked('as a dialogue').matchAll(/^\$ (.*)\n(.*)$/gm)];
+  expect(dialogue).toHaveLength(5);
+  for (const [, line = '', shown = ''] of dialogue) {
+    const output = await outputOf(real(line));
+    const version = shown.match(VERSION)?.[0] ?? '';
+    if (!versions.has(version)) versions.set(version, output.match(VERSION)?.[0] ?? '');
+    expect(output).toBe(real(shown));
+  }
+  const streamed = (lines: string) => lines.match(/^\{"kind":"(?:set|delete)".*$/gm);
+  await vi.waitFor(() => expect(streamed(changes.output)).toEqual(streamed(real(text))), LIMIT);
+
+  const leader = await whole();
+  const other = (leader + 1) % 3;
+  await succeeds(leader, '/kv/before', { method: 'PUT', body: 'kept' });
+  await nodes[leader]?.end('SIGKILL');
+  await succeeds(other, '/kv/after', { method: 'PUT', body: 'kept too' });
+  const all = await succeeds(other, '/kv');
+  expect(all).toMatch(/"before","value":"kept".*\n.*"after","value":"kept too"/);
+
+  await rm(join(cwd, IDS[leader] ?? ''), { recursive: true });
+  nodes[leader] = start(leader);
+  expect(await succeeds(leader, '/kv')).toBe(all);
+  await whole();
+
+  await Promise.all(nodes.map((node) => node.end('SIGKILL')));
+  const again = [0, 1, 2].map(start);
+  for (const at of [0, 1, 2]) expect(await succeeds(at, '/kv')).toBe(all);
+  for (const node of again) expect(await node.end('SIGTERM'), node.output).toBe(0);
+});
