@@ -5,6 +5,7 @@ import type { ReplicaStatus } from '../protocol/replica-status.js';
 import type { WorkState } from '../protocol/work-state.js';
 import type { EventLoopDelay } from './health/event-loop-delay.js';
 import type { Node } from './node.js';
+import type { PrepareHeir } from './work/leadership-transfer.js';
 
 /** Shows a node to its user in another thread. */
 export interface NodeHost {
@@ -29,6 +30,8 @@ export interface HostedNode {
    * have to learn from it first. When it no longer may, it hands over.
    */
   readonly setNeeded: (isNeeded: boolean) => void;
+  /** Has each planned handover wait until the host has made an heir ready. */
+  readonly prepareHeirsBy: (prepare: PrepareHeir) => void;
   /** Notes the state of the work under `lead()`, which runs in that thread. Resolves when the node has acted on it. */
   readonly noteWork: (work: WorkState) => Promise<void>;
   /** Adds the state of a replicated log to the status of this node. */

@@ -46,6 +46,8 @@ export class Eligibility {
 
   /** Notes whether the thread that does the work shows life. If it shows none, a leader hands over at once. */
   setHostAlive(isHostAlive: boolean): void {
+    // A replica says this after each message. To decide anew would cut short the handover after work that has failed.
+    if (isHostAlive === this.#isHostAlive) return;
     this.#isHostAlive = isHostAlive;
     this.update();
   }

@@ -15,6 +15,15 @@ export interface LeadershipTransferParts {
 }
 
 /**
+ * Makes one of `heirs` ready to lead, and calls `handOver` with it, or with undefined if none gets ready in time. That heir
+ * stays ready until `handOver` has ended. Never rejects.
+ */
+export type PrepareHeir = (
+  heirs: readonly NodeId[],
+  handOver: (heir: NodeId | undefined) => Promise<void>,
+) => Promise<void>;
+
+/**
  * Hands leadership over. Lets work end while the lease still holds, then tells the elector to hand over (rule 9,
  * leadership transfer), then waits until the successor is heard.
  */
@@ -24,12 +33,19 @@ export class LeadershipTransfer {
   readonly #leaderTasks: LeaderTasks;
   readonly #events: GuardedEvents;
   readonly #awaited = new Set<Promise<NodeId>>();
+  /** Set by a host whose heirs need more than votes. */
+  #prepare: PrepareHeir | undefined;
 
   constructor({ elector, loop, leaderTasks, events }: LeadershipTransferParts) {
     this.#elector = elector;
     this.#loop = loop;
     this.#leaderTasks = leaderTasks;
     this.#events = events;
+  }
+
+  /** Has each planned handover wait for `prepare`. */
+  prepareHeirsBy(prepare: PrepareHeir): void {
+    this.#prepare = prepare;
   }
 
   /**
@@ -40,6 +56,14 @@ export class LeadershipTransfer {
   async transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
     if (!this.#elector.mayHandOver(to)) throw noHeir(term, to);
     await this.#leaderTasks.drain();
+    if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver(to)) {
+      await this.#handToPrepared(term, to === undefined ? this.#elector.heirs() : [to]);
+      if (this.#leads(term)) {
+        this.#leaderTasks.resume(term);
+        const who = to === undefined ? 'no voter has' : `${describe(to)} has not`;
+        throw new GraftError('NO_HEIR', `${who} caught up in time to take over term ${term}: try again later`);
+      }
+    }
     // Leadership may have been lost while work ended. The caller still waits for the next leader.
     const leads = this.#leads(term);
     if (leads && !this.#elector.mayHandOver(to)) {
@@ -57,6 +81,9 @@ export class LeadershipTransfer {
    */
   async stepDown(term: Term, onDrained?: () => void): Promise<void> {
     await this.#leaderTasks.drain();
+    if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver()) {
+      await this.#handToPrepared(term, this.#elector.heirs(), onDrained);
+    }
     if (this.#leads(term)) {
       if (this.#elector.mayHandOver()) void this.#hearOfSuccessor(term);
       onDrained?.();
@@ -68,6 +95,19 @@ export class LeadershipTransfer {
   /** Resolves when all handovers under way are over, successful or not. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#awaited);
+  }
+
+  /** Hands leadership to the one of `heirs` that the host has made ready. If there is none, this node still leads. */
+  async #handToPrepared(term: Term, heirs: readonly NodeId[], onDrained?: () => void): Promise<void> {
+    await this.#prepare?.(heirs, async (to) => {
+      // Another handover may have failed meanwhile, and started the work again.
+      if (this.#leads(term)) await this.#leaderTasks.drain();
+      if (to === undefined || !this.#leads(term) || !this.#elector.mayHandOver(to)) return;
+      void this.#hearOfSuccessor(term);
+      // `onDrained` may hand over by itself, with a reason of its own, and always to the best heir.
+      if (to === this.#elector.heirs()[0]) onDrained?.();
+      this.#loop.post({ kind: 'transfer', to });
+    });
   }
 
   #leads(term: Term): boolean {

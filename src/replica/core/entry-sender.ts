@@ -45,8 +45,13 @@ export class EntrySender {
 
   /** True if a follower that counts has everything that this leader has. */
   get hasHeir(): boolean {
-    const { index } = this.state.log.last;
-    return this.#followers.some((follower) => this.counts(follower) && follower.matchIndex === index);
+    return this.#followers.some(({ id }) => this.isCopiedTo(id));
+  }
+
+  /** Tells whether this voter counts, and has everything that this leader has. */
+  isCopiedTo(voter: NodeId): boolean {
+    const follower = this.#follower(voter);
+    return follower !== undefined && this.counts(follower) && follower.matchIndex === this.state.log.last.index;
   }
 
   /** The earliest time at which a follower has to be asked again. */

@@ -1,5 +1,6 @@
 import type { Electorate } from '../../election/electorate.js';
 import type { Term } from '../../protocol/messages.js';
+import type { NodeId } from '../../protocol/names.js';
 import type { LogEntry, LogIndex } from '../log/log-storage.js';
 import type { ReplicatorOutcome } from './effects.js';
 import { EntryReceiver } from './entry-receiver.js';
@@ -80,6 +81,11 @@ export class Replicator {
   /** True while this node leads, and another one that counts has its whole log on disk (rule 25, transfer). */
   get hasHeir(): boolean {
     return this.#sender?.hasHeir === true;
+  }
+
+  /** Tells whether this node leads, and `voter` counts and has its whole log on disk (rule 25, transfer). */
+  isCopiedTo(voter: NodeId): boolean {
+    return this.#sender?.isCopiedTo(voter) === true;
   }
 
   /** Tells whether this node refuses the candidate for nothing but its log: that lacks entries which this one has. */

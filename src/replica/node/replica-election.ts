@@ -1,4 +1,5 @@
 import type { HostedNode } from '../../node/host.js';
+import type { Timers } from '../../node/loop/clock.js';
 import { Node } from '../../node/node.js';
 import { type NodeOptions, parseNodeOptions } from '../../node/options.js';
 import type { GraftError } from '../../protocol/errors.js';
@@ -8,6 +9,7 @@ import type { TermLog } from '../../storage/term-log.js';
 import type { ElectionFacts } from '../core/inputs.js';
 import { decodeCandidate, encodeCandidate } from '../core/position.js';
 import type { Replicator } from '../core/replicator.js';
+import { HeirWait } from './heir-wait.js';
 import type { ReplicaSettings } from './options.js';
 
 /** The functions that connect a {@link ReplicaElection}. None of them may throw. */
@@ -33,7 +35,9 @@ const MOST_EARLY = 16;
 export class ReplicaElection {
   readonly #options: NodeOptions;
   readonly #ports: ReplicaElectionPorts;
+  readonly #timers: Timers;
   #hosted: HostedNode | undefined;
+  #heirWait: HeirWait | undefined;
   /** The errors from before this node has joined, by their messages. They are reported then. */
   readonly #early = new Map<string, GraftError>();
   /** True after a candidate was refused since its log lacks entries that this one has. */
@@ -44,6 +48,7 @@ export class ReplicaElection {
     const { cluster, id, rpc, timings, priority, drainTimeoutMs, handler, logger, signal, clock, rng } = settings;
     const asyncError = handler?.asyncError?.bind(handler);
     this.#ports = ports;
+    this.#timers = clock;
     this.#options = {
       ...{ cluster, id, rpc, timings, priority, drainTimeoutMs, logger, signal, clock, rng },
       log: ports.log,
@@ -67,6 +72,14 @@ export class ReplicaElection {
     this.#hosted = await Node.startInside(this.#options);
     this.#hosted.showReplica(() => this.#status());
     this.#hosted.node.on('leaderChange', () => this.#ports.leaderChanged());
+    const heirWait = new HeirWait({
+      timers: this.#timers,
+      timings: this.#hosted.settings.timings,
+      leads: () => this.facts.leads,
+      hasWholeLog: (voter) => this.#ports.replicator()?.isCopiedTo(voter) === true,
+    });
+    this.#heirWait = heirWait;
+    this.#hosted.prepareHeirsBy((heirs, handOver) => heirWait.prepare(heirs, handOver));
     for (const error of this.#early.values()) this.#hosted.report(error);
     this.#early.clear();
   }
@@ -74,6 +87,11 @@ export class ReplicaElection {
   /** The node, as soon as it has joined. */
   get node(): Node | undefined {
     return this.#hosted?.node;
+  }
+
+  /** {@inheritDoc HeirWait.isHandingOver} */
+  get isHandingOver(): boolean {
+    return this.#heirWait?.isHandingOver === true;
   }
 
   /** The things that the election says at this instant. */
@@ -96,6 +114,7 @@ export class ReplicaElection {
   update(): void {
     const replicator = this.#ports.replicator();
     this.#hosted?.setHostAlive(replicator?.mayLead === true);
+    this.#heirWait?.look();
     if (!this.#isNeeded) return;
     const { node } = this;
     const isOver = node?.isLeader() ? replicator?.hasHeir : node?.leader !== undefined;

@@ -76,6 +76,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       ...{ id, clock, rng, timeoutMs, election, replicator, send },
       readsByQuorum: settings.reads === 'quorum',
       leader: () => this.#election.node?.leader,
+      isHandingOver: () => this.#election.isHandingOver,
       append: (payload) => this.#replication.append(payload),
       longestCommand: () => this.#channel?.longestData ?? 0,
     });

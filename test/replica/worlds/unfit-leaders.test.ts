@@ -31,6 +31,7 @@ test('a replica whose work has failed leads for a moment if it alone has the new
   world.network.heal();
   await world.until(() => heir.replica.election.isLeader());
   await world.settled(proposed);
+  await world.settled(heir.replica.read(() => undefined));
   expect([former.tally.commands, heir.tally.commands]).toEqual([2, 2]);
   // It had its turn only because of its entries.
   await world.clock.advance(5_000);

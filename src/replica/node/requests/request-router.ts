@@ -34,6 +34,8 @@ export interface RequestRouterPorts {
   readonly election: () => ElectionFacts;
   /** Returns the node that leads, as far as this one knows. */
   readonly leader: () => NodeId | undefined;
+  /** Tells whether this leader waits for its heir to catch up. */
+  readonly isHandingOver: () => boolean;
   /** Returns the replicator, while the log is open. */
   readonly replicator: () => Replicator | undefined;
   /** Appends a command to the log, since this node leads. */
@@ -185,6 +187,8 @@ export class RequestRouter<Result> {
     const facts = election();
     if (!facts.leads) return this.#sendToLeader(proposal);
     if (this.#appended.has(proposal.command, facts.term)) return 'sent';
+    // The command waits for the next leader (rule 25, transfer).
+    if (this.#ports.isHandingOver()) return 'noLeader';
     if (replicator()?.refusalOf(facts) === 'busy') return busy();
     const before = replicator()?.position.index ?? Infinity;
     append(encodeCommand({ ...proposal.command, timeMs: Math.floor(clock.wallMs()) }));
