@@ -65,7 +65,7 @@ export interface RequestId {
 
 /** A command for the state machine, as an entry of the log has it. */
 export interface ProposedCommand extends RequestId {
-  /** The last entry that the proposing node had applied when the command was first made (rule 26, exactly once). */
+  /** An entry that was committed before the command was first sent, so all copies follow it (rule 26, exactly once). */
   readonly appliedIndex: LogIndex;
   /** The leader's wall time when it appended the command, in milliseconds since 1970; 0 before (rule 27, applying). */
   readonly timeMs: number;

@@ -42,6 +42,7 @@ export class ApplyQueue {
   readonly #ports: ApplyQueuePorts;
   readonly #waiting = new Set<WaitingForEntry>();
   #applied: LogIndex = 0;
+  #restored: LogIndex = 0;
   #committed: LogIndex = 0;
   #isBusy = false;
   readonly #replacing: Replacing[] = [];
@@ -53,6 +54,11 @@ export class ApplyQueue {
   /** The last entry that was applied. */
   get applied(): LogIndex {
     return this.#applied;
+  }
+
+  /** The last entry of the newest snapshot that has replaced the state; 0 if none has. */
+  get restored(): LogIndex {
+    return this.#restored;
   }
 
   /** Applies the entries up to `upTo` as soon as possible. */
@@ -115,10 +121,18 @@ export class ApplyQueue {
         const upTo = this.#committed;
         const found = entries(this.#applied + 1);
         // An await costs a turn, and most entries are in memory.
-        this.#apply(found instanceof Promise ? await found : found, upTo);
-        if (clock.nowMs() < turnEndsAtMs) continue;
-        await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
-        turnEndsAtMs = clock.nowMs() + TURN_MS;
+        const read = found instanceof Promise ? await found : found;
+        for (const entry of read) {
+          // The queue may have been closed meanwhile.
+          if (entry.index > Math.min(upTo, this.#committed)) break;
+          this.#apply(entry);
+          // One read can have thousands of entries. A slow state machine would hold up heartbeats for all of them.
+          if (clock.nowMs() < turnEndsAtMs) continue;
+          this.#wake();
+          await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
+          turnEndsAtMs = clock.nowMs() + TURN_MS;
+        }
+        this.#wake();
       }
       this.#isBusy = false;
     } catch (error) {
@@ -132,23 +146,18 @@ export class ApplyQueue {
       if (index > this.#applied) {
         restore();
         this.#applied = index;
+        this.#restored = index;
         this.#wake();
       }
       done();
     }
   }
 
-  /** Applies entries up to `upTo`, the last one that was committed before they were read. */
-  #apply(entries: readonly LogEntry[], upTo: LogIndex): void {
-    for (const entry of entries) {
-      // The queue may have been closed while these were read.
-      if (entry.index > Math.min(upTo, this.#committed)) break;
-      // The state may have been replaced meanwhile.
-      if (entry.index !== this.#applied + 1) continue;
-      this.#ports.apply(entry);
-      this.#applied = entry.index;
-    }
-    this.#wake();
+  #apply(entry: LogEntry): void {
+    // The state may have been replaced since the entry was read.
+    if (entry.index !== this.#applied + 1) return;
+    this.#ports.apply(entry);
+    this.#applied = entry.index;
   }
 
   #wake(): void {

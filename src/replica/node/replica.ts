@@ -77,6 +77,8 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       readsByQuorum: settings.reads === 'quorum',
       leader: () => this.#election.node?.leader,
       isHandingOver: () => this.#election.isHandingOver,
+      applied: () => this.#replication.applied,
+      restored: () => this.#replication.restored,
       append: (payload) => this.#replication.append(payload),
       longestCommand: () => this.#channel?.longestData ?? 0,
     });
@@ -145,7 +147,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     checkWaiting('propose', options);
     this.#node('propose');
     const data = this.#settings.codec.encode(command);
-    const outcome = await this.#requests.propose({ appliedIndex: this.#replication.applied, data }, options.signal);
+    const outcome = await this.#requests.propose(data, options.signal);
     if (outcome.kind === 'applied') return outcome.result;
     if (outcome.kind === 'threw') throw outcome.error;
     throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');

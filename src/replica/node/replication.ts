@@ -121,6 +121,11 @@ export class Replication<Command, Result> {
     return this.#queue.applied;
   }
 
+  /** {@inheritDoc ApplyQueue.restored} */
+  get restored(): LogIndex {
+    return this.#queue.restored;
+  }
+
   /** Resolves when this node has applied the entry `index`. Rejects as {@link ApplyQueue.until}. */
   async untilApplied(index: LogIndex, limits: ApplyLimits): Promise<void> {
     await this.#queue.until(index, limits);

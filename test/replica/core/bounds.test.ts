@@ -1,4 +1,5 @@
-// Rule 29, bounds: memory stays bounded with a slow follower, a slow disk, no quorum, and a slow state machine.
+// Rule 29, bounds: memory stays bounded with a slow follower, a slow disk, and no quorum. A slow state machine is in
+// ../node/bounds.test.ts.
 import { expect, test } from 'vitest';
 import type { ReplicatorInput } from '../../../src/replica/core/inputs.js';
 import type { Replicator } from '../../../src/replica/core/replicator.js';
@@ -79,4 +80,34 @@ test('a follower takes all entries, also before it knows of a commit, and keeps 
     follower.handle({ ...following, kind: 'written', write: index });
     expect(bytesInMemory(follower)).toBeLessThanOrEqual(9 * MIB);
   }
+});
+
+test('a follower with a slow disk holds 4 MiB that are not written, however far the others get ahead', () => {
+  const [leader, slow] = [replicatorOf(A, EMPTY_LOG), replicatorOf(C, EMPTY_LOG)];
+  const following = { ...election, leads: false };
+  let nowMs = 0;
+  /** Hands one of the two an input, and delivers what they then say to each other. */
+  const tell = (replicator: Replicator, input: ReplicatorInput): void => {
+    const { effects } = replicator.handle({ ...input, nowMs, election: replicator === leader ? election : following });
+    for (const effect of effects) {
+      if (effect.kind === 'load') {
+        const entries = [{ index: effect.from, term: 1, payload: PAYLOAD }];
+        tell(leader, { ...context, kind: 'loaded', to: effect.to, entries });
+      } else if (effect.kind === 'send' && effect.to !== B) {
+        tell(effect.to === A ? leader : slow, { ...context, kind: 'message', message: effect.message });
+      }
+    }
+  };
+  tell(leader, { ...context, kind: 'look' });
+  // Each write has one entry, so the number of a write is that of its entry.
+  let written = 0;
+  for (let index = 2; index < 200; index++) {
+    nowMs += 30;
+    tell(leader, { ...context, kind: 'propose', payloads: [PAYLOAD] });
+    tell(leader, { ...context, kind: 'written', write: index });
+    tell(leader, acknowledged(B, index));
+    if (index % 10 === 0) tell(slow, { ...context, kind: 'written', write: ++written });
+    expect((slow.position.index - written) * PAYLOAD.length).toBeLessThanOrEqual(4 * MIB);
+  }
+  expect([leader.commitIndex, slow.position.index]).toEqual([199, written + 16]);
 });

@@ -49,3 +49,35 @@ test('of two snapshots that come during a read, both are taken in', async () => 
   await disk.answer(1, 'one');
   expect([restored, done, disk.queue.applied]).toEqual([[5, 7], [5, 7], 7]);
 });
+
+test('a slow state machine gives messages a turn every 5 ms, however many entries were read at once', async () => {
+  const clock = new SimulatedClock();
+  const entries = Array.from({ length: 100 }, (_, at) => ({ term: 1, index: at + 1, payload: new Uint8Array() }));
+  let spentMs = 0;
+  let reads = 0;
+  const turns: number[] = [];
+  const queue = new ApplyQueue({
+    clock: {
+      nowMs: () => spentMs,
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+      afterPendingInput: (callback) => {
+        turns.push(spentMs);
+        return clock.afterPendingInput(callback);
+      },
+    },
+    entries: (from) => {
+      reads += 1;
+      return entries.slice(from - 1);
+    },
+    apply: () => {
+      spentMs += 1;
+    },
+    failed: (error) => {
+      throw error;
+    },
+  });
+  queue.commit(100);
+  await clock.advance(1);
+  expect(turns).toEqual(Array.from({ length: 20 }, (_, at) => 5 * (at + 1)));
+  expect([queue.applied, reads]).toEqual([100, 1]);
+});

@@ -49,10 +49,14 @@ export class SimulatedReplicas {
   readonly clock = new SimulatedClock();
   readonly network = new MemoryNetwork({ clock: this.clock, rng: seededRng(1), delayMs: [1, 3] });
   readonly replicas: SimulatedReplica[] = [];
+  readonly #storages = new Map<string, SimulatedLogStorage>();
+  #starts = 0;
+  #more: Partial<ReplicationOptions> = {};
 
   static async start(more: Partial<ReplicationOptions> = {}): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
-    const starting = VOTERS.map((id, at) => world.#start(id, at, more));
+    world.#more = more;
+    const starting = VOTERS.map((id) => world.#start(id));
     await world.until(() => world.replicas.length === VOTERS.length);
     await Promise.all(starting);
     await world.until(() => world.leader !== undefined);
@@ -79,30 +83,42 @@ export class SimulatedReplicas {
     return await promise;
   }
 
-  async #start(id: string, at: number, more: Partial<ReplicationOptions>): Promise<void> {
+  /** Closes a replica, and starts it again on its disk. `meanwhile` is called in between. */
+  async restart(former: SimulatedReplica, meanwhile?: () => unknown): Promise<SimulatedReplica> {
+    await this.settled(former.replica.close());
+    this.replicas.splice(this.replicas.indexOf(former), 1);
+    await meanwhile?.();
+    return await this.settled(this.#start(former.id));
+  }
+
+  async #start(id: string): Promise<SimulatedReplica> {
     const clock = new NodeClock(this.clock);
     const tally = new Tally();
-    const rng = seededRng(10 + at);
-    let machine: SimulatedReplica | undefined;
-    const storage = new SimulatedLogStorage({
-      owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) },
-      rng,
-      passage: async (step, land) => {
-        while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));
-        await Promise.resolve();
-        if (machine?.isDiskFull && step !== 'close') throw new Error('no space left');
-        land();
-      },
-    });
+    const rng = seededRng(10 + this.#starts);
+    this.#starts += 1;
+    const storage =
+      this.#storages.get(id) ??
+      new SimulatedLogStorage({
+        owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) },
+        rng,
+        passage: async (step, land) => {
+          const machine = this.replicas.find((each) => each.id === id);
+          while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));
+          await Promise.resolve();
+          if (machine?.isDiskFull && step !== 'close') throw new Error('no space left');
+          land();
+        },
+      });
+    this.#storages.set(id, storage);
     const rpc = new MockRpcDriver(this.network, { clock });
     const cluster = { name: 'tally', voters: VOTERS };
     const errors: string[] = [];
     const handler = { asyncError: ({ code }: GraftError) => void errors.push(code) };
-    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...more };
+    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...this.#more };
     const replica = await Replica.start<string, number, Tally>(options);
     const { disk } = storage;
     const started = { id, replica, tally, clock, disk, errors, isDiskFull: false, isDiskHanging: false };
-    machine = started;
     this.replicas.push(started);
+    return started;
   }
 }

@@ -20,7 +20,7 @@ test('a replica whose work has failed leads for a moment if it alone has the new
   const former = world.leader;
   const [heir, absent] = world.replicas.filter((machine) => machine !== former);
   if (former === undefined || heir === undefined || absent === undefined) throw new Error('nobody leads');
-  await world.settled(heir.replica.propose('known to all'));
+  await world.settled(former.replica.propose('known to all'));
   absent.clock.kill();
   world.network.isolate(former.id);
   const proposed = former.replica.propose('known to the former leader alone');

@@ -20,6 +20,12 @@ import type { AppliedCommand, CommandOutcome } from '../replicated-state.js';
 import { AppendedCommands } from './appended-commands.js';
 import { type Delivery, LeaderRequests } from './leader-requests.js';
 import { QuorumReads } from './quorum-reads.js';
+import { UnappliedCommands } from './unapplied-commands.js';
+
+/** The most bytes of this node's proposals that may wait for their outcome (rule 29, bounds). */
+const MOST_WAITING_BYTES = 32 * 1_048_576;
+/** The bytes that each of them counts beside its command. */
+const PROPOSAL_BYTES = 512;
 
 /** The functions that connect a {@link RequestRouter}. None of them may throw. */
 export interface RequestRouterPorts {
@@ -38,6 +44,10 @@ export interface RequestRouterPorts {
   readonly isHandingOver: () => boolean;
   /** Returns the replicator, while the log is open. */
   readonly replicator: () => Replicator | undefined;
+  /** Returns the last entry that this node has applied. */
+  readonly applied: () => LogIndex;
+  /** Returns the last entry that this node has from a snapshot, and so has not applied by itself; 0 if there is none. */
+  readonly restored: () => LogIndex;
   /** Appends a command to the log, since this node leads. */
   readonly append: (payload: Uint8Array) => void;
   /** Returns the most bytes that a command can have, so that it fits into a message. */
@@ -58,7 +68,12 @@ export class RequestRouter<Result> {
   readonly #reads: LeaderRequests<ReadRequest, LogIndex>;
   readonly #appended = new AppendedCommands();
   readonly #quorumReads: QuorumReads;
+  readonly #unapplied = new UnappliedCommands();
   #canServe = false;
+  #isClosed = false;
+  #waitingBytes = 0;
+  /** An entry that a leader has called the last committed one; undefined until one has, since this node started. */
+  #heardCommitted: LogIndex | undefined;
 
   constructor(ports: RequestRouterPorts) {
     const { clock, rng, timeoutMs } = ports;
@@ -88,18 +103,43 @@ export class RequestRouter<Result> {
 
   /**
    * Has a command appended to the log. Resolves when this node has applied it.
-   * @param appliedIndex the last entry that this node has applied.
-   * @throws GraftError as {@link LeaderRequests.ask}.
+   * @throws GraftError as {@link LeaderRequests.ask}; `BUSY` when too many commands of this node wait already, or when this
+   *   one came too late to be applied.
    */
-  async propose(
-    command: { readonly appliedIndex: LogIndex; readonly data: Uint8Array },
-    signal: AbortSignal | undefined,
-  ): Promise<CommandOutcome<Result>> {
-    const { id: from } = this.#ports;
-    return await this.#proposals.ask(
-      (id) => ({ kind: 'proposal', from, command: { ...id, ...command, timeMs: 0 } }),
-      signal,
-    );
+  async propose(data: Uint8Array, signal: AbortSignal | undefined): Promise<CommandOutcome<Result>> {
+    const { id: from, applied, restored, longestCommand } = this.#ports;
+    if (data.length > longestCommand()) throw tooLarge(`the command of ${data.length} bytes`, longestCommand());
+    if (this.#waitingBytes >= MOST_WAITING_BYTES) throw busy('too many proposals of this replica wait already');
+    const bytes = data.length + PROPOSAL_BYTES;
+    this.#waitingBytes += bytes;
+    try {
+      const appliedIndex = Math.max(this.#heardCommitted ?? (await this.#askCommitted(signal)), applied());
+      if (this.#isClosed) throw closed();
+      const outcome = await this.#proposals.ask(
+        (id) => ({ kind: 'proposal', from, command: { ...id, appliedIndex, data, timeMs: 0 } }),
+        signal,
+      );
+      // An earlier copy would have ended the request, unless a snapshot hid it. Later copies are refused like this one.
+      if (outcome.kind === 'unknown' && restored() <= appliedIndex) throw busy('too many other commands came first');
+      return outcome;
+    } finally {
+      this.#waitingBytes -= bytes;
+    }
+  }
+
+  /**
+   * Asks the leader what is committed. A node that has just started has applied little or nothing. In a long log, its
+   * command would be refused as too old (rule 26, exactly once).
+   */
+  async #askCommitted(signal: AbortSignal | undefined): Promise<LogIndex> {
+    try {
+      return await this.readIndex(signal);
+    } catch (cause) {
+      if (signal?.aborted) throw cause;
+      if (this.#isClosed) throw closed();
+      const text = `the proposal was not sent: no leader answered for ${this.#ports.timeoutMs} ms`;
+      throw new GraftError('NO_LEADER', text, { cause });
+    }
   }
 
   /**
@@ -108,7 +148,9 @@ export class RequestRouter<Result> {
    */
   async readIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
     const { id: from, readsByQuorum: byQuorum } = this.#ports;
-    return await this.#reads.ask((id) => ({ kind: 'readRequest', from, byQuorum, ...id }), signal);
+    const index = await this.#reads.ask((id) => ({ kind: 'readRequest', from, byQuorum, ...id }), signal);
+    this.#heardCommitted = index;
+    return index;
   }
 
   /** Takes in that this node has applied a command, which may be one that it has proposed. */
@@ -166,6 +208,7 @@ export class RequestRouter<Result> {
 
   /** Ends all requests, since this node closes. */
   close(): void {
+    this.#isClosed = true;
     this.#proposals.close();
     this.#reads.close();
   }
@@ -190,10 +233,16 @@ export class RequestRouter<Result> {
     // The command waits for the next leader (rule 25, transfer).
     if (this.#ports.isHandingOver()) return 'noLeader';
     if (replicator()?.refusalOf(facts) === 'busy') return busy();
+    if (this.#unapplied.isFull({ term: facts.term, applied: this.#ports.applied() })) return busy();
     const before = replicator()?.position.index ?? Infinity;
-    append(encodeCommand({ ...proposal.command, timeMs: Math.floor(clock.wallMs()) }));
+    const payload = encodeCommand({ ...proposal.command, timeMs: Math.floor(clock.wallMs()) });
+    append(payload);
     // A log that has just failed takes nothing. Then the command is proposed again.
-    if ((replicator()?.position.index ?? 0) > before) this.#appended.add(proposal.command, facts.term);
+    const position = replicator()?.position;
+    if (position !== undefined && position.index > before) {
+      this.#appended.add(proposal.command, facts.term);
+      this.#unapplied.add(position, payload.length);
+    }
     return 'sent';
   }
 
@@ -217,8 +266,12 @@ export class RequestRouter<Result> {
   }
 }
 
-function busy(): GraftError {
-  return new GraftError('BUSY', 'the proposal was refused, since the leader has too much to write: try again later');
+function closed(): GraftError {
+  return new GraftError('NODE_CLOSED', 'the node closed before the proposal was sent');
+}
+
+function busy(why = 'the leader has too much to write or to apply'): GraftError {
+  return new GraftError('BUSY', `the proposal was refused, since ${why}: try again later`);
 }
 
 function tooLarge(what: string, longest: number): GraftError {
