@@ -18,6 +18,8 @@ export type ReplicatorEffect =
   | { readonly kind: 'sendSnapshot'; readonly to: NodeId }
   /** The entries up to here can be applied: they are committed, and on this node's disk. */
   | { readonly kind: 'committed'; readonly upTo: LogIndex }
+  /** This directory has acknowledged an entry, and lacks it now. The node has to stop (rule 22, lost disk). */
+  | { readonly kind: 'forgotten'; readonly index: LogIndex }
   /** A committed entry would have to be replaced, so committed entries were lost. The node has to stop. */
   | { readonly kind: 'diverged'; readonly index: LogIndex };
 

@@ -48,6 +48,10 @@ export class EntryReceiver {
     const disagreesAt = this.#disagreement(request);
     if (disagreesAt !== undefined) {
       leader.isWaiting = false;
+      if (request.acknowledgedBy === this.state.voters.own.storageId) {
+        this.state.add({ kind: 'forgotten', index: previous.index });
+        return;
+      }
       this.state.send(leader.id, {
         kind: 'mismatch',
         term,

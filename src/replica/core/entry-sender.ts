@@ -132,7 +132,7 @@ export class EntrySender {
     if (follower === undefined) return;
     follower.isLoading = false;
     if (index === undefined) follower.askAgainAtMs = nowMs + this.state.resendAfterMs;
-    else follower.acknowledged(index, index);
+    else follower.gotSnapshot(index);
   }
 
   /** Commits the newest entry that a quorum has on its disks, if it is of this term (rule 20, commit). */
@@ -246,6 +246,8 @@ export class EntrySender {
     // not known. With any other term, the follower would take the logs for different ones.
     if (term === undefined) return;
     const previous = { index, term };
+    // A follower that has lost what it acknowledged seems silent, since its mismatches look like late ones.
+    const acknowledgedBy = follower.isSilent && entries.length === 0 ? follower.directoryWith(index) : undefined;
     this.state.send(follower.id, {
       kind: 'appendRequest',
       term: this.term,
@@ -253,6 +255,7 @@ export class EntrySender {
       previous,
       entries,
       commitIndex,
+      acknowledgedBy,
     });
     follower.toldCommitIndex = commitIndex;
     follower.askAgainAtMs = Math.min(follower.askAgainAtMs, nowMs + resendAfterMs);

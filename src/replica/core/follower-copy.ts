@@ -45,6 +45,11 @@ export class FollowerCopy {
     return this.#unanswered.length;
   }
 
+  /** Returns the directory of the follower, if that has acknowledged the entry `index`. */
+  directoryWith(index: LogIndex): StorageId | undefined {
+    return index > 0 && index <= this.matchIndex ? this.storageId : undefined;
+  }
+
   /** Notes that the entries from `nextIndex` to `last` leave. */
   sent(last: LogIndex): void {
     this.nextIndex = last + 1;
@@ -59,6 +64,15 @@ export class FollowerCopy {
     this.isProbing = false;
     this.isSilent = false;
     while ((this.#unanswered[0] ?? Number.POSITIVE_INFINITY) <= this.matchIndex) this.#unanswered.shift();
+  }
+
+  /**
+   * Goes on after a snapshot that ends at `index`. That is no acknowledgement (rule 17): a follower also declines a snapshot
+   * whose entries it is still writing, and a power cut can take those.
+   */
+  gotSnapshot(index: LogIndex): void {
+    this.#probe(Math.max(this.matchIndex, index));
+    this.isSilent = false;
   }
 
   /** Begins to look for the place where the logs agree, since they do not at `previousIndex`. */

@@ -14,6 +14,8 @@ export interface AppendRequest {
   readonly entries: readonly LogEntry[];
   /** The last entry that the leader knows to be committed. */
   readonly commitIndex: LogIndex;
+  /** The directory that has acknowledged `previous` to this leader. Only said to a follower that fell silent (rule 22). */
+  readonly acknowledgedBy?: StorageId | undefined;
 }
 
 /** Tells the leader which entries a follower has on its disk (docs/replica-design.md, rule 17, acknowledgement). */

@@ -193,6 +193,11 @@ export class ReplicaLog implements TermLog {
 
   // ---------------------------------------------------------------- the log of the election
 
+  /** The term that is on the disk; 0 while the log is closed after a failure. */
+  get durableTerm(): HardState['term'] {
+    return this.#log?.hardState.term ?? 0;
+  }
+
   /** Returns term and vote. {@link start} has opened the log before. */
   async open(): Promise<DurableState> {
     const { term, votedFor } = this.#log?.hardState ?? { term: 0, votedFor: undefined };

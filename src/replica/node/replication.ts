@@ -200,6 +200,13 @@ export class Replication<Command, Result> {
       case 'sendSnapshot':
         this.#snapshots.sendTo(effect.to);
         return;
+      case 'forgotten': {
+        const text = `replica ${this.#id} has acknowledged entry ${effect.index}, and no longer has it`;
+        const why = 'its directory is an older copy, or its disk has lost a write';
+        const advice = 'Move the directory away, and start the replica with an empty one';
+        this.#ports.failed(new GraftError('ENTRIES_LOST', `${text}: ${why}. ${advice}`));
+        return;
+      }
       case 'diverged': {
         const text = `the leader has another entry ${effect.index} than replica ${this.#id}, where it was committed`;
         const advice = 'the logs of a majority were lost, or replaced by older copies';

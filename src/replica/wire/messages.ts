@@ -89,13 +89,15 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
   }
 }
 
-function toWireAppend({ term, leader, previous, commitIndex, entries }: AppendRequest): wire.AppendRequest {
+function toWireAppend(request: AppendRequest): wire.AppendRequest {
+  const { term, leader, previous, commitIndex, entries, acknowledgedBy = 0 } = request;
   return {
     Term: term,
     Leader: leader,
     PreviousTerm: previous.term,
     PreviousIndex: previous.index,
     CommitIndex: commitIndex,
+    AcknowledgedBy: acknowledgedBy,
     Entries: entries.map((entry) => ({ Term: entry.term, ...toWireEntryContent(entry) })),
   };
 }
@@ -201,6 +203,7 @@ function fromWireAppend(request: wire.AppendRequest): AppendRequest {
     leader: readId(kind, 'Leader', request.Leader),
     previous: { term: readInteger(kind, 'PreviousTerm', request.PreviousTerm), index },
     commitIndex: readInteger(kind, 'CommitIndex', request.CommitIndex),
+    acknowledgedBy: readInteger(kind, 'AcknowledgedBy', request.AcknowledgedBy) || undefined,
     entries: request.Entries.map((entry, at) => {
       const content = fromWireEntryContent(kind, entry);
       return { index: index + 1 + at, term: readTerm(kind, entry.Term), ...content, payload: copied(content.payload) };

@@ -619,10 +619,11 @@ export interface AppendRequest {
   PreviousIndex: WireInteger;
   CommitIndex: WireInteger;
   Entries: AppendedEntry[];
+  AcknowledgedBy: WireInteger;
 }
 
 function noAppendRequest(): AppendRequest {
-  return { Term: 0, Leader: '', PreviousTerm: 0, PreviousIndex: 0, CommitIndex: 0, Entries: [] };
+  return { Term: 0, Leader: '', PreviousTerm: 0, PreviousIndex: 0, CommitIndex: 0, Entries: [], AcknowledgedBy: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -647,6 +648,9 @@ export function readAppendRequest(reader: WireReader, fields = noAppendRequest()
         break;
       case 50:
         fields.Entries.push(reader.nested(readAppendedEntry, undefined));
+        break;
+      case 56:
+        fields.AcknowledgedBy = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -675,6 +679,9 @@ export function writeAppendRequest(writer: WireWriter, fields: AppendRequest): v
     writer.tag(50).fork();
     writeAppendedEntry(writer, each);
     writer.ldelim();
+  }
+  if (fields.AcknowledgedBy) {
+    writer.tag(56).integer(fields.AcknowledgedBy);
   }
 }
 

@@ -180,6 +180,8 @@ class Machine {
     const { term, index, voters } = snapshot;
     const last = { term, index };
     if (last.index <= this.replicator.commitIndex) return;
+    // A replica takes a snapshot only when the leader's term is on its disk (rule 16, one owner).
+    while (this.disk.hardState.term < this.election.term) this.flush();
     this.disk.snapshot = snapshot;
     this.voters = voters;
     this.committed = Math.max(this.committed, last.index);
@@ -236,6 +238,8 @@ class Machine {
         return;
       case 'diverged':
         throw new Error(`${this.id} would have to replace the committed entry ${effect.index}`);
+      case 'forgotten':
+        throw new Error(`${this.id} has lost entry ${effect.index}, which it has acknowledged`);
     }
   }
 }

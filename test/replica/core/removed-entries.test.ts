@@ -16,3 +16,14 @@ test('a follower gets a snapshot, if one has replaced the entry before those tha
   const { effects } = leader.handle({ ...context, kind: 'loaded', to: B, entries });
   expect(effects).toEqual([{ kind: 'sendSnapshot', to: B }]);
 });
+
+test('a follower that needed no snapshot, and then lost its entries in a power cut, gets one after all', () => {
+  const leader = replicatorOf(A, { base: { term: 1, index: 9 }, positions: [] });
+  const context = { nowMs: 0, election: { term: 2, votedFor: A, leads: true } };
+  leader.handle({ ...context, kind: 'look' });
+  const message = { kind: 'mismatch', term: 2, voter: B, previousIndex: 9, lastIndex: 3, storageId: 2 } as const;
+  expect(leader.handle({ ...context, kind: 'message', message }).effects).toEqual([{ kind: 'sendSnapshot', to: B }]);
+  // The follower says that it has all of the snapshot. It knows these entries to be committed, and is still writing them.
+  leader.handle({ ...context, kind: 'snapshotSent', to: B, index: 9 });
+  expect(leader.handle({ ...context, kind: 'message', message }).effects).toEqual([{ kind: 'sendSnapshot', to: B }]);
+});

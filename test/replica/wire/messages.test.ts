@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WireWriter } from '../../../src/drivers/wire/writer.js';
-import { isNodeId, type NodeId } from '../../../src/protocol/names.js';
+import { isNodeId, type NodeId, parseNodeId } from '../../../src/protocol/names.js';
 import type { ProposedCommand, ReplicaMessage } from '../../../src/replica/core/messages.js';
 import { decodeWrite } from '../../../src/replica/log/records.js';
 import {
@@ -47,6 +47,7 @@ const messages: Messages = {
         { maxLength: 5 },
       ),
       commitIndex: number,
+      acknowledgedBy: fc.option(count, { nil: undefined }),
     })
     .map(({ entries, ...request }) => ({
       ...request,
@@ -148,7 +149,15 @@ test.each([
 test('an entry of a version that this release does not know is refused, and not skipped', () => {
   const writer = new WireWriter();
   const Entries = [{ Term: 1, Payload: Uint8Array.of(1), Version: 1 }];
-  const request = { Term: 1, Leader: 'a', PreviousTerm: 0, PreviousIndex: 0, CommitIndex: 0, Entries };
+  const request = {
+    Term: 1,
+    Leader: 'a',
+    PreviousTerm: 0,
+    PreviousIndex: 0,
+    CommitIndex: 0,
+    AcknowledgedBy: 0,
+    Entries,
+  };
   writeReplicaMessage(writer, { AppendRequest: request });
   expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 1; expected 0, the newest/);
   const write = new WireWriter();
@@ -158,4 +167,16 @@ test('an entry of a version that this release does not know is refused, and not 
 
 test('a message of a kind that this version does not know is malformed', () => {
   expect(() => decodeReplicaMessage(new Uint8Array())).toThrow(/a message of a kind that this version knows/);
+});
+
+test('a later release can say in an acknowledgement which versions it knows: this one reads past the field', () => {
+  fc.assert(
+    fc.property(messages.acknowledgement, (any) => {
+      // With a short id, the length of the message takes one byte.
+      const sent = { ...any, voter: parseNodeId('a') };
+      const [tag = 0, length = 0, ...fields] = encodeReplicaMessage(sent);
+      const field15 = [15 << 3, 1];
+      expect(decodeReplicaMessage(Uint8Array.of(tag, length + field15.length, ...fields, ...field15))).toEqual(sent);
+    }),
+  );
 });

@@ -94,7 +94,10 @@ export class Snapshots {
       return;
     }
     const { term, leads } = this.#ports.election();
-    if (message.term === term && !leads) void this.#receiver.onPart(message);
+    if (message.term !== term || leads) return;
+    // The term goes to the disk first (rule 16, one owner). Otherwise this node could start again in an older term, and
+    // append the entries of a former leader to the snapshot. The leader sends the part again.
+    if (this.#ports.log.durableTerm >= term) void this.#receiver.onPart(message);
   }
 
   /** Sends nothing more. */
