@@ -1,6 +1,7 @@
 import type { Elector } from '../election/elector.js';
 import type { Settings } from '../election/options.js';
 import type { GraftError } from '../protocol/errors.js';
+import type { NodeId } from '../protocol/names.js';
 import type { ReplicaStatus } from '../protocol/replica-status.js';
 import type { WorkState } from '../protocol/work-state.js';
 import type { EventLoopDelay } from './health/event-loop-delay.js';
@@ -30,6 +31,8 @@ export interface HostedNode {
    * have to learn from it first. When it no longer may, it hands over.
    */
   readonly setNeeded: (isNeeded: boolean) => void;
+  /** Lists the voters that could take over from this leader, the best first. */
+  readonly heirs: () => readonly NodeId[];
   /** Has each planned handover wait until the host has made an heir ready. */
   readonly prepareHeirsBy: (prepare: PrepareHeir) => void;
   /** Notes the state of the work under `lead()`, which runs in that thread. Resolves when the node has acted on it. */

@@ -43,11 +43,6 @@ export class EntrySender {
     return this.#uncommittedBytes > MOST_UNCOMMITTED_BYTES;
   }
 
-  /** True if a follower that counts has everything that this leader has. */
-  get hasHeir(): boolean {
-    return this.#followers.some(({ id }) => this.isCopiedTo(id));
-  }
-
   /** Tells whether this voter counts, and has everything that this leader has. */
   isCopiedTo(voter: NodeId): boolean {
     const follower = this.#follower(voter);

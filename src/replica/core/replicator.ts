@@ -78,11 +78,6 @@ export class Replicator {
     return this.isSeated && !this.#state.isDiskHanging;
   }
 
-  /** True while this node leads, and another one that counts has its whole log on disk (rule 25, transfer). */
-  get hasHeir(): boolean {
-    return this.#sender?.hasHeir === true;
-  }
-
   /** Tells whether this node leads, and `voter` counts and has its whole log on disk (rule 25, transfer). */
   isCopiedTo(voter: NodeId): boolean {
     return this.#sender?.isCopiedTo(voter) === true;

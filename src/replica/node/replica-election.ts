@@ -1,5 +1,5 @@
 import type { HostedNode } from '../../node/host.js';
-import type { Timers } from '../../node/loop/clock.js';
+import type { Clock } from '../../node/loop/clock.js';
 import { Node } from '../../node/node.js';
 import { type NodeOptions, parseNodeOptions } from '../../node/options.js';
 import type { GraftError } from '../../protocol/errors.js';
@@ -30,25 +30,32 @@ const NO_CANDIDATE = { position: { term: 0, index: 0 }, storageIds: [] } as cons
 
 /** The most errors that are kept until this node has joined. */
 const MOST_EARLY = 16;
+/**
+ * The heartbeats after which a new leader knows who could do the work. A replica whose work has failed may have stood for its
+ * entries too, and still offers to lead in its first answer.
+ */
+const HEARTBEATS_TO_KNOW_HEIRS = 3;
 
 /** Elects the leader of the replicas. Only one that has all committed entries can win. */
 export class ReplicaElection {
   readonly #options: NodeOptions;
   readonly #ports: ReplicaElectionPorts;
-  readonly #timers: Timers;
+  readonly #clock: Clock;
   #hosted: HostedNode | undefined;
   #heirWait: HeirWait | undefined;
   /** The errors from before this node has joined, by their messages. They are reported then. */
   readonly #early = new Map<string, GraftError>();
   /** True after a candidate was refused since its log lacks entries that this one has. */
   #isNeeded = false;
+  /** The time at which this node last began to lead. */
+  #leadsSinceMs = 0;
 
   /** @throws GraftError if an option of the election is wrong. */
   constructor(settings: ReplicaSettings<unknown, unknown>, ports: ReplicaElectionPorts) {
     const { cluster, id, rpc, timings, priority, drainTimeoutMs, handler, logger, signal, clock, rng } = settings;
     const asyncError = handler?.asyncError?.bind(handler);
     this.#ports = ports;
-    this.#timers = clock;
+    this.#clock = clock;
     this.#options = {
       ...{ cluster, id, rpc, timings, priority, drainTimeoutMs, logger, signal, clock, rng },
       log: ports.log,
@@ -57,6 +64,7 @@ export class ReplicaElection {
       handler: {
         ...(asyncError && { asyncError }),
         stateChange: (change) => {
+          if (change.to === 'LEADER') this.#leadsSinceMs = clock.nowMs();
           ports.changed();
           handler?.stateChange?.(change);
         },
@@ -73,7 +81,7 @@ export class ReplicaElection {
     this.#hosted.showReplica(() => this.#status());
     this.#hosted.node.on('leaderChange', () => this.#ports.leaderChanged());
     const heirWait = new HeirWait({
-      timers: this.#timers,
+      timers: this.#clock,
       timings: this.#hosted.settings.timings,
       leads: () => this.facts.leads,
       hasWholeLog: (voter) => this.#ports.replicator()?.isCopiedTo(voter) === true,
@@ -108,7 +116,7 @@ export class ReplicaElection {
    * - Its log is closed after a write that failed (rule 18).
    * - Its disk hangs, so it applies nothing.
    * - Its directory does not count (rule 22, lost disk).
-   * - Its work has failed. Then it leads all the same if the others need its entries, until one of them has them all
+   * - Its work has failed. Then it leads all the same if the others need its entries, until its heir has them all
    *   (rule 25, transfer).
    */
   update(): void {
@@ -117,8 +125,20 @@ export class ReplicaElection {
     this.#heirWait?.look();
     if (!this.#isNeeded) return;
     const { node } = this;
-    const isOver = node?.isLeader() ? replicator?.hasHeir : node?.leader !== undefined;
+    const isOver = node?.isLeader() ? this.#isHeirReady() : node?.leader !== undefined;
     if (isOver) this.#setNeeded(false);
+  }
+
+  /**
+   * Tells whether the voter that would be asked to take over has the whole log. Any follower is not enough: two replicas
+   * whose work has failed would lead in turn, each too briefly to fill the one that could do the work.
+   */
+  #isHeirReady(): boolean {
+    const hosted = this.#hosted;
+    if (hosted === undefined) return false;
+    const knownAtMs = this.#leadsSinceMs + HEARTBEATS_TO_KNOW_HEIRS * hosted.settings.timings.heartbeatIntervalMs;
+    const [heir] = this.#clock.nowMs() < knownAtMs ? [] : hosted.heirs();
+    return heir !== undefined && this.#ports.replicator()?.isCopiedTo(heir) === true;
   }
 
   #setNeeded(isNeeded: boolean): void {

@@ -37,3 +37,20 @@ test('a replica whose work has failed leads for a moment if it alone has the new
   await world.clock.advance(5_000);
   expect(heir.replica.election.isLeader()).toBe(true);
 });
+
+test('two replicas whose work has failed do not take turns: one leads until the third has caught up', async () => {
+  const world = await SimulatedReplicas.start();
+  const former = world.leader;
+  const [second, fit] = world.replicas.filter((machine) => machine !== former);
+  if (former === undefined || second === undefined || fit === undefined) throw new Error('nobody leads');
+  await world.settled(fit.replica.propose('known to all'));
+  world.network.isolate(fit.id);
+  await world.settled(former.replica.propose('missed by the one that could work'));
+  const works = [former, second].map(({ replica }) => replica.lead(() => Promise.reject(new Error('failed'))));
+  await world.settled(Promise.allSettled(works));
+  const { term } = second.replica.election;
+  world.network.heal();
+  await world.until(() => fit.replica.election.isLeader());
+  // One term is for the replica that has the entries, and the next one for its heir.
+  expect(fit.replica.election.term).toBe(term + 2);
+});
