@@ -1,4 +1,4 @@
-import type { Bug } from '../../test/simulation/bugs/bugs.js';
+import type { SoughtBug } from '../../test/simulation/bugs/bugs.js';
 
 /** Compiles the simulation, with `bug` in all nodes. Returns the path of a folder with `src/` and `test/simulation/` in it. */
-export function compiledSimulation(options?: { readonly bug?: Bug }): string;
+export function compiledSimulation(options?: { readonly bug?: SoughtBug }): string;

@@ -5,14 +5,19 @@ import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledOnce, madeOnce } from '../compiled-once.mjs';
 
-const TWINS = ['test/election/twins', 'test/pool/core/twins', 'test/replica/core/twins'];
+const TWINS = [
+  'test/election/twins',
+  'test/pool/core/twins',
+  'test/replica/core/twins',
+  'test/simulation/replica-bugs',
+];
 const PARTS = ['src', 'test/simulation/world', 'test/simulation/bugs', 'test/simulation/replicas', ...TWINS];
 /** Code that needs the real classes, also in a copy with a bug. */
 const NEEDING_REAL_CLASSES = ['test/simulation/bugs', ...TWINS];
 
 /**
  * Compiles the simulation.
- * @param {{ readonly bug?: import('../../test/simulation/bugs/bugs.js').Bug }} [options] the bug that the nodes should
+ * @param {{ readonly bug?: import('../../test/simulation/bugs/bugs.js').SoughtBug }} [options] the bug that the nodes should
  *   have.
  * @returns {string} the path of a folder with `src/` and `test/simulation/` in it.
  */

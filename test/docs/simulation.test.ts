@@ -9,6 +9,8 @@ import { drawPlan } from '../../src/testing/simulation/plan/draw-plan.js';
 import { allSometimes } from '../../src/testing/simulation/sometimes/index.js';
 import { BUGS, type Bug } from '../simulation/bugs/bugs.js';
 import { POOL_BUGS } from '../simulation/bugs/pool-bugs.js';
+import { REPLICA_BUGS } from '../simulation/replica-bugs/replica-bugs.js';
+import { REPLICA_INVARIANTS } from '../simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';
 
 const { text } = await readPage('docs/simulation.md');
@@ -53,6 +55,15 @@ describe('docs/simulation.md', () => {
       allPoolSometimes().map(({ name, source }) => [name, source]),
     );
     expect(rowsUnder('Pools: deliberate bugs')).toEqual(POOL_BUGS.map(rowOf));
+  });
+
+  test('lists the invariants and the deliberate bugs of replicas', () => {
+    expect(
+      rowsUnder('Replicas: what must always hold').map(([name, kind, , source]) => [name, { kind, source }]),
+    ).toEqual(Object.entries(REPLICA_INVARIANTS));
+    expect(rowsUnder('Replicas: deliberate bugs')).toEqual(
+      REPLICA_BUGS.map(({ name, rule, breaks, withinSeeds }) => [name, rule, breaks[0], String(withinSeeds)]),
+    );
   });
 
   test('names a test that is there for each fault of the core that was found', () => {

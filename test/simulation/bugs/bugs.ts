@@ -23,6 +23,9 @@ export interface Bug {
   readonly withinSeeds: number;
 }
 
+/** A bug whose first seed is looked for. */
+export type SoughtBug = Omit<Bug, 'firstSeed'>;
+
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 
 /** An elector of test/election/twins/without.ts. */

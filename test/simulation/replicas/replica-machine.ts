@@ -9,10 +9,14 @@ import {
   type SimulatedClock,
 } from '../../../src/testing/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
+import type { LogWatch } from './log-watch.js';
+import type { Broken } from './replica-invariants.js';
 import { withSlowReads } from './slow-reads.js';
 
 export const KEYS = ['x', 'y'] as const;
 const CLIENTS = 2;
+/** The share of operations that set a key of their own. Nothing overwrites it, so it has to be there in the end. */
+const LASTING_SHARE = 0.15;
 /** The most milliseconds that a read of the log takes. */
 const LONGEST_READ_MS = 40;
 
@@ -31,6 +35,9 @@ export interface MachineSurroundings {
   readonly snapshotAfterBytes: number;
   readonly longestSyncMs: number;
   readonly reads: 'lease' | 'quorum';
+  readonly worksAlone: string | undefined;
+  readonly logs: LogWatch;
+  readonly broken: Broken;
   /** The operations of all clients. */
   readonly history: RegisterOperation[];
   /** Hears of errors that a replica reports, and of operations that have succeeded. */
@@ -85,7 +92,7 @@ export class ReplicaMachine {
       cluster: { name: 'world', voters: this.#world.voters },
       id: this.id,
       rpc: life.rpc,
-      storage: withSlowReads(this.#storage, () => this.#pause(LONGEST_READ_MS)),
+      storage: withSlowReads(this.#world.logs.watching(this.id, this.#storage), () => this.#pause(LONGEST_READ_MS)),
       clock,
       rng: this.#rng,
       timeoutMs: 3_000,
@@ -95,6 +102,10 @@ export class ReplicaMachine {
     }).then(
       (map) => {
         life.map = map;
+        void this.#watchChanges(map);
+        if ((this.#world.worksAlone ?? this.id) !== this.id) {
+          map.replica.lead(() => Promise.reject(new Error('the work has failed'))).catch(() => undefined);
+        }
         for (let client = 0; client < CLIENTS; client++) void this.#useMap(life, map);
       },
       // A disk that is full at the start.
@@ -104,6 +115,32 @@ export class ReplicaMachine {
         });
       },
     );
+  }
+
+  /** Every value is proposed once, so no process may see it come twice. */
+  async #watchChanges(map: ReplicatedMap<string>): Promise<void> {
+    const seen = new Set<string | undefined>();
+    for await (const { key, value } of map.changes()) {
+      if (seen.has(value)) this.#world.broken('applied at most once', `${this.id} sets ${key} to ${value} again`);
+      seen.add(value);
+    }
+  }
+
+  /** Hands over to `to`, or to the heir if that is this machine. Returns false if this machine does not lead. */
+  handOver(to: string, succeeded: () => void): boolean {
+    const life = this.#life;
+    const election = life?.map?.replica.election;
+    if (life === undefined || election?.isLeader() !== true) return false;
+    // A process that stands still does it when it goes on.
+    life.clock.admit(() => {
+      if (to === this.id) void election.stepDown();
+      else election.transfer({ to }).then(succeeded, () => undefined);
+    });
+    return true;
+  }
+
+  peek(key: string): string | undefined {
+    return this.#life?.map?.peek(key);
   }
 
   /** Ends the process, and starts another one a little later. */
@@ -169,18 +206,18 @@ export class ReplicaMachine {
   async #operate(map: ReplicatedMap<string>): Promise<void> {
     const { history, clock } = this.#world;
     const chance = this.#rng.next();
-    const key = KEYS[Math.floor(this.#rng.next() * KEYS.length)] ?? '';
     this.#values += 1;
     // Every value is written once, so each can be told from all others.
     const value = `${this.id}${this.#values}`;
+    const key = chance < LASTING_SHARE ? value : (KEYS[Math.floor(this.#rng.next() * KEYS.length)] ?? '');
     const at = history.length;
     const call = { key, calledAt: clock.nowMs() };
     history.push({ ...call, kind: 'write', value, returnedAt: undefined });
     try {
-      if (chance < 0.4) {
+      if (chance < 0.45) {
         await map.set(key, value);
         history[at] = { ...call, kind: 'write', value, returnedAt: clock.nowMs() };
-      } else if (chance < 0.7) {
+      } else if (chance < 0.75) {
         history[at] = { ...call, kind: 'read', value: undefined, returnedAt: undefined };
         const found = await map.get(key);
         history[at] = { ...call, kind: 'read', value: found, returnedAt: clock.nowMs() };

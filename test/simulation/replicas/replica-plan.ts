@@ -16,6 +16,8 @@ const SHARES = {
   /** All machines lose their power at once. */
   blackout: 10,
   healedNetwork: 13,
+  /** The next leader hands over to the machine, or steps down if it is that machine. */
+  handover: 15,
 } as const;
 
 /** The time for which faults come. */
@@ -43,6 +45,8 @@ export interface ReplicaPlan {
   readonly reorder: boolean;
   /** With `quorum`, no clock of a suspended machine shows that time has passed. */
   readonly reads: 'lease' | 'quorum';
+  /** The only machine whose work under `lead()` does not fail; undefined in worlds without work. */
+  readonly worksAlone: string | undefined;
   readonly schedule: readonly ReplicaFault[];
 }
 
@@ -63,6 +67,7 @@ export function drawReplicaPlan(seed: number): ReplicaPlan {
     dropProbability,
     reorder: rng.next() < 0.5,
     reads: seed % 4 === 0 ? 'quorum' : 'lease',
+    worksAlone: rng.next() < 0.15 ? pick(voters, rng) : undefined,
     schedule,
   };
 }
@@ -74,10 +79,12 @@ export function describeReplicaPlan({
   longestSyncMs,
   reorder,
   reads,
+  worksAlone,
 }: ReplicaPlan): string {
   const lost = `${(dropProbability * 100).toFixed(1)} % of the messages are lost`;
   const order = reorder ? 'in any order' : 'in order';
-  return `${voters.length} replicas; messages take up to ${longestDelayMs.toFixed(0)} ms, and come ${order}; ${lost}; a sync takes up to ${longestSyncMs} ms; reads by ${reads}`;
+  const work = worksAlone === undefined ? '' : `; work fails everywhere but at ${worksAlone}`;
+  return `${voters.length} replicas; messages take up to ${longestDelayMs.toFixed(0)} ms, and come ${order}; ${lost}; a sync takes up to ${longestSyncMs} ms; reads by ${reads}${work}`;
 }
 
 export function describeReplicaSchedule(

@@ -1,17 +1,21 @@
+import { AssertionError } from 'node:assert';
 import type { SeatNotice } from '../../../src/replica/core/messages.js';
 import { has } from '../../../src/replica/core/seats/seat-lists.js';
 import { decodeReplicaMessage } from '../../../src/replica/wire/messages.js';
 import { checkRegisters, MemoryNetwork, type RegisterOperation, SimulatedClock } from '../../../src/testing/index.js';
-import { publishedIn } from '../../../src/testing/network/memory-channel.js';
 import { seededRng } from '../../../src/testing/random.js';
 import type { Breach } from '../../../src/testing/simulation/watch/watch.js';
 import { InvariantViolation } from '../../../src/testing/simulation/watch/watched-time.js';
+import { LogWatch } from './log-watch.js';
+import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
 import { KEYS, ReplicaMachine } from './replica-machine.js';
 import type { ReplicaFault, ReplicaPlan } from './replica-plan.js';
 
 const HEALING_LIMIT_MS = 20_000;
-/** The first bytes of a `SnapshotProgress` and of a `SeatNotice` (proto/replica.proto). */
-const WATCHED: readonly number[] = [0x4a, 0x52];
+/** The first bytes of an `AppendRequest` and of an `Acknowledgement` (proto/replica.proto). */
+const WATCHED_LEAVING: readonly number[] = [0x0a, 0x12];
+/** Those of a `SnapshotProgress` and of a `SeatNotice`. */
+const WATCHED_ARRIVING: readonly number[] = [0x4a, 0x52];
 /** Errors that no world may bring about. */
 const NEVER = /INTERNAL|ENTRIES_LOST|HANDLER_FAILED|SECOND_LEADER/;
 
@@ -24,6 +28,7 @@ const SOMETIMES = [
   'a disk is lost',
   'a lost disk has its seat again',
   'a disk refuses a write',
+  'a leader hands over',
 ] as const;
 
 /** Whole replicas of a map on simulated clocks, disks and a network, with clients. The plan decides everything. */
@@ -32,19 +37,23 @@ export class ReplicaWorld {
   readonly harms: readonly string[] = [];
   steps = 0;
   readonly #plan: ReplicaPlan;
-  readonly #write: (line: string) => void;
+  readonly #write: ((line: string) => void) | undefined;
+  readonly #logs: LogWatch;
   readonly #clock = new SimulatedClock();
   readonly #network: MemoryNetwork;
   readonly #machines: readonly ReplicaMachine[];
   readonly #history: RegisterOperation[] = [];
-  #forbidden: string | undefined;
+  /** The first invariant that was broken. */
+  #breach: Breach | undefined;
+  /** The machines that have lost a disk, and have neither led nor acknowledged as a voter since. */
+  readonly #uncounted = new Set<string>();
   /** All directories that have ever counted, by their storage ids. */
   readonly #seats = new Set<number>();
   /** The machine that has lost its disk, until the new one counts. */
   #withoutSeat: string | undefined;
 
   /** @param write receives a line for each event. */
-  constructor(plan: ReplicaPlan, write: (line: string) => void = () => undefined) {
+  constructor(plan: ReplicaPlan, write?: (line: string) => void) {
     const { seed, voters, snapshotAfterBytes, longestDelayMs, longestSyncMs, dropProbability, reorder } = plan;
     this.#plan = plan;
     this.#write = write;
@@ -56,12 +65,17 @@ export class ReplicaWorld {
       repeatProbability: dropProbability / 2,
       reorder,
     });
-    network.tap(({ kind, bytes }) => {
-      this.#step(`${kind} ${bytes.length} bytes`);
-      if (kind === 'delivered' && bytes.length >= 3) this.#watch(bytes);
+    network.tap(({ kind, bytes, cluster }) => {
+      this.#step(write === undefined ? '' : `${kind} ${bytes.length} bytes`);
+      // The frames of the election have the name of the cluster.
+      if (cluster === 'world' || kind === 'dropped') return;
+      this.#watch(bytes, kind === 'sent' ? WATCHED_LEAVING : WATCHED_ARRIVING);
     });
     this.#network = network;
+    const broken = this.#broken.bind(this);
+    this.#logs = new LogWatch(voters.length, broken);
     const surroundings = {
+      ...{ worksAlone: plan.worksAlone, logs: this.#logs, broken },
       ...{ clock: this.#clock, network, voters, snapshotAfterBytes, longestSyncMs, history: this.#history },
       reads: plan.reads,
       tell: (event: { readonly error: string } | { readonly returned: RegisterOperation | undefined }): void => {
@@ -85,26 +99,42 @@ export class ReplicaWorld {
     for (const machine of this.#machines) machine.start();
     for (const fault of this.#plan.schedule) {
       await this.#clock.advance(fault.atMs - this.nowMs);
+      if (this.#breach !== undefined) throw new InvariantViolation(this.#breach);
       if (isCut()) return;
       this.#strike(fault);
     }
     this.#network.heal();
     this.#network.setConditions({ dropProbability: 0, repeatProbability: 0 });
     for (const machine of this.#machines) machine.heal();
-    const seen = this.#machines.map(() => new Map<string, string | undefined>());
     await this.#clock.advance(1_000);
     for (const machine of this.#machines) machine.endClients();
-    for (const [at, machine] of this.#machines.entries()) {
-      for (const key of KEYS) void machine.read(key).then((value) => seen[at]?.set(key, value));
-    }
-    await this.#clock
-      .advanceUntil(() => seen.every(({ size }) => size === KEYS.length), HEALING_LIMIT_MS)
-      .catch(() => {
-        const silent = this.#machines.filter((_, at) => seen[at]?.size !== KEYS.length).map(({ id }) => id);
-        const text = `${silent.join(', ')} could not be read for ${HEALING_LIMIT_MS} ms after the last fault`;
-        this.#break({ kind: 'liveness', invariant: 'all is well after healing', source: 'rule 16', text });
-      });
+    const lasting = this.#history.flatMap(({ key, value, returnedAt }) =>
+      key === value && returnedAt !== undefined ? key : [],
+    );
+    const silent = new Set(this.#machines.map(({ id }) => id));
+    for (const machine of this.#machines) void this.#readAll(machine, lasting).then(() => silent.delete(machine.id));
+    const isOver = (): boolean => this.#breach !== undefined || (silent.size === 0 && this.#uncounted.size === 0);
+    await this.#clock.advanceUntil(isOver, HEALING_LIMIT_MS).catch((error) => {
+      if (!(error instanceof AssertionError)) throw error;
+      const long = `for ${HEALING_LIMIT_MS} ms after the last fault`;
+      if (silent.size > 0)
+        this.#broken('all is well after healing', `${[...silent].join(', ')} could not be read ${long}`);
+      else this.#broken('a lost disk counts again', `${[...this.#uncounted].join(', ')} did not count ${long}`);
+    });
     this.#judge();
+  }
+
+  /** Reads the shared keys. Then the machine has to have each of the `lasting` keys, which were acknowledged before. */
+  async #readAll(machine: ReplicaMachine, lasting: readonly string[]): Promise<void> {
+    const calledAt = this.nowMs;
+    const reads = KEYS.map(async (key) => {
+      const value = await machine.read(key);
+      this.#history.push({ kind: 'read', key, value, calledAt, returnedAt: this.nowMs });
+    });
+    await Promise.all(reads);
+    const lost = lasting.find((key) => machine.peek(key) !== key);
+    if (lost !== undefined)
+      this.#broken('acknowledged for ever', `${machine.id} lacks ${lost}, which was acknowledged`);
   }
 
   /** Has nothing to give back: the simulated time just stops. */
@@ -114,15 +144,13 @@ export class ReplicaWorld {
     const violation = checkRegisters(this.#history);
     if (violation !== undefined) {
       const text = `${JSON.stringify(violation.operation)} does not fit: possible were ${violation.possible}`;
-      this.#break({ kind: 'safety', invariant: 'linearizable', source: 'rules 17 to 26', text });
+      this.#broken('linearizable', text);
     }
-    if (this.#forbidden !== undefined) {
-      this.#break({ kind: 'safety', invariant: 'no impossible error', source: 'rule 14', text: this.#forbidden });
-    }
+    if (this.#breach !== undefined) throw new InvariantViolation(this.#breach);
   }
 
-  #break(breach: Omit<Breach, 'step' | 'atMs'>): never {
-    throw new InvariantViolation({ ...breach, step: this.steps, atMs: this.nowMs });
+  #broken(invariant: ReplicaInvariant, text: string): void {
+    this.#breach ??= { ...REPLICA_INVARIANTS[invariant], invariant, text, step: this.steps, atMs: this.nowMs };
   }
 
   #strike({ kind, at, forMs }: ReplicaFault): void {
@@ -161,23 +189,44 @@ export class ReplicaWorld {
       case 'healedNetwork':
         this.#network.heal();
         return;
+      case 'handover':
+        this.#handOver(at, this.nowMs + forMs);
+        return;
       default:
         kind satisfies never;
     }
   }
 
+  /** Has the leader hand over. Looks for one until `untilMs`, since faults leave the replicas without one for long. */
+  #handOver(to: string, untilMs: number): void {
+    if (this.#machines.some((machine) => machine.handOver(to, () => this.#note('a leader hands over')))) return;
+    if (this.nowMs < untilMs) this.#clock.setTimer(500, () => this.#handOver(to, untilMs));
+  }
+
   /** Empties a disk, unless another one is still empty: a majority has to know everything. */
   #loseDisk(machine: ReplicaMachine): void {
     if (this.#withoutSeat !== undefined || this.#seats.size < this.#machines.length) return;
+    // Nobody would be left to stand for election.
+    if (machine.id === this.#plan.worksAlone) return;
+    this.#uncounted.add(machine.id);
     this.#withoutSeat = machine.id;
     this.#note('a disk is lost');
     machine.restart('lostDisk');
   }
 
-  #watch(frame: Uint8Array): void {
-    const { subject, payload } = publishedIn(frame);
-    if (!subject.endsWith('.replica') || !WATCHED.includes(payload[0] ?? 0)) return;
-    const message = decodeReplicaMessage(payload);
+  #watch(frame: Uint8Array, watched: readonly number[]): void {
+    // The payload follows the subject and its length. `publishedIn` would also decode the subject, for every frame.
+    const start = 2 + (frame[0] ?? 0) * 256 + (frame[1] ?? 0);
+    if (!watched.includes(frame[start] ?? 0)) return;
+    const message = decodeReplicaMessage(frame.subarray(start));
+    if (message.kind === 'appendRequest') {
+      this.#logs.onRequest(message);
+      this.#uncounted.delete(message.leader);
+    }
+    if (message.kind === 'acknowledgement') {
+      this.#logs.onAcknowledgement(message);
+      if (message.isSeated) this.#uncounted.delete(message.voter);
+    }
     if (message.kind === 'seatNotice') this.#watchSeats(message);
     if (message.kind !== 'snapshotProgress' || message.offset === 0) return;
     this.#note('a follower installs a snapshot of the leader');
@@ -194,7 +243,7 @@ export class ReplicaWorld {
   #hear(error: string): void {
     this.#step(error);
     if (error.includes('LOG_WRITE_FAILED')) this.#note('a disk refuses a write');
-    if (NEVER.test(error)) this.#forbidden ??= error;
+    if (NEVER.test(error)) this.#broken('no impossible error', error);
   }
 
   #note(name: string): void {
@@ -204,6 +253,6 @@ export class ReplicaWorld {
 
   #step(line: string): void {
     this.steps += 1;
-    this.#write(`${this.steps} ${this.nowMs.toFixed(3)} ${line}`);
+    this.#write?.(`${this.steps} ${this.nowMs.toFixed(3)} ${line}`);
   }
 }

@@ -1,4 +1,4 @@
-import type { Bug } from '../bugs/bugs.js';
+import type { SoughtBug } from '../bugs/bugs.js';
 import { type Command, UsageError } from './arguments.js';
 import { EXIT } from './exit-codes.js';
 import { KINDS } from './kinds.js';
@@ -6,13 +6,13 @@ import { type SweepOptions, sweep } from './sweep.js';
 import type { Failure } from './tally.js';
 
 /** Finds the simulator that was compiled with a deliberate bug. */
-export type BugHomes = (bug: Bug) => string;
+export type BugHomes = (bug: SoughtBug) => string;
 
 /** So many seeds are tried where the bug does not say within how many it is caught. */
 const MOST_SEEDS = 20_000;
 
 interface Row {
-  readonly bug: Bug;
+  readonly bug: SoughtBug;
   readonly caught: Failure | undefined;
   readonly tried: number;
 }
@@ -39,7 +39,7 @@ export async function bugTable(
   return isMissed ? EXIT.missed : EXIT.passed;
 }
 
-async function tried(bug: Bug, how: Pick<SweepOptions, 'kind' | 'workers' | 'home'>): Promise<Row> {
+async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers' | 'home'>): Promise<Row> {
   const count = bug.withinSeeds > 0 ? bug.withinSeeds : MOST_SEEDS;
   const counts = ({ invariant }: Failure): boolean => bug.breaks.length === 0 || bug.breaks.includes(invariant);
   const onProgress = ({ failures }: { readonly failures: readonly Failure[] }): boolean => failures.some(counts);

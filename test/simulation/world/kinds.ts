@@ -13,6 +13,7 @@ import { allSometimes } from '../../../src/testing/simulation/sometimes/index.js
 import { Trace } from '../../../src/testing/simulation/trace.js';
 import { BUGS } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
+import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { describeReplicaPlan, describeReplicaSchedule } from '../replicas/replica-plan.js';
 import { describeReplicaFailure, runReplicaWorld } from '../replicas/run-replica-world.js';
 import { type KindName, type WorldKind, worldKind } from './world-kind.js';
@@ -52,8 +53,7 @@ export const KINDS: Readonly<Record<KindName, WorldKind>> = {
   }),
   replicas: worldKind({
     command: 'npm run simulate -- --replicas',
-    // Those of replicas are tried on the replicators alone: test/replica/core/deliberate-bugs.ts.
-    bugs: [],
+    bugs: REPLICA_BUGS,
     harmOf: () => 'none',
     async count(seed) {
       const report = await runReplicaWorld(seed);

@@ -25,7 +25,7 @@ export interface SweepOptions {
 const V8_SETTINGS = ['--max-semi-space-size=32', '--max-valid-polymorphic-map-count=24'];
 
 /** The number of seeds that a worker gets at a time. They take about a second. */
-const CHUNK = 50;
+const CHUNKS: Readonly<Record<KindName, number>> = { nodes: 50, pools: 50, replicas: 10 };
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
@@ -50,11 +50,12 @@ export async function sweep(options: SweepOptions): Promise<Tally> {
 }
 
 function chunksOf(kind: KindName, ranges: SweepOptions['ranges']): Job[] {
+  const chunk = CHUNKS[kind];
   return ranges.flatMap(({ from, count }) =>
-    Array.from({ length: Math.ceil(count / CHUNK) }, (_, index) => ({
+    Array.from({ length: Math.ceil(count / chunk) }, (_, index) => ({
       kind,
-      from: from + index * CHUNK,
-      count: Math.min(CHUNK, count - index * CHUNK),
+      from: from + index * chunk,
+      count: Math.min(chunk, count - index * chunk),
     })),
   );
 }

@@ -1,7 +1,7 @@
 import type { Harm } from '../../../src/testing/simulation/plan/plan.js';
 import type { FailureOptions } from '../../../src/testing/simulation/report.js';
 import type { RunReport, Verdict } from '../../../src/testing/simulation/watch/verdict.js';
-import type { Bug } from '../bugs/bugs.js';
+import type { SoughtBug } from '../bugs/bugs.js';
 
 /** Kinds of worlds that the command runs. */
 export type KindName = 'nodes' | 'pools' | 'replicas';
@@ -42,7 +42,7 @@ export interface ToldShrinking extends ToldRun {
 export interface WorldKind {
   /** The command line, without a seed. */
   readonly command: string;
-  readonly bugs: readonly Bug[];
+  readonly bugs: readonly SoughtBug[];
   count(seed: number): Promise<CountedRun>;
   /** @param write receives each line of the trace. */
   run(seed: number, part: PartOfWorld, build: string, write?: (line: string) => void): Promise<ToldRun>;
@@ -53,7 +53,7 @@ export interface WorldKind {
 /** The functions for worlds with one kind of plan. */
 export interface KindParts<Plan extends { readonly schedule: readonly { readonly kind: string }[] }> {
   readonly command: string;
-  readonly bugs: readonly Bug[];
+  readonly bugs: readonly SoughtBug[];
   readonly harmOf: (plan: Plan) => Harm;
   /** Runs a world, and counts the events that must happen in some worlds. */
   readonly count: (seed: number) => Promise<readonly [RunReport<Plan>, readonly { name: string; count: number }[]]>;
