@@ -13,7 +13,11 @@ import {
 import { findPoolBug, reachedTable, tellPoolAgain } from '../pool/model/report.js';
 import type { PoolStory } from '../pool/model/story.js';
 import type { CheckedReplicas } from '../replica/model/check.js';
-import { isReplicaConfiguration, REPLICA_CONFIGURATIONS } from '../replica/model/configurations.js';
+import {
+  isReplicaConfiguration,
+  LARGE_REPLICA_CONFIGURATIONS,
+  REPLICA_CONFIGURATIONS,
+} from '../replica/model/configurations.js';
 import { BUGS, type Bug, bugNamed } from './bugs.js';
 import { type Checked, check } from './check.js';
 import { CI_CONFIGURATIONS, configurationNamed, LARGE_CONFIGURATIONS } from './configurations.js';
@@ -103,7 +107,7 @@ function list(): number {
   const rows = [
     ...[...CI_CONFIGURATIONS, ...LARGE_CONFIGURATIONS],
     ...[...POOL_CONFIGURATIONS, ...LARGE_POOL_CONFIGURATIONS],
-    ...REPLICA_CONFIGURATIONS,
+    ...[...REPLICA_CONFIGURATIONS, ...LARGE_REPLICA_CONFIGURATIONS],
   ].map(({ name, purpose }) => [name, purpose]);
   console.log(table(['configuration', 'what for'], rows));
   return 0;

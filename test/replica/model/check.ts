@@ -51,12 +51,16 @@ export function checkReplicas(
   }
   // Every leader appends an entry of its own, and each proposal is one more.
   const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
+  const missing = [
+    ...(isWhole ? [] : ['a commit of all entries']),
+    ...(configuration.snapshots === 0 || cluster.hasInstalled ? [] : ['a snapshot at a follower']),
+  ];
   return {
     ...exploration,
     configuration,
     story: violation && { harm: violation.harm, lines: [...lines, violation.text] },
     mostCommitted,
-    unreached: violation === undefined && exploration.complete && !isWhole ? ['a commit of all entries'] : [],
+    unreached: violation === undefined && exploration.complete ? missing : [],
     cutOff: cluster.cutOff,
     machines: cluster.machines,
     handled: cluster.handled,

@@ -8,6 +8,13 @@ export interface ReplicaConfiguration {
   readonly proposals: number;
   /** The number of times that a machine loses its power, with any part of what was not synced. */
   readonly crashes: number;
+  /** The number of times that a machine replaces its applied entries by a snapshot. */
+  readonly snapshots: number;
+  /**
+   * The size of a step. With `message`, one message arrives, or one machine ends its writes. With `exchange`, a follower
+   * and its leader go on until both are silent. That leaves out many orders of events, and so reaches longer runs.
+   */
+  readonly step: 'message' | 'exchange';
 }
 
 export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
@@ -17,6 +24,8 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     terms: 2,
     proposals: 0,
     crashes: 0,
+    snapshots: 0,
+    step: 'message',
   },
   {
     name: 'replicas-crash',
@@ -24,16 +33,69 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     terms: 2,
     proposals: 0,
     crashes: 1,
+    snapshots: 0,
+    step: 'message',
+  },
+  {
+    name: 'replicas-three-leaders',
+    purpose: 'a third leader finds the entries of two others, and a machine loses its power',
+    terms: 3,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'message',
+  },
+  {
+    name: 'replicas-command',
+    purpose: 'a command is under way while leaders change',
+    terms: 2,
+    proposals: 1,
+    crashes: 0,
+    snapshots: 0,
+    step: 'message',
+  },
+  {
+    name: 'replicas-snapshot',
+    purpose: 'a follower needs a snapshot, while leaders change and a machine loses its power',
+    terms: 2,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 1,
+    step: 'message',
+  },
+  {
+    name: 'replicas-together',
+    purpose: 'all of these together, in larger steps',
+    terms: 3,
+    proposals: 1,
+    crashes: 1,
+    snapshots: 1,
+    step: 'exchange',
   },
 ];
 
+/** These take minutes and gigabytes, so `--ci` leaves them out. */
+export const LARGE_REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
+  {
+    name: 'replicas-two-commands',
+    purpose: 'the same with two commands',
+    terms: 3,
+    proposals: 2,
+    crashes: 1,
+    snapshots: 1,
+    step: 'exchange',
+  },
+];
+
+const ALL = [...REPLICA_CONFIGURATIONS, ...LARGE_REPLICA_CONFIGURATIONS];
+
 export function isReplicaConfiguration(name: string): boolean {
-  return REPLICA_CONFIGURATIONS.some((configuration) => configuration.name === name);
+  return ALL.some((configuration) => configuration.name === name);
 }
 
 /** @throws Error for a name that there is not. */
 export function replicaConfigurationNamed(name: string): ReplicaConfiguration {
-  const found = REPLICA_CONFIGURATIONS.find((configuration) => configuration.name === name);
+  const found = ALL.find((configuration) => configuration.name === name);
   if (found === undefined) throw new Error(`no configuration ${name}: see npm run model -- --list`);
   return found;
 }

@@ -25,3 +25,9 @@ test('twin: a run is found that loses an entry, if a leader counts its own copy 
   const { story } = checkReplicas(replicaConfigurationNamed('replicas-crash'), { parts });
   expect(story?.lines.at(-1)).toMatch(/has committed another entry 1|entry 1 was committed/);
 });
+
+test('twin: the larger steps still find the harm, if an old write counts for an entry that has replaced its own', () => {
+  const parts = { flushed: (last: number) => new twins.TakesAnyWriteForAnEntry(last) };
+  const { story } = checkReplicas(replicaConfigurationNamed('replicas-together'), { parts, mostStates: 50_000 });
+  expect(story?.lines.at(-1)).toMatch(/was committed|is not on its disk/);
+});

@@ -1,81 +1,72 @@
+import type { LogPosition } from '../../../src/replica/core/position.js';
 import type { ReplicatorParts } from '../../../src/replica/core/replicator.js';
 import type { Step, Visit } from '../../model/cluster.js';
 import type { Explorable } from '../../model/explorer.js';
 import { FlightSets } from '../../model/flight-sets.js';
-import { copyGraph, writeGraph } from '../../model/object-graph.js';
 import type { ReplicaConfiguration } from './configurations.js';
-import {
-  flush,
-  idOf,
-  type PlaceOutcome,
-  type ReplicaFlight,
-  type ReplicaPlace,
-  startPlace,
-  tell,
-  VOTERS,
-} from './places.js';
+import { EVENT, ReplicaMachines, voteOf } from './machines.js';
+import { idOf, type ReplicaFlight, type ReplicaPlace, VOTERS } from './places.js';
 
-const WRITTEN = 0;
-const PROPOSE = 1;
-const CRASH = 2;
-/** A machine asks one other voter for its vote, which makes two of three. The voter is added to this number. */
-const CAMPAIGN = 3;
-const MESSAGE = 10;
+// The `input` of a step is an event of its voter, or one of these three. Its `outcome` is the detail.
+/** The voter is elected by the one in the detail, which makes two of three. */
+const CAMPAIGN = -1;
+/** The voter and its leader, in the detail, get all that they have for each other, and end their writes, until both are silent. */
+const EXCHANGE = -2;
+/** The same, but no write ends. Then the machine in the detail loses its power, and all that it had not synced. */
+const CUT_EXCHANGE = -3;
 
+// A state is the three machines, and then these words.
 const FLIGHTS = VOTERS.length;
-const HISTORY = FLIGHTS + 1;
+/** The terms of the entries that any machine has applied, a digit for each. */
+const COMMITTED = FLIGHTS + 1;
+/** The numbers of proposals, crashes and snapshots so far, a digit for each event. */
+const USED = COMMITTED + 1;
 
-/** The facts that a run has to remember. */
-interface RunHistory {
-  /** The terms of the entries that any machine has called committed. */
-  readonly committed: readonly number[];
-  readonly proposals: number;
-  readonly crashes: number;
-}
-
-/** Payloads make no difference: term and index name an entry. */
-const isShared = (object: object): boolean => object instanceof Uint8Array || Object.isFrozen(object);
+const DIGIT_BITS = 4;
+const digitOf = (word: number | undefined, at: number): number => ((word ?? 0) >>> (at * DIGIT_BITS)) & 0xf;
 
 /**
  * Three real replicators as whole numbers, with their disks and the messages under way. An election is one step: the rules
  * of votes have a model of their own.
  */
 export class ReplicaCluster implements Explorable {
-  readonly words = HISTORY + 1;
+  readonly words = USED + 1;
   readonly mostSteps = undefined;
   cutOff = 0;
   readonly cutShort = 0;
-  /** The number of calls of the real `handle()`, roughly: one for each step that is worked out. */
-  handled = 0;
+  /** True once a follower has installed a snapshot, in any run. */
+  hasInstalled = false;
   readonly #configuration: ReplicaConfiguration;
-  readonly #parts: ReplicatorParts;
   readonly #flights = new FlightSets<ReplicaFlight>();
-  readonly #places: ReplicaPlace[] = [];
-  readonly #placeIds = new Map<string, number>();
-  readonly #histories: RunHistory[] = [];
-  readonly #historyIds = new Map<string, number>();
+  readonly #machines: ReplicaMachines;
+  /** The messages under way during the step that is being taken, and the rule that it has broken. */
+  #underWay: number[] = [];
+  #violation: string | undefined;
 
   constructor(configuration: ReplicaConfiguration, parts: ReplicatorParts) {
+    if (configuration.terms + configuration.proposals > 32 / DIGIT_BITS) throw new RangeError('too many entries');
     this.#configuration = configuration;
-    this.#parts = parts;
+    this.#machines = new ReplicaMachines(parts, this.#flights);
   }
 
   /** The number of different machines that were reached. */
   get machines(): number {
-    return this.#places.length;
+    return this.#machines.size;
+  }
+
+  get handled(): number {
+    return this.#machines.handled;
   }
 
   /** The number of entries that are committed in this state. */
   committedIn(state: Uint32Array): number {
-    return this.#historyOf(state).committed.length;
+    return Math.ceil((32 - Math.clz32(state[COMMITTED] ?? 0)) / DIGIT_BITS);
   }
 
   /** Returns the state in which `a` leads by the vote of `b`. Any other first leader would be the same with other names. */
   first(): Uint32Array {
-    const disk = { hardState: { term: 0, votedFor: undefined }, terms: [] };
-    const machines = VOTERS.map((_, index) => this.#idOfPlace(startPlace(index, disk, this.#parts)));
-    const history = this.#idOfHistory({ committed: [], proposals: 0, crashes: 0 });
-    return this.stateAfter(Uint32Array.from([...machines, 0, history]), { voter: 0, input: CAMPAIGN + 1, outcome: 0 });
+    const machines = VOTERS.map((_, voter) => this.#machines.first(voter));
+    return this.stateAfter(Uint32Array.from([...machines, 0, 0, 0]), { voter: 0, input: CAMPAIGN, outcome: 1 });
   }
 
   settle(): void {}
@@ -83,106 +74,129 @@ export class ReplicaCluster implements Explorable {
   violationIn(): undefined {}
 
   visitSteps(state: Uint32Array, visit: Visit): void {
-    const { terms, proposals, crashes } = this.#configuration;
-    const history = this.#historyOf(state);
+    const { terms, proposals, crashes, snapshots, step: size } = this.#configuration;
+    const flights = this.#flights.setAt(state[FLIGHTS] ?? 0);
+    const used = (event: number): number => digitOf(state[USED], event);
     const go = (voter: number, input: number, outcome = 0): void => {
-      const next = state.slice();
-      const violation = this.#take(next, { voter, input, outcome });
-      visit(next, { voter, input, outcome }, violation);
+      const step = { voter, input, outcome };
+      visit(this.stateAfter(state, step), step, this.#violation);
     };
     for (let voter = 0; voter < VOTERS.length; voter++) {
-      const { unfinished, election } = this.#placeIn(state, voter);
-      if (unfinished.length > 0) go(voter, WRITTEN);
-      if (election.leads && history.proposals < proposals) go(voter, PROPOSE);
+      const { unfinished, election, applied, disk } = this.#placeIn(state, voter);
+      if (size === 'message' && unfinished.length > 0) go(voter, EVENT.written);
+      if (election.leads && used(EVENT.propose) < proposals) go(voter, EVENT.propose);
+      if (applied > (disk.snapshot?.index ?? 0) && used(EVENT.snapshot) < snapshots) go(voter, EVENT.snapshot);
       // Any first part of the unfinished writes may have reached the disk.
-      for (let kept = 0; history.crashes < crashes && kept <= unfinished.length; kept++) go(voter, CRASH, kept);
+      for (let kept = 0; used(EVENT.crash) < crashes && kept <= unfinished.length; kept++) go(voter, EVENT.crash, kept);
       for (let other = 0; other < VOTERS.length; other++) {
         if (other === voter || !this.#mayElect(state, voter, other)) continue;
-        if (election.term < terms) go(voter, CAMPAIGN + other);
+        if (election.term < terms) go(voter, CAMPAIGN, other);
         else this.cutOff += 1;
       }
+      const waiting = size === 'exchange' ? flights.find((id) => this.#followerOf(id) === voter) : undefined;
+      if (waiting === undefined) continue;
+      const leader = this.#flights.flightAt(waiting).from;
+      go(voter, EXCHANGE, leader);
+      if (used(EVENT.crash) < crashes) for (const victim of [voter, leader]) go(voter, CUT_EXCHANGE, victim);
     }
-    for (const flight of this.#flights.setAt(state[FLIGHTS] ?? 0)) {
-      go(this.#flights.flightAt(flight).to, MESSAGE + flight);
-    }
+    if (size === 'message') for (const id of flights) go(this.#flights.flightAt(id).to, EVENT.message, id);
   }
 
-  stateAfter(state: Uint32Array, step: Step): Uint32Array {
-    const next = state.slice();
-    this.#take(next, step);
-    return next;
+  stateAfter(before: Uint32Array, { voter, input, outcome: detail }: Step): Uint32Array {
+    const state = before.slice();
+    this.#violation = undefined;
+    this.#underWay = [];
+    for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0)) this.#underWay.push(id);
+    if (input === CAMPAIGN) this.#elect(state, voter, detail);
+    else if (input === EXCHANGE) this.#exchange(state, voter, detail);
+    else if (input === CUT_EXCHANGE) {
+      this.#deliverAll(state, voter);
+      this.#move(state, detail, EVENT.crash);
+    } else this.#move(state, voter, input, detail);
+    state[FLIGHTS] = this.#flights.setOf(this.#underWay.filter((id) => this.#matters(state, id)));
+    return state;
   }
 
   /** Tells what happens in a step, and how the machines stand after it. */
-  describe(state: Uint32Array, { voter, input, outcome }: Step): string {
-    const name = idOf(voter);
-    const after = this.stateAfter(state, { voter, input, outcome });
+  describe(state: Uint32Array, step: Step): string {
+    const after = this.stateAfter(state, step);
     const machines = VOTERS.map((id, index) => {
       const { election, disk, replicator } = this.#placeIn(after, index);
-      return `${id}: term ${election.term}${election.leads ? ', leads' : ''}, ${replicator.position.index} entries, ${disk.terms.length} on disk`;
+      return `${id}: term ${election.term}${election.leads ? ', leads' : ''}, ${replicator.position.index} entries, ${disk.nextIndex - 1} on disk`;
     });
-    const what =
-      input >= MESSAGE
-        ? `${name} receives ${JSON.stringify(this.#flights.flightAt(input - MESSAGE).message)}`
-        : input >= CAMPAIGN
-          ? `${name} is elected by ${idOf(input - CAMPAIGN)}`
-          : input === CRASH
-            ? `${name} loses its power, and ${outcome} unfinished writes are on its disk`
-            : `${name}: ${input === WRITTEN ? 'all writes end' : 'a command is proposed'}`;
-    return `${what}\n    ${machines.join(' | ')}`;
+    return `${idOf(step.voter)} ${this.#wordsFor(step)}\n    ${machines.join(' | ')}`;
   }
 
-  #take(state: Uint32Array, { voter, input, outcome: kept }: Step): string | undefined {
-    this.handled += 1;
-    const outcome: PlaceOutcome = { flights: [], committed: 0, violation: undefined };
-    const history = this.#historyOf(state);
-    let place = copyGraph(this.#placeIn(state, voter), isShared);
-    if (input === WRITTEN) this.#flush(place, outcome);
-    else if (input === PROPOSE) tell(place, { kind: 'propose', payloads: [new Uint8Array()] }, outcome);
-    else if (input === CRASH) {
-      flush(place, kept);
-      place = startPlace(voter, place.disk, this.#parts);
-      tell(place, { kind: 'look' }, outcome);
-    } else if (input < MESSAGE) this.#elect(state, place, input - CAMPAIGN, outcome);
-    else {
-      const flight = input - MESSAGE;
-      const set = this.#flights.setAt(state[FLIGHTS] ?? 0);
-      state[FLIGHTS] = this.#flights.setOf([...set].filter((other) => other !== flight));
-      const { message } = this.#flights.flightAt(flight);
-      // Heartbeats tell followers of newer terms.
-      if ('term' in message && message.term > place.election.term) enterTerm(place, message.term, outcome);
-      tell(place, { kind: 'message', message }, outcome);
+  #wordsFor({ input, outcome: detail }: Step): string {
+    if (input === EVENT.message) return `receives ${JSON.stringify(this.#flights.flightAt(detail).message)}`;
+    if (input === EXCHANGE) return `and ${idOf(detail)} exchange all their messages, and end their writes`;
+    if (input === CUT_EXCHANGE)
+      return `and its leader exchange all their messages, and ${idOf(detail)} loses its power`;
+    if (input === CAMPAIGN) return `is elected by ${idOf(detail)}`;
+    if (input === EVENT.crash) return `loses its power, and ${detail} unfinished writes are on its disk`;
+    if (input === EVENT.snapshot) return 'takes a snapshot';
+    return input === EVENT.written ? 'ends all writes' : 'appends a command';
+  }
+
+  #move(state: Uint32Array, voter: number, event: number, detail = 0): void {
+    if (event === EVENT.written && this.#placeIn(state, voter).unfinished.length === 0) return;
+    if (event === EVENT.message) this.#underWay.splice(this.#underWay.indexOf(detail), 1);
+    if (event === EVENT.propose || event === EVENT.crash || event === EVENT.snapshot) {
+      state[USED] = (state[USED] ?? 0) + (1 << (event * DIGIT_BITS));
     }
-    const committed = this.#commit(place, outcome, history.committed);
-    state[voter] = this.#idOfPlace(place);
-    const proposals = history.proposals + (input === PROPOSE ? 1 : 0);
-    state[HISTORY] = this.#idOfHistory({ committed, proposals, crashes: history.crashes + (input === CRASH ? 1 : 0) });
-    this.#send(state, outcome.flights);
-    return outcome.violation;
+    const move = this.#machines.move(state[voter] ?? 0, event, detail);
+    state[voter] = move.machine;
+    for (const id of move.flights) this.#underWay.push(id);
+    this.#violation ??= move.violation;
+    this.hasInstalled ||= move.hasInstalled;
+    for (const entry of move.committed) this.#commit(state, voter, entry);
   }
 
-  /** Checks that a machine commits what all others have committed. Returns everything that is committed then. */
-  #commit({ index, replicator }: ReplicaPlace, outcome: PlaceOutcome, before: readonly number[]): readonly number[] {
-    const committed = [...before];
-    for (let entry = 1; entry <= outcome.committed; entry++) {
-      const term = replicator.termOf(entry) ?? 0;
-      const known = committed[entry - 1];
-      if (known !== undefined && known !== term) {
-        outcome.violation = `entry ${entry} was committed with term ${known}, and ${idOf(index)} commits term ${term}`;
+  /** Checks that a machine commits what all others have committed. */
+  #commit(state: Uint32Array, voter: number, { term, index }: LogPosition): void {
+    const known = digitOf(state[COMMITTED], index - 1);
+    if (known === 0) state[COMMITTED] = (state[COMMITTED] ?? 0) + (term << ((index - 1) * DIGIT_BITS));
+    else if (known !== term) {
+      this.#violation ??= `entry ${index} was committed with term ${known}, and ${idOf(voter)} commits term ${term}`;
+    }
+  }
+
+  #exchange(state: Uint32Array, follower: number, leader: number): void {
+    this.#move(state, leader, EVENT.written);
+    do {
+      this.#move(state, follower, EVENT.written);
+      this.#deliverAll(state, follower);
+    } while (this.#placeIn(state, follower).unfinished.length > 0);
+  }
+
+  /** Delivers the messages between a follower and its leader, those about earlier entries first, until none is left. */
+  #deliverAll(state: Uint32Array, follower: number): void {
+    for (;;) {
+      let next: number | undefined;
+      for (const id of this.#underWay) {
+        if (this.#followerOf(id) !== follower || !this.#matters(state, id)) continue;
+        if (next === undefined || this.#turnOf(id) < this.#turnOf(next)) next = id;
       }
-      committed[entry - 1] = term;
+      if (next === undefined) return;
+      this.#move(state, this.#flights.flightAt(next).to, EVENT.message, next);
     }
-    return committed;
   }
 
-  /** Adds messages to those under way. One of an old term has no effect any more. */
-  #send(state: Uint32Array, sent: readonly ReplicaFlight[]): void {
-    const set = [...this.#flights.setAt(state[FLIGHTS] ?? 0), ...sent.map((flight) => this.#flights.flightId(flight))];
-    const isOpen = (id: number): boolean => {
-      const { to, message } = this.#flights.flightAt(id);
-      return !('term' in message) || message.term >= this.#placeIn(state, to).election.term;
-    };
-    state[FLIGHTS] = this.#flights.setOf(set.filter(isOpen));
+  #turnOf(flight: number): number {
+    const { message } = this.#flights.flightAt(flight);
+    return message.kind === 'appendRequest' ? message.previous.index : Number.POSITIVE_INFINITY;
+  }
+
+  #followerOf(flight: number): number {
+    const { from, to, message } = this.#flights.flightAt(flight);
+    return message.kind === 'appendRequest' || message.kind === 'snapshot' ? to : from;
+  }
+
+  /** Tells whether a message can still have an effect. One of an old term cannot, nor an answer to a former leader. */
+  #matters(state: Uint32Array, flight: number): boolean {
+    const { to, message } = this.#flights.flightAt(flight);
+    const { term, leads } = this.#placeIn(state, to).election;
+    return message.term >= term && (leads || this.#followerOf(flight) === to);
   }
 
   #mayElect(state: Uint32Array, candidate: number, voter: number): boolean {
@@ -190,59 +204,24 @@ export class ReplicaCluster implements Explorable {
     return asked.election.term <= asking.election.term && asked.replicator.mayVoteFor(asking.replicator.candidate);
   }
 
-  /** Has `place` win the next term with the vote of one other machine. Both votes are on the disk by then. */
-  #elect(state: Uint32Array, place: ReplicaPlace, voter: number, outcome: PlaceOutcome): void {
-    const other = copyGraph(this.#placeIn(state, voter), isShared);
-    const term = place.election.term + 1;
-    const unseen: PlaceOutcome = { flights: outcome.flights, committed: 0, violation: undefined };
-    for (const each of [place, other]) {
-      enterTerm(each, term, unseen, place.index);
-      this.#flush(each, unseen);
+  /** Has the candidate win the next term with one other vote, and checks that it has all that is committed. */
+  #elect(state: Uint32Array, candidate: number, voter: number): void {
+    const { election, replicator, disk } = this.#placeIn(state, candidate);
+    for (let index = (disk.snapshot?.index ?? 0) + 1; index <= this.committedIn(state); index++) {
+      if (replicator.termOf(index) === digitOf(state[COMMITTED], index - 1)) continue;
+      this.#violation ??= `entry ${index} was committed, and ${idOf(candidate)} is elected without it`;
     }
-    state[voter] = this.#idOfPlace(other);
-    place.election = { ...place.election, leads: true };
-    tell(place, { kind: 'look' }, outcome);
-  }
-
-  #flush(place: ReplicaPlace, outcome: PlaceOutcome): void {
-    while (place.unfinished.length > 0) {
-      const write = flush(place);
-      if (write > 0) tell(place, { kind: 'written', write }, outcome);
+    if (this.#configuration.step === 'exchange') {
+      for (let each = 0; each < VOTERS.length; each++) {
+        if (this.#placeIn(state, each).election.leads) this.#move(state, each, EVENT.leaseEnds);
+        this.#move(state, each, EVENT.written);
+      }
+      this.#underWay = [];
     }
+    for (const each of [voter, candidate]) this.#move(state, each, EVENT.vote, voteOf(election.term + 1, candidate));
   }
 
   #placeIn(state: Uint32Array, voter: number): ReplicaPlace {
-    const place = this.#places[state[voter] ?? 0];
-    if (place === undefined) throw new RangeError(`no machine ${state[voter]}`);
-    return place;
+    return this.#machines.at(state[voter] ?? 0);
   }
-
-  #historyOf(state: Uint32Array): RunHistory {
-    const history = this.#histories[state[HISTORY] ?? 0];
-    if (history === undefined) throw new RangeError(`no history ${state[HISTORY]}`);
-    return history;
-  }
-
-  #idOfPlace(place: ReplicaPlace): number {
-    return numberOf(place, writeGraph(place, isShared), this.#places, this.#placeIds);
-  }
-
-  #idOfHistory(history: RunHistory): number {
-    return numberOf(history, JSON.stringify(history), this.#histories, this.#historyIds);
-  }
-}
-
-/** Takes over a newer term. Its write is under way then, together with everything before. */
-function enterTerm(place: ReplicaPlace, term: number, outcome: PlaceOutcome, candidate?: number): void {
-  const votedFor = candidate === undefined ? undefined : idOf(candidate);
-  place.election = { term, votedFor, leads: false };
-  place.unfinished = [...place.unfinished, { write: 0, records: [{ kind: 'hardState', term, votedFor }] }];
-  tell(place, { kind: 'look' }, outcome);
-}
-
-function numberOf<T>(value: T, text: string, all: T[], ids: Map<string, number>): number {
-  const known = ids.get(text);
-  if (known !== undefined) return known;
-  ids.set(text, all.length);
-  return all.push(value) - 1;
 }
