@@ -6,6 +6,11 @@ const SAFE_VARINT_BYTES = 8;
 
 /** Writes protobuf as protobufjs does, but quicker for safe integers, without an object for each. */
 export class WireWriter extends protobuf.BufferWriter {
+  /** Makes room before anything is written. Otherwise the memory doubles again and again, and is copied each time. */
+  reserve(bytes: number): void {
+    if (bytes > this.buf.length) this.buf = Buffer.allocUnsafe(bytes);
+  }
+
   /** Writes a tag: a field's number and wire type. */
   tag(tag: number): this {
     if (tag > 0x7f || this.pos >= this.buf.length) {

@@ -1,9 +1,15 @@
 import type { Incarnation } from '../../protocol/messages.js';
 import type { RequestId } from './messages.js';
 
+const WORD_BITS = 30;
+
 /** Commands in the order in which they came. Each step takes the same time with any number of them. */
 export class CommandQueue<Command extends RequestId> {
-  readonly #serials = new Map<Incarnation, Set<number>>();
+  /**
+   * The serial numbers of each process, as bits in words. They follow each other, so thousands take little memory, and
+   * each step finds the word of the last one in the processor's cache.
+   */
+  readonly #serials = new Map<Incarnation, Map<number, number>>();
   readonly #commands: Command[] = [];
   /** The number of commands at the beginning that were dropped. */
   #dropped = 0;
@@ -22,27 +28,41 @@ export class CommandQueue<Command extends RequestId> {
   }
 
   has({ origin, serial }: RequestId): boolean {
-    return this.#serials.get(origin)?.has(serial) === true;
+    return ((this.#serials.get(origin)?.get(wordOf(serial)) ?? 0) & bitOf(serial)) !== 0;
   }
 
   /** Adds a command that is not there yet. */
   add(command: Command): void {
-    const serials = this.#serials.get(command.origin);
-    if (serials === undefined) this.#serials.set(command.origin, new Set([command.serial]));
-    else serials.add(command.serial);
+    this.#flip(command);
     this.#commands.push(command);
   }
 
   dropOldest(): void {
     const { oldest } = this;
     if (oldest === undefined) return;
-    const serials = this.#serials.get(oldest.origin);
-    serials?.delete(oldest.serial);
-    if (serials?.size === 0) this.#serials.delete(oldest.origin);
+    this.#flip(oldest);
     this.#dropped += 1;
     // Many leave the array at once. Otherwise each one would move all others.
     if (this.#dropped * 4 < this.#commands.length) return;
     this.#commands.splice(0, this.#dropped);
     this.#dropped = 0;
   }
+
+  /** Sets the bit of a command that comes, or clears that of one that goes. */
+  #flip({ origin, serial }: RequestId): void {
+    const words = this.#serials.get(origin) ?? new Map<number, number>();
+    if (words.size === 0) this.#serials.set(origin, words);
+    const bits = (words.get(wordOf(serial)) ?? 0) ^ bitOf(serial);
+    if (bits === 0) words.delete(wordOf(serial));
+    else words.set(wordOf(serial), bits);
+    if (words.size === 0) this.#serials.delete(origin);
+  }
+}
+
+function wordOf(serial: number): number {
+  return Math.floor(serial / WORD_BITS);
+}
+
+function bitOf(serial: number): number {
+  return 1 << (serial % WORD_BITS);
 }

@@ -5,7 +5,7 @@ import { GraftError } from '../../protocol/errors.js';
 import { isClusterName } from '../../protocol/names.js';
 import type * as wire from '../wire/replica.pb.js';
 import { readLogWrite, writeLogWrite } from '../wire/replica.pb.js';
-import { fromWireEntryContent, fromWireVoters, toWireEntryContent, toWireVoters } from '../wire/voters.js';
+import { fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from '../wire/voters.js';
 import type { HardState, LogIndex, LogOwner, LogRecord, SeatList } from './log-storage.js';
 
 /** The newest version of the format, and the only one so far. */
@@ -31,6 +31,7 @@ export interface LogWrite {
 
 export function encodeWrite({ storageId, header, records }: LogWrite): Uint8Array {
   const writer = new WireWriter();
+  writer.reserve(roomFor(records.filter((record) => record.kind === 'entry')));
   const first = header === undefined ? [] : [{ Header: toWireHeader(header) }];
   writeLogWrite(writer, { StorageId: storageId, Records: [...first, ...records.map(toWire)] });
   return writer.payload();
@@ -103,7 +104,7 @@ function toWire(record: LogRecord): wire.LogRecord {
     case 'hardState':
       return { HardState: toWireState(record) };
     case 'entry':
-      return { Entry: { Index: record.index, Term: record.term, ...toWireEntryContent(record) } };
+      return { Entry: toWireEntry(record) };
     case 'voters':
       return { Voters: toWireVoters(record) };
     case 'truncate':
@@ -115,12 +116,9 @@ function toWire(record: LogRecord): wire.LogRecord {
 
 function fromWire({ HardState, Entry, Truncate, Restart, Voters }: wire.LogRecord): LogRecord {
   if (Entry !== undefined) {
-    return {
-      kind: 'entry',
-      index: readCount('Index', Entry.Index),
-      term: readInteger(KIND, 'Term', Entry.Term),
-      ...fromWireEntryContent(KIND, Entry),
-    };
+    const position = { index: readCount('Index', Entry.Index), term: readInteger(KIND, 'Term', Entry.Term) };
+    const { index, term, payload, voters } = fromWireEntry(KIND, Entry, position);
+    return { kind: 'entry', index, term, payload, ...(voters && { voters }) };
   }
   if (Voters !== undefined) return { kind: 'voters', ...fromWireVoters(KIND, Voters) };
   if (HardState !== undefined) return { kind: 'hardState', ...fromWireState(HardState) };

@@ -6,7 +6,7 @@ import { decodeReplicaMessage } from '../wire/messages.js';
 import type { ReplicaChannelStart } from './replica-channel.js';
 
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
-export async function openPeerChannel(start: ReplicaChannelStart): Promise<PeerChannel> {
+export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<PeerChannel> {
   const { driver, cluster, id, report, ended, signal } = start;
   const take = (from: NodeId | undefined, payload: Uint8Array): void => {
     try {

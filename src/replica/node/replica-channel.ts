@@ -1,5 +1,6 @@
 import type { ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
+import type { Clock, Timer } from '../../node/loop/clock.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { ClusterName, NodeId } from '../../protocol/names.js';
 import type { AppendRequest, ReplicaMessage } from '../core/messages.js';
@@ -11,6 +12,7 @@ import { openPeerChannel } from './open-peer-channel.js';
 export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;
   readonly cluster: ClusterName;
+  readonly clock: Pick<Clock, 'afterPendingInput'>;
   /** Takes a message of another node. Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
   readonly signal: AbortSignal | undefined;
@@ -23,6 +25,9 @@ const ENVELOPE_BYTES = 1_024;
 export class ReplicaChannel {
   readonly #channel: PeerChannel;
   readonly #start: ReplicaChannelStart;
+  /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
+  readonly #held = new Map<NodeId, AppendRequest>();
+  #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
 
@@ -41,15 +46,37 @@ export class ReplicaChannel {
     return (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY) - ENVELOPE_BYTES;
   }
 
+  /**
+   * Sends a message. A request that only says what is committed waits for the end of the turn. A commit is often followed
+   * by the next proposal at once, and the request with that entry says the same.
+   */
   send(to: NodeId, message: ReplicaMessage): void {
+    if (message.kind === 'appendRequest' && message.entries.length === 0) {
+      this.#held.set(to, message);
+      this.#turn ??= this.#start.clock.afterPendingInput(() => this.#sendHeld());
+      return;
+    }
+    if (message.kind === 'appendRequest') this.#held.delete(to);
+    this.#sendNow(to, message);
+  }
+
+  close(): Promise<void> {
+    this.#sendHeld();
+    return this.#channel.close();
+  }
+
+  #sendHeld(): void {
+    this.#turn?.cancel();
+    this.#turn = undefined;
+    for (const [to, request] of this.#held) this.#sendNow(to, request);
+    this.#held.clear();
+  }
+
+  #sendNow(to: NodeId, message: ReplicaMessage): void {
     const payload = encodeReplicaMessage(message);
     const isTooLong = payload.length > (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY);
     if (isTooLong && message.kind === 'appendRequest') this.#sendHalves(to, message);
     else this.#channel.send(to, payload);
-  }
-
-  close(): Promise<void> {
-    return this.#channel.close();
   }
 
   /** Sends entries in two requests, since they do not fit into one message together. */

@@ -79,7 +79,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       isHandingOver: () => this.#election.isHandingOver,
       applied: () => this.#replication.applied,
       restored: () => this.#replication.restored,
-      append: (payload) => this.#replication.append(payload),
+      append: (payloads) => this.#replication.append(payloads),
       longestCommand: () => this.#channel?.longestData ?? 0,
     });
     this.#replication = new Replication(settings, {
@@ -104,13 +104,14 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   }
 
   async #start(): Promise<void> {
-    const { name, rpc, signal } = this.#settings;
+    const { name, rpc, clock, signal } = this.#settings;
     signal?.throwIfAborted();
     await this.#replication.start();
     try {
       this.#channel = await ReplicaChannel.open({
         driver: rpc,
         cluster: name,
+        clock,
         id: this.id,
         receive: (message) => this.#receive(message),
         report: (error) => this.#election.report(error),
@@ -143,11 +144,11 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    *   `OUTCOME_UNKNOWN` when it may be applied later, or may have been; `COMMAND_TOO_LARGE`; `NODE_CLOSED`; the reason of
    *   `options.signal` when that aborts, after which the command may be applied, too.
    */
-  async propose(command: Command, options: Waiting = {}): Promise<Result> {
-    checkWaiting('propose', options);
+  async propose(command: Command, options?: Waiting): Promise<Result> {
+    if (options !== undefined) checkWaiting('propose', options);
     this.#node('propose');
     const data = this.#settings.codec.encode(command);
-    const outcome = await this.#requests.propose(data, options.signal);
+    const outcome = await this.#requests.propose(data, options?.signal);
     if (outcome.kind === 'applied') return outcome.result;
     if (outcome.kind === 'threw') throw outcome.error;
     throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
@@ -161,14 +162,17 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    * @throws GraftError `NO_LEADER` or `NO_ANSWER` when there is no leader for `timeoutMs`, or this replica is still behind
    *   then; `NODE_CLOSED`; the reason of `options.signal` when that aborts.
    */
-  async read<Found>(query: (machine: Machine) => Found, options: Waiting = {}): Promise<Found> {
-    checkWaiting('read', options);
+  async read<Found>(query: (machine: Machine) => Found, options?: Waiting): Promise<Found> {
+    if (options !== undefined) checkWaiting('read', options);
     this.#node('read');
+    const signal = options?.signal;
+    signal?.throwIfAborted();
+    if (this.#requests.canReadAtOnce()) return query(this.#machine);
     const { clock, timeoutMs } = this.#settings;
     const endsAtMs = clock.nowMs() + timeoutMs;
-    const index = await this.#requests.readIndex(options.signal);
+    const index = await this.#requests.readIndex(signal);
     const leftMs = Math.max(0, endsAtMs - clock.nowMs());
-    await this.#replication.untilApplied(index, { timeoutMs: leftMs, signal: options.signal });
+    await this.#replication.untilApplied(index, { timeoutMs: leftMs, signal });
     return query(this.#machine);
   }
 

@@ -78,7 +78,7 @@ export class ReplicationLoop {
     const replicator = this.#replicator;
     if (replicator === undefined) return;
     const { clock, election, carryOut, after } = this.#ports;
-    const outcome = replicator.handle({ ...input, nowMs: clock.nowMs(), election: election() });
+    const outcome = replicator.handle({ nowMs: clock.nowMs(), election: election(), ...input });
     this.#nextDeadlineMs = outcome.nextDeadlineMs;
     for (const effect of outcome.effects) {
       // A write may have failed at once, and ended this replicator.

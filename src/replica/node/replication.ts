@@ -131,9 +131,9 @@ export class Replication<Command, Result> {
     await this.#queue.until(index, limits);
   }
 
-  /** Appends a command, since this node leads. */
-  append(payload: Uint8Array): void {
-    this.#loop.post({ kind: 'propose', payloads: [payload] });
+  /** Appends commands, since this node leads. */
+  append(payloads: readonly Uint8Array[]): void {
+    this.#loop.post({ kind: 'propose', payloads });
   }
 
   /** Takes in that the election says something new. */

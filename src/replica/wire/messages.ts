@@ -6,11 +6,12 @@ import type { AppendRequest, ProposedCommand, ReplicaMessage, SnapshotPart } fro
 import { fromWireRound, toWireRound } from './read-rounds.js';
 import type * as wire from './replica.pb.js';
 import { readCommand, readReplicaMessage, writeCommand, writeReplicaMessage } from './replica.pb.js';
-import { fromWireEntryContent, fromWireVoters, toWireEntryContent, toWireVoters } from './voters.js';
+import { FIELDS_BYTES, fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from './voters.js';
 
 /** Encodes a message from one node to another. */
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
   const writer = new WireWriter();
+  if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
   writeReplicaMessage(writer, toWire(message));
   return writer.payload();
 }
@@ -20,14 +21,22 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
  * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for any other bytes.
  */
 export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
-  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(payload))));
+  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(copied(payload)))));
 }
 
-/** Encodes a command, as the payload of an entry. */
-export function encodeCommand(command: ProposedCommand): Uint8Array {
+/** Encodes commands as the payloads of entries, with the leader's time. They share one block of memory. */
+export function encodeCommands(commands: readonly ProposedCommand[], timeMs: number): readonly Uint8Array[] {
   const writer = new WireWriter();
-  writeCommand(writer, toWireCommand(command));
-  return writer.payload();
+  writer.reserve(commands.reduce((sum, { data }) => sum + data.length + FIELDS_BYTES, 0));
+  const ends = commands.map(({ origin, serial, appliedIndex, data }) => {
+    writeCommand(writer, toWireCommand({ origin, serial, appliedIndex, timeMs, data }));
+    return writer.pos;
+  });
+  const { buffer, byteOffset } = writer.payload();
+  return ends.map((end, at) => {
+    const start = ends[at - 1] ?? 0;
+    return new Uint8Array(buffer, byteOffset + start, end - start);
+  });
 }
 
 /**
@@ -98,7 +107,7 @@ function toWireAppend(request: AppendRequest): wire.AppendRequest {
     PreviousIndex: previous.index,
     CommitIndex: commitIndex,
     AcknowledgedBy: acknowledgedBy,
-    Entries: entries.map((entry) => ({ Term: entry.term, ...toWireEntryContent(entry) })),
+    Entries: entries.map(toWireEntry),
   };
 }
 
@@ -205,8 +214,7 @@ function fromWireAppend(request: wire.AppendRequest): AppendRequest {
     commitIndex: readInteger(kind, 'CommitIndex', request.CommitIndex),
     acknowledgedBy: readInteger(kind, 'AcknowledgedBy', request.AcknowledgedBy) || undefined,
     entries: request.Entries.map((entry, at) => {
-      const content = fromWireEntryContent(kind, entry);
-      return { index: index + 1 + at, term: readTerm(kind, entry.Term), ...content, payload: copied(content.payload) };
+      return fromWireEntry(kind, entry, { index: index + 1 + at, term: readTerm(kind, entry.Term) });
     }),
   };
 }
@@ -220,14 +228,15 @@ function fromWirePart({ Term, Leader, LastTerm, LastIndex, Length, Offset, Data 
     last: { term: readTerm(kind, LastTerm), index: readInteger(kind, 'LastIndex', LastIndex) },
     length: readInteger(kind, 'Length', Length),
     offset: readInteger(kind, 'Offset', Offset),
-    data: copied(Data),
+    data: Data ?? new Uint8Array(),
   };
 }
 
 function fromWireCommand({ Origin, Serial, AppliedIndex, TimeMs, Data }: wire.Command): ProposedCommand {
   const kind = 'command';
   return {
-    ...readRequestId(kind, { Origin, Serial }),
+    origin: readInteger(kind, 'Origin', Origin),
+    serial: readInteger(kind, 'Serial', Serial),
     appliedIndex: readInteger(kind, 'AppliedIndex', AppliedIndex),
     timeMs: readInteger(kind, 'TimeMs', TimeMs),
     data: copied(Data),
@@ -238,7 +247,7 @@ function readRequestId(kind: string, { Origin, Serial }: Pick<wire.Refusal, 'Ori
   return { origin: readInteger(kind, 'Origin', Origin), serial: readInteger(kind, 'Serial', Serial) };
 }
 
-/** Copies bytes, since they are part of a payload whose memory the transport may use again. */
+/** Copies bytes. The transport may use the memory of a message again, and a state machine may change that of a command. */
 function copied(bytes: Uint8Array | undefined): Uint8Array {
   return new Uint8Array(bytes ?? []);
 }

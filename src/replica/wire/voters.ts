@@ -25,22 +25,33 @@ export function fromWireVoters(kind: string, { Version, Seats, InForce }: wire.S
   };
 }
 
-/** The part of an entry that is the same on the disk and in messages. */
-type EntryContent = Pick<LogEntry, 'payload' | 'voters'>;
-type WireEntryContent = Pick<wire.AppendedEntry, 'Payload' | 'Voters' | 'Version'>;
+/** The bytes that the numbers of an entry or a command take beside its data, in nearly all cases. */
+export const FIELDS_BYTES = 32;
 
-export function toWireEntryContent({ payload, voters }: EntryContent): WireEntryContent {
-  return { Payload: payload, Voters: voters && toWireVoters(voters), Version: ENTRY_VERSION };
+/** Estimates the bytes that these entries take in a write or in a message. */
+export function roomFor(entries: readonly LogEntry[]): number {
+  return entries.reduce((sum, { payload }) => sum + payload.length + FIELDS_BYTES, 2 * FIELDS_BYTES);
+}
+
+/** Converts an entry for the disk, or for a message. Messages leave the index out. */
+export function toWireEntry({ index, term, payload, voters }: LogEntry): wire.Entry {
+  return { Index: index, Term: term, Payload: payload, Voters: voters && toWireVoters(voters), Version: ENTRY_VERSION };
 }
 
 /**
- * Reads that part. The payload shares its memory with the bytes that were read.
+ * Reads the entry at this position. The payload shares its memory with the bytes that were read.
  * @throws GraftError `MALFORMED_MESSAGE`, also for an entry of a newer version. Nobody may skip one (rule 31, versions).
  */
-export function fromWireEntryContent(kind: string, { Payload, Voters, Version }: WireEntryContent): EntryContent {
+export function fromWireEntry(
+  kind: string,
+  { Payload, Voters, Version }: wire.AppendedEntry,
+  { index, term }: Pick<LogEntry, 'index' | 'term'>,
+): LogEntry {
   if (Version > ENTRY_VERSION) {
     refuse(kind, 'the version of an entry', Version, `${ENTRY_VERSION}, the newest that this release knows`);
   }
   const payload = Payload ?? new Uint8Array();
-  return Voters === undefined ? { payload } : { payload, voters: fromWireVoters(kind, Voters) };
+  return Voters === undefined
+    ? { index, term, payload }
+    : { index, term, payload, voters: fromWireVoters(kind, Voters) };
 }

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
 import { parseNodeId } from '../../../src/protocol/names.js';
 import type { AppendRequest, Proposal } from '../../../src/replica/core/messages.js';
-import { encodeCommand, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
+import { encodeCommands, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 
@@ -91,7 +91,7 @@ test('what goes around a command never takes more than the room that is kept for
     term: most,
     leader: id,
     previous: { term: most, index: most - 1 },
-    entries: [{ term: most, index: most, payload: encodeCommand(command) }],
+    entries: [{ term: most, index: most, payload: Buffer.concat(encodeCommands([command], command.timeMs)) }],
     commitIndex: most,
   };
   for (const message of [proposal, request]) {

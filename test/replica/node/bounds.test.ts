@@ -28,8 +28,8 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
     restored: () => 0,
     longestCommand: () => MIB.length,
     send: (_to, message) => void sent.push(message),
-    append: (payload) => {
-      replicator.handle({ ...context, kind: 'propose', payloads: [payload] });
+    append: (payloads) => {
+      replicator.handle({ ...context, kind: 'propose', payloads });
       const matchIndex = replicator.position.index;
       if (!isDiskSlow) replicator.handle({ ...context, kind: 'written', write: matchIndex });
       for (const [at, voter] of [B, C].entries()) {

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../../src/replica/node/json-codec.js';
 import { ReplicatedState } from '../../../src/replica/node/replicated-state.js';
 import type { StateMachine } from '../../../src/replica/node/state-machine.js';
-import { encodeCommand } from '../../../src/replica/wire/messages.js';
+import { encodeCommands } from '../../../src/replica/wire/messages.js';
 import { joinChunks } from '../../../src/replica/wire/state.js';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */
@@ -36,7 +36,8 @@ test('an error of apply is the result of the command, and the next command is ap
   const state = new ReplicatedState(failing, jsonCodec<number>());
   const outcomes = [-1, 5].map((more, at) => {
     const command = { origin: 1, serial: at + 1, appliedIndex: 0, timeMs: 0, data: Buffer.from(String(more)) };
-    return state.apply({ index: at + 1, term: 1, payload: encodeCommand(command) })?.outcome;
+    return state.apply({ index: at + 1, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) })
+      ?.outcome;
   });
   expect(outcomes).toEqual([
     { kind: 'threw', error: new RangeError('only positive numbers') },
@@ -58,7 +59,7 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
   };
   const state = new ReplicatedState(machine, jsonCodec<number>());
   const command = { origin: 1, serial: 1, appliedIndex: 0, timeMs: 0, data: Buffer.from('1') };
-  const applied = state.apply({ index: 1, term: 1, payload: encodeCommand(command) });
+  const applied = state.apply({ index: 1, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) });
   const message = expect.stringMatching(/^apply\(\) of the state machine has returned a promise/);
   expect(applied?.outcome).toMatchObject({ kind: 'threw', error: { code: 'INVALID_OPTION', message } });
   // Node.js reports unhandled rejections before the next turn of the event loop.
@@ -71,7 +72,7 @@ test('a snapshot that a generator writes has the state of the moment when it was
   const state = new ReplicatedState(machine, jsonCodec<number>());
   const add = (index: number) => {
     const command = { origin: 1, serial: index, appliedIndex: 0, timeMs: 0, data: Buffer.from(String(index)) };
-    state.apply({ index, term: 1, payload: encodeCommand(command) });
+    state.apply({ index, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) });
   };
   add(1);
   const captured = state.capture();

@@ -7,7 +7,7 @@ import { decodeWrite } from '../../../src/replica/log/records.js';
 import {
   decodeCommand,
   decodeReplicaMessage,
-  encodeCommand,
+  encodeCommands,
   encodeReplicaMessage,
 } from '../../../src/replica/wire/messages.js';
 import { writeLogWrite, writeReplicaMessage } from '../../../src/replica/wire/replica.pb.js';
@@ -126,7 +126,7 @@ describe.each(Object.entries(messages))('%s', (_kind, message: fc.Arbitrary<Repl
 test('a command is in the log as it was proposed', () => {
   fc.assert(
     fc.property(command, (proposed) => {
-      expect(decodeCommand(encodeCommand(proposed))).toEqual(proposed);
+      expect(decodeCommand(Buffer.concat(encodeCommands([proposed], proposed.timeMs)))).toEqual(proposed);
     }),
   );
 });

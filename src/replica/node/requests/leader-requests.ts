@@ -1,3 +1,4 @@
+import { onAbort } from '../../../drivers/on-abort.js';
 import type { Timer, Timers } from '../../../node/loop/clock.js';
 import { GraftError } from '../../../protocol/errors.js';
 import type { Incarnation } from '../../../protocol/messages.js';
@@ -61,25 +62,20 @@ export class LeaderRequests<Request, Answer> {
    * @throws GraftError `NO_LEADER` when nobody led for so long; the code for an unanswered request when a leader may have
    *   got it; the reason for which it is refused; `NODE_CLOSED`; the reason of `signal` when that aborts.
    */
-  async ask(make: (id: RequestId) => Request, signal: AbortSignal | undefined): Promise<Answer> {
-    signal?.throwIfAborted();
+  ask(make: (id: RequestId) => Request, signal: AbortSignal | undefined): Promise<Answer> {
+    if (signal?.aborted) return Promise.reject(signal.reason);
     this.#serial += 1;
     const serial = this.#serial;
     const sinceMs = this.#ports.nowMs();
     const request = make({ origin: this.#ports.origin, serial });
-    const onAbort = (): void => this.fail(serial, signal?.reason);
-    try {
-      return await new Promise<Answer>((resolve, reject) => {
-        const sentAtMs = Number.NEGATIVE_INFINITY;
-        const waiting = { serial, request, resolve, reject, sinceMs, sentAtMs, deliveries: 0 };
-        this.#waiting.set(serial, waiting);
-        signal?.addEventListener('abort', onAbort, { once: true });
-        this.#deliver(waiting);
-        this.#arm();
-      });
-    } finally {
-      signal?.removeEventListener('abort', onAbort);
-    }
+    const answer = new Promise<Answer>((resolve, reject) => {
+      const sentAtMs = Number.NEGATIVE_INFINITY;
+      const waiting = { serial, request, resolve, reject, sinceMs, sentAtMs, deliveries: 0 };
+      this.#waiting.set(serial, waiting);
+      this.#deliver(waiting, sinceMs);
+      this.#arm();
+    });
+    return signal === undefined ? answer : answer.finally(onAbort(signal, () => this.fail(serial, signal.reason)));
   }
 
   /** Ends the request `id` with an answer, if it is one of this process that still waits. */
@@ -98,7 +94,8 @@ export class LeaderRequests<Request, Answer> {
 
   /** Delivers all requests again: another node leads. */
   leaderChanged(): void {
-    for (const waiting of [...this.#waiting.values()]) this.#deliver(waiting);
+    const nowMs = this.#ports.nowMs();
+    for (const waiting of [...this.#waiting.values()]) this.#deliver(waiting, nowMs);
   }
 
   /** Ends all requests, since this node closes. */
@@ -117,11 +114,11 @@ export class LeaderRequests<Request, Answer> {
     waiting?.reject(error);
   }
 
-  #deliver(waiting: WaitingRequest<Request, Answer>): void {
+  #deliver(waiting: WaitingRequest<Request, Answer>, nowMs: number): void {
     const delivery = this.#ports.deliver(waiting.request);
     if (delivery === 'sent') {
       waiting.deliveries += 1;
-      waiting.sentAtMs = this.#ports.nowMs();
+      waiting.sentAtMs = nowMs;
     } else if (delivery !== 'noLeader' && waiting.deliveries === 0) this.fail(waiting.serial, delivery);
   }
 
@@ -139,7 +136,7 @@ export class LeaderRequests<Request, Answer> {
     const now = nowMs();
     for (const waiting of [...this.#waiting.values()]) {
       if (now - waiting.sinceMs >= giveUpAfterMs) this.fail(waiting.serial, this.#gaveUp(waiting));
-      else if (now - waiting.sentAtMs >= repeatAfterMs) this.#deliver(waiting);
+      else if (now - waiting.sentAtMs >= repeatAfterMs) this.#deliver(waiting, now);
     }
   }
 

@@ -1,5 +1,4 @@
 import { drawIncarnation } from '../../../node/identity.js';
-import type { Clock } from '../../../node/loop/clock.js';
 import { GraftError } from '../../../protocol/errors.js';
 import type { NodeId } from '../../../protocol/names.js';
 import type { Rng } from '../../../protocol/random.js';
@@ -13,14 +12,11 @@ import type {
   Refusal,
   ReplicaMessage,
 } from '../../core/messages.js';
-import type { Replicator } from '../../core/replicator.js';
 import type { LogIndex } from '../../log/log-storage.js';
-import { encodeCommand } from '../../wire/messages.js';
 import type { AppliedCommand, CommandOutcome } from '../replicated-state.js';
-import { AppendedCommands } from './appended-commands.js';
+import { CommandAppender, type CommandAppenderPorts } from './command-appender.js';
 import { type Delivery, LeaderRequests } from './leader-requests.js';
 import { QuorumReads } from './quorum-reads.js';
-import { UnappliedCommands } from './unapplied-commands.js';
 
 /** The most bytes of this node's proposals that may wait for their outcome (rule 29, bounds). */
 const MOST_WAITING_BYTES = 32 * 1_048_576;
@@ -28,9 +24,8 @@ const MOST_WAITING_BYTES = 32 * 1_048_576;
 const PROPOSAL_BYTES = 512;
 
 /** The functions that connect a {@link RequestRouter}. None of them may throw. */
-export interface RequestRouterPorts {
+export interface RequestRouterPorts extends CommandAppenderPorts {
   readonly id: NodeId;
-  readonly clock: Clock;
   readonly rng: Rng;
   /** The milliseconds after which a request is given up. */
   readonly timeoutMs: number;
@@ -42,14 +37,8 @@ export interface RequestRouterPorts {
   readonly leader: () => NodeId | undefined;
   /** Tells whether this leader waits for its heir to catch up. */
   readonly isHandingOver: () => boolean;
-  /** Returns the replicator, while the log is open. */
-  readonly replicator: () => Replicator | undefined;
-  /** Returns the last entry that this node has applied. */
-  readonly applied: () => LogIndex;
   /** Returns the last entry that this node has from a snapshot, and so has not applied by itself; 0 if there is none. */
   readonly restored: () => LogIndex;
-  /** Appends a command to the log, since this node leads. */
-  readonly append: (payload: Uint8Array) => void;
   /** Returns the most bytes that a command can have, so that it fits into a message. */
   readonly longestCommand: () => number;
   readonly send: (to: NodeId, message: ReplicaMessage) => void;
@@ -66,9 +55,8 @@ export class RequestRouter<Result> {
   readonly #ports: RequestRouterPorts;
   readonly #proposals: LeaderRequests<Proposal, CommandOutcome<Result>>;
   readonly #reads: LeaderRequests<ReadRequest, LogIndex>;
-  readonly #appended = new AppendedCommands();
+  readonly #appender: CommandAppender;
   readonly #quorumReads: QuorumReads;
-  readonly #unapplied = new UnappliedCommands();
   #canServe = false;
   #isClosed = false;
   #waitingBytes = 0;
@@ -78,6 +66,7 @@ export class RequestRouter<Result> {
   constructor(ports: RequestRouterPorts) {
     const { clock, rng, timeoutMs } = ports;
     this.#ports = ports;
+    this.#appender = new CommandAppender(ports);
     this.#quorumReads = new QuorumReads(ports, (answer) => this.receive(answer));
     const shared = {
       origin: drawIncarnation(rng),
@@ -116,7 +105,11 @@ export class RequestRouter<Result> {
       const appliedIndex = Math.max(this.#heardCommitted ?? (await this.#askCommitted(signal)), applied());
       if (this.#isClosed) throw closed();
       const outcome = await this.#proposals.ask(
-        (id) => ({ kind: 'proposal', from, command: { ...id, appliedIndex, data, timeMs: 0 } }),
+        ({ origin, serial }) => ({
+          kind: 'proposal',
+          from,
+          command: { origin, serial, appliedIndex, data, timeMs: 0 },
+        }),
         signal,
       );
       // An earlier copy would have ended the request, unless a snapshot hid it. Later copies are refused like this one.
@@ -151,6 +144,13 @@ export class RequestRouter<Result> {
     const index = await this.#reads.ask((id) => ({ kind: 'readRequest', from, byQuorum, ...id }), signal);
     this.#heardCommitted = index;
     return index;
+  }
+
+  /** Tells whether a read needs no wait: this node holds the lease, and has applied all that is committed (rule 24). */
+  canReadAtOnce(): boolean {
+    const { readsByQuorum, replicator, election, applied } = this.#ports;
+    const index = readsByQuorum ? undefined : replicator()?.readIndex(election());
+    return index !== undefined && index <= applied();
   }
 
   /** Takes in that this node has applied a command, which may be one that it has proposed. */
@@ -224,25 +224,16 @@ export class RequestRouter<Result> {
 
   /** The length is checked each time: this node may have another server than when the command was proposed. */
   #deliverProposal(proposal: Proposal): Delivery {
-    const { election, replicator, clock, append, longestCommand } = this.#ports;
+    const { election, longestCommand } = this.#ports;
     const { length } = proposal.command.data;
     if (length > longestCommand()) return tooLarge(`the command of ${length} bytes`, longestCommand());
     const facts = election();
     if (!facts.leads) return this.#sendToLeader(proposal);
-    if (this.#appended.has(proposal.command, facts.term)) return 'sent';
+    if (this.#appender.has(proposal.command, facts.term)) return 'sent';
     // The command waits for the next leader (rule 25, transfer).
     if (this.#ports.isHandingOver()) return 'noLeader';
-    if (replicator()?.refusalOf(facts) === 'busy') return busy();
-    if (this.#unapplied.isFull({ term: facts.term, applied: this.#ports.applied() })) return busy();
-    const before = replicator()?.position.index ?? Infinity;
-    const payload = encodeCommand({ ...proposal.command, timeMs: Math.floor(clock.wallMs()) });
-    append(payload);
-    // A log that has just failed takes nothing. Then the command is proposed again.
-    const position = replicator()?.position;
-    if (position !== undefined && position.index > before) {
-      this.#appended.add(proposal.command, facts.term);
-      this.#unapplied.add(position, payload.length);
-    }
+    if (this.#appender.isFull(facts)) return busy();
+    this.#appender.take(proposal.command, facts.term);
     return 'sent';
   }
 
