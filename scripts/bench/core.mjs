@@ -1,8 +1,7 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFileSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildGoProgram } from './go/build.mjs';
 import { median } from './statistics.mjs';
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -20,7 +19,7 @@ export const core = {
     const beats = Math.ceil(300_000 * scale);
     const transfers = Math.ceil(50_000 * scale);
     const idle = Math.ceil(10_000 * scale);
-    const { etcd, why } = tiny ? { why: 'too little is measured to compare' } : buildEtcd();
+    const { program: etcd, why } = tiny ? { why: 'too little is measured to compare' } : buildGoProgram('etcd-raft');
     const ours = [];
     const theirs = [];
     try {
@@ -74,15 +73,4 @@ function measureOurs(options) {
 function measureEtcd(binary, { beats, transfers, idle }) {
   const args = ['-beats', String(beats), '-transfers', String(transfers), '-idle', String(idle)];
   return JSON.parse(execFileSync(binary, args, { stdio: ['ignore', 'pipe', 'inherit'] }).toString());
-}
-
-function buildEtcd() {
-  if (spawnSync('go', ['version']).status !== 0) return { why: 'there is no Go toolchain' };
-  const scratch = mkdtempSync(join(tmpdir(), 'graft-bench-etcd-'));
-  const remove = () => rmSync(scratch, { recursive: true, force: true });
-  const binary = join(scratch, 'etcd-raft');
-  const { status, stderr } = spawnSync('go', ['build', '-o', binary, '.'], { cwd: join(here, 'go/etcd-raft') });
-  if (status === 0) return { etcd: { binary, remove } };
-  remove();
-  return { why: `go build failed: ${stderr.toString().trim().split('\n').at(-1)}` };
 }

@@ -9,6 +9,7 @@ import { model } from './model.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
+import { replicaRestart, replicas } from './replicas.mjs';
 import { shards } from './shards.mjs';
 import { simulation } from './simulation.mjs';
 import { steady } from './steady.mjs';
@@ -31,6 +32,8 @@ export const BENCHMARKS = [
   poolCrowd,
   jetstream,
   shards,
+  replicas,
+  replicaRestart,
   core,
   idle,
   codec,

@@ -15,7 +15,7 @@ describe('npm run bench', () => {
 
   test('runs all benchmarks, as little as it can, with none failing', async () => {
     expect(await all).toMatchObject({ code: 0, said: expect.stringContaining(' 0 benchmarks failed') });
-  }, 240_000);
+  }, 600_000);
 
   test.each(names)('%s prints and writes figures that are numbers', async (name) => {
     const { said } = await all;

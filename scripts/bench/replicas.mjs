@@ -1,0 +1,122 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { NatsServer } from '../demo/nats-server.mjs';
+import { ensureNatsServer } from '../ensure-nats-server.mjs';
+import { buildGoProgram } from './go/build.mjs';
+import { Trio } from './replica/trio.mjs';
+import { median } from './statistics.mjs';
+
+const NAMES = {
+  ceiling: 'the ceiling',
+  etcd: 'etcd',
+  jetstream: 'JetStream KV',
+  boltdb: 'hashicorp/raft with boltdb',
+  wal: 'hashicorp/raft with raft-wal',
+};
+const IN_NODE = ['ours', 'ceiling'];
+/** For each number of outstanding proposals, the least ratio of our commits to those of another system. */
+const AIMS = {
+  1: { etcd: 1 },
+  16: {},
+  256: { etcd: 5, jetstream: 5, boltdb: 2.5, wal: 1, ceiling: 0.6 },
+  2048: { ceiling: 0.6 },
+};
+const UNLIMITED = Number.MAX_SAFE_INTEGER;
+
+/** Measures the replicated log beside other systems. They take turns, each time with new processes and directories. */
+export const replicas = {
+  name: 'replicas',
+  about:
+    '3 replicas, durable proposals of 256 bytes, beside etcd, JetStream KV, hashicorp/raft: commits, kill -9, reads',
+  run: (options) =>
+    withSystems(options, async (systems, during) => {
+      const { tiny, progress } = options;
+      const runs = Object.fromEntries(systems.map((system) => [system, []]));
+      for (let round = 1; round <= (tiny ? 1 : 3); round++) {
+        for (const system of systems) {
+          progress(`round ${round}, ${system}`);
+          runs[system].push(await during({ system }, (trio) => measureRound(trio, { system, tiny })));
+        }
+      }
+      const commits = Object.entries(AIMS).flatMap(([key, aims]) => {
+        return rowsOf(runs, { figure: `commits, ${key} outstanding`, key, unit: 'a second', bound: 'atLeast', aims });
+      });
+      const figure = 'kill -9 of the leader to the next commit';
+      const crashes = rowsOf(runs, { figure, key: 'crashMs', unit: 'ms', bound: 'atMost', aims: { etcd: 0.5 } });
+      const [value, bare] = ['readNs', 'bareNs'].map((key) => median(runs.ours.map((run) => run[key])));
+      const beside = { name: 'isLeader() twice', value: bare };
+      const read = {
+        figure: 'a linearizable read on the leader',
+        value,
+        unit: 'ns',
+        beside,
+        aim: { atMost: 2 * bare },
+      };
+      return [...commits, ...crashes, read];
+    }),
+};
+
+/** Measures the start of three replicas that have a long log and no snapshot. */
+export const replicaRestart = {
+  name: 'replica-restart',
+  about: '3 replicas with 1,000,000 entries of 256 bytes start again, beside hashicorp/raft: until the next commit',
+  run: (options) =>
+    withSystems(options, async (systems, during) => {
+      const most = options.tiny ? 100 : 1_000_000;
+      const runs = {};
+      for (const system of systems.filter((each) => ['ours', 'boltdb', 'wal'].includes(each))) {
+        options.progress(system);
+        runs[system] = await during({ system, keepsLog: true }, async (trio) => {
+          await trio.askLeader({ kind: 'load', outstanding: Math.min(most, 2_048), ms: UNLIMITED, most });
+          return [{ ms: await trio.restart() }];
+        });
+      }
+      const figure = `restart with ${most.toLocaleString('en-US')} entries`;
+      return rowsOf(runs, { figure, key: 'ms', unit: 'ms', bound: 'atMost', aims: { boltdb: 0.2 } });
+    }),
+};
+
+/** Calls `measure` with the systems that can run here, and with a function that runs three processes of one. */
+async function withSystems({ library, tiny }, measure) {
+  const server = new NatsServer((await ensureNatsServer()).path);
+  const { program, why } = tiny ? { why: 'too little is measured to compare' } : buildGoProgram('replicas');
+  const during = (config, use) => {
+    const script = fileURLToPath(new URL(`replica/${config.system}.mjs`, import.meta.url));
+    const command = IN_NODE.includes(config.system) ? [process.execPath, script] : [program.binary];
+    return Trio.during(command, { library: library.folder, natsUrl: server.url, payloadBytes: 256, ...config }, use);
+  };
+  await server.start();
+  try {
+    const rows = await measure(program === undefined ? IN_NODE : ['ours', ...Object.keys(NAMES)], during);
+    return { rows, notes: program === undefined ? [`etcd, JetStream and hashicorp/raft are left out: ${why}`] : [] };
+  } finally {
+    program?.remove();
+    await server.kill();
+  }
+}
+
+async function measureRound(trio, { system, tiny }) {
+  const load = (outstanding) => trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : 2_000, most: UNLIMITED });
+  // The first load is not counted: code is compiled meanwhile.
+  await load(16);
+  const run = {};
+  for (const outstanding of Object.keys(AIMS)) run[outstanding] = await load(Number(outstanding));
+  if (system === 'ceiling') return run;
+  if (system === 'ours') Object.assign(run, await trio.askLeader({ kind: 'reads', rounds: tiny ? 1 : 50 }));
+  // The followers catch up, and the kill comes at any instant between two heartbeats.
+  if (!tiny) await sleep(1_000 + 1_000 * Math.random());
+  return { ...run, crashMs: await trio.crash() };
+}
+
+/** Returns our median of `key`, alone and beside that of each other system. `aims` are ratios to those. */
+function rowsOf(runs, { figure, key, unit, bound, aims }) {
+  const medianOf = (system) => median(runs[system].map((run) => run[key]));
+  const ours = { figure, value: medianOf('ours'), unit, samples: runs.ours.length };
+  const others = Object.keys(NAMES).filter((system) => runs[system]?.[0][key] !== undefined);
+  const besideOthers = others.map((system) => ({
+    ...ours,
+    beside: { name: NAMES[system], value: medianOf(system) },
+    ...(system in aims && { aim: { [bound]: aims[system] * medianOf(system) } }),
+  }));
+  return besideOthers.length === 0 ? [ours] : besideOthers;
+}
