@@ -32,7 +32,14 @@ export type { LinkConditions } from './network/link-conditions.js';
 export { type Attachment, type Endpoint, MemoryNetwork, type MemoryNetworkOptions } from './network/memory-network.js';
 export { MockRpcDriver, type MockRpcDriverOptions } from './network/mock-rpc-driver.js';
 export type { CalmPoolPlanOptions } from './pools/plan/calm-pool-plan.js';
-export type { MemberPlan, PoolFault, PoolPlan, PoolScheduleItem, VoterPlan } from './pools/plan/pool-plan.js';
+export type {
+  MemberPlan,
+  PoolFault,
+  PoolPlan,
+  PoolScheduleItem,
+  VoterChange,
+  VoterPlan,
+} from './pools/plan/pool-plan.js';
 export type {
   PoolHearer,
   PoolInvariant,

@@ -1,4 +1,4 @@
-import type { Session } from '../../pool/core/ids.js';
+import type { JournalId, Session } from '../../pool/core/ids.js';
 import type { LossReason } from '../../pool/core/member/member-io.js';
 import type { PoolMessage } from '../../pool/core/messages.js';
 import type { VoterStatus } from '../../pool/core/status.js';
@@ -7,7 +7,7 @@ import type { MembershipStatus } from '../../pool/member/status.js';
 import type { ControlMessage } from '../../pool/wire/control.js';
 import type { ProcessEvent } from '../simulation/machine/process-host.js';
 import type { HearerOf, InvariantOf } from '../simulation/watch/watch.js';
-import type { PoolFault, PoolPlan } from './plan/pool-plan.js';
+import type { PoolFault, PoolPlan, VoterChange } from './plan/pool-plan.js';
 
 /** A machine with a copy of the service at the present instant, as invariants see it. */
 export interface PoolMemberView {
@@ -29,6 +29,10 @@ export interface PoolVoterView {
   readonly id: string;
   readonly life: number;
   readonly condition: 'down' | 'running' | 'stopped';
+  /** The journal on its disk; `undefined` until there is one. */
+  readonly journal: JournalId | undefined;
+  /** True once a person has begun to replace this machine, or to remove its voter. */
+  readonly isRetired: boolean;
   /** Undefined until its process has started. */
   status(): VoterStatus | undefined;
 }
@@ -39,6 +43,8 @@ export interface PoolWorldView {
   readonly plan: PoolPlan;
   readonly members: ReadonlyMap<string, PoolMemberView>;
   readonly voters: ReadonlyMap<string, PoolVoterView>;
+  /** The oldest change of the voters that is not over. */
+  readonly pendingChange: VoterChange | undefined;
   /** All elections that a member has led so far. */
   readonly elections: ReadonlySet<string>;
   /** The time since which no fault is in force, and none will come. `Infinity` until then. */
@@ -58,6 +64,8 @@ export type PoolWorldEvent =
     }
   /** The disk of a voter is empty from now on. */
   | { readonly kind: 'diskLost'; readonly by: string }
+  /** A change of the voters begins or is over. `voters` is their number at this instant. */
+  | { readonly kind: 'changeBegun' | 'changeOver'; readonly change: VoterChange; readonly voters: number }
   /** This state of a voter's disk would now survive any crash, whether or not the voter knows it. */
   | { readonly kind: 'durable'; readonly by: string; readonly state: VoterDurableState }
   | {

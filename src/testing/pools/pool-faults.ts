@@ -1,24 +1,22 @@
 import type { Pool } from '../../pool/member/pool.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { SimulatedClock } from '../clock/simulated-clock.js';
-import type { MemoryNetwork } from '../network/memory-network.js';
 import { CommonFaults, type FaultyMachine } from '../simulation/faults/common-faults.js';
 import { type EndOfFault, FaultsInForce } from '../simulation/faults/faults-in-force.js';
 import type { Whom } from '../simulation/plan/plan.js';
 import type { MemberMachine } from './machines/member-machine.js';
+import type { PoolMachinePorts } from './machines/pool-machine-ports.js';
+import { VoterChanges } from './machines/voter-changes.js';
 import type { VoterMachine } from './machines/voter-machine.js';
 import { describePoolFault } from './plan/describe-pool-plan.js';
-import type { PoolFault, PoolPlan } from './plan/pool-plan.js';
-import type { PoolWorldEvent } from './pool-events.js';
+import type { PoolFault, VoterChange } from './plan/pool-plan.js';
 
 /** The parts of a world that the faults of a pool change. */
-export interface PoolFaultSite {
-  readonly plan: PoolPlan;
+export interface PoolFaultSite extends PoolMachinePorts {
   readonly clock: SimulatedClock;
-  readonly network: MemoryNetwork;
-  readonly voters: ReadonlyMap<string, VoterMachine>;
+  /** Changes of the voters add their machines here. */
+  readonly voters: Map<string, VoterMachine>;
   readonly members: ReadonlyMap<string, MemberMachine>;
-  readonly tell: (event: PoolWorldEvent) => void;
   /** The member that was elected last. */
   readonly leader: () => MemberMachine | undefined;
 }
@@ -26,9 +24,11 @@ export interface PoolFaultSite {
 /** Begins and ends the faults of a world of a pool. */
 export class PoolFaults {
   readonly #site: PoolFaultSite;
-  readonly #machines: ReadonlyMap<string, FaultyMachine>;
+  readonly #machines: Map<string, FaultyMachine>;
+  readonly #changes: VoterChanges;
   readonly #common: CommonFaults;
   readonly #inForce: FaultsInForce<PoolFault>;
+  #areDisksHealed = false;
 
   constructor(site: PoolFaultSite) {
     const { clock, network, voters, members, plan, tell } = site;
@@ -44,6 +44,21 @@ export class PoolFaults {
       strike: (fault) => this.strike(fault),
       tell: (text) => tell({ kind: 'fault', text }),
     });
+    this.#changes = new VoterChanges({
+      ports: site,
+      voters,
+      install: (machine) => {
+        voters.set(machine.id, machine);
+        this.#machines.set(machine.id, machine);
+        if (this.#areDisksHealed) machine.writes.heal();
+      },
+      strike: (fault) => this.strike(fault),
+    });
+  }
+
+  /** {@inheritDoc VoterChanges.pending} */
+  get pendingChange(): VoterChange | undefined {
+    return this.#changes.pending;
   }
 
   /** {@inheritDoc CommonFaults.lastArrivalMs} */
@@ -62,30 +77,24 @@ export class PoolFaults {
   endAll(): void {
     this.#inForce.endAll();
     this.#common.healAll();
+    this.#changes.heal();
+    this.#areDisksHealed = true;
   }
 
   #begin(fault: PoolFault): EndOfFault {
+    if ('voter' in fault) {
+      this.#changes.ask(fault);
+      return undefined;
+    }
     if (fault.kind !== 'stepDown' && fault.kind !== 'loseDisk') return this.#common.begin(fault);
     const { id } = this.#machine(fault.whom);
     if (fault.kind === 'loseDisk') {
-      this.#loseDisk(id);
+      this.#changes.loseDisk(id);
       return undefined;
     }
     const member = this.#site.members.get(id);
     if (member?.condition === 'running') this.#stepDown(member.pool, fault.election);
     return undefined;
-  }
-
-  /** Two lost disks at a time would leave no majority of three, and only a person could decide to begin anew. */
-  #loseDisk(id: string): void {
-    const { voters, tell } = this.#site;
-    const others = [...voters.values()].filter((voter) => voter.id !== id);
-    if (others.length < 2 || !others.every(({ hasSeat }) => hasSeat)) return;
-    const voter = voters.get(id);
-    if (voter === undefined) return;
-    tell({ kind: 'diskLost', by: id });
-    voter.loseDisk();
-    voter.start();
   }
 
   /** Steps down in every election that the member leads, or in the given one. `stepDown()` cannot reject there. */
@@ -96,9 +105,10 @@ export class PoolFaults {
   }
 
   #machine(whom: Whom): FaultyMachine {
-    const { leader, members } = this.#site;
+    const { leader, members, voters } = this.#site;
     const [first] = members.values();
-    const found = this.#machines.get(whom) ?? (whom === 'LEADER' ? (leader() ?? first) : undefined);
+    const newcomer = whom === 'NEWCOMER' ? [...voters.values()].at(-1) : undefined;
+    const found = this.#machines.get(whom) ?? (whom === 'LEADER' ? (leader() ?? first) : newcomer);
     if (found !== undefined) return found;
     const ids = [...this.#machines.keys()].join(', ');
     throw new GraftError('INVALID_OPTION', `${whom} is no machine of this world (${ids})`);

@@ -109,6 +109,52 @@ class VoterIsReplaced extends PoolSometimes {
   }
 }
 
+class OldVoterComesBack extends PoolSometimes {
+  readonly name = 'the voter of a lost machine is back, and still votes, after another one has its seat';
+  readonly source = 'rules P9, P10';
+  readonly hears = ['changeOver', 'end'] as const;
+  #isReplaced = false;
+
+  protected happensIn(event: PoolWorldEvent, { voters }: PoolWorldView): boolean {
+    if (event.kind === 'changeOver' && event.change.kind === 'loseMachine') this.#isReplaced = true;
+    if (event.kind !== 'end' || !this.#isReplaced) return false;
+    return [...voters.values()].some((voter) => voter.isRetired && voter.status()?.votes === true);
+  }
+}
+
+class OldVoterEnds extends PoolSometimes {
+  readonly name = 'a voter learns that it was replaced or removed';
+  readonly source = 'rule P9';
+  readonly hears = ['error'] as const;
+
+  protected happensIn(event: PoolWorldEvent): boolean {
+    return event.kind === 'error' && event.code === 'VOTER_REPLACED';
+  }
+}
+
+class ToFiveAndBack extends PoolSometimes {
+  readonly name = 'three voters become five, and three again';
+  readonly source = 'rule P10';
+  readonly hears = ['changeOver'] as const;
+  #wereFive = false;
+
+  protected happensIn(event: PoolWorldEvent, { plan }: PoolWorldView): boolean {
+    if (event.kind !== 'changeOver' || plan.voters.length !== 3) return false;
+    this.#wereFive ||= event.voters === 5;
+    return this.#wereFive && event.voters === 3;
+  }
+}
+
+class ShardIsLedDuringChange extends PoolSometimes {
+  readonly name = 'a shard gets a leader while the voters change';
+  readonly source = 'rules P10, P12';
+  readonly hears = ['elected'] as const;
+
+  protected happensIn(event: PoolWorldEvent, { pendingChange }: PoolWorldView): boolean {
+    return event.kind === 'elected' && pendingChange !== undefined && event.election.startsWith('shard.');
+  }
+}
+
 function votesIn(state: VoterDurableState): number {
   let votes = 0;
   for (const pool of state.pools()) votes += [...state.electionsOf(pool)].length;
@@ -126,5 +172,9 @@ export function allPoolSometimes(): readonly PoolSometimes[] {
     new WriteFails(),
     new VoterIsMended(),
     new VoterIsReplaced(),
+    new OldVoterComesBack(),
+    new OldVoterEnds(),
+    new ToFiveAndBack(),
+    new ShardIsLedDuringChange(),
   ];
 }

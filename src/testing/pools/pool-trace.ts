@@ -20,6 +20,10 @@ function describePoolEvent(event: PoolWorldEvent): string {
       return `${event.by} leads ${event.election} no more (${event.reason})`;
     case 'diskLost':
       return `${event.by} has an empty disk`;
+    case 'changeBegun':
+      return `${event.change.kind} ${event.change.voter} begins`;
+    case 'changeOver':
+      return `${event.change.kind} ${event.change.voter} is over: ${event.voters} voters`;
     case 'durable':
       return `${event.by} disk: ${describeVotes(event.state)}`;
     case 'sent':

@@ -1,6 +1,8 @@
 import { AssertionError } from 'node:assert';
+import type { PoolMessage } from '../../pool/core/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
+import type { ControlMessage } from '../../pool/wire/control.js';
 import { decodePoolMessage } from '../../pool/wire/decode.js';
 import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
 import { SimulatedClock } from '../clock/simulated-clock.js';
@@ -17,7 +19,7 @@ import { MemberMachine } from './machines/member-machine.js';
 import type { PoolMachinePorts } from './machines/pool-machine-ports.js';
 import { VoterMachine } from './machines/voter-machine.js';
 import { CALM_POOL_OPTIONS, type CalmPoolPlanOptions, calmPoolPlan } from './plan/calm-pool-plan.js';
-import type { PoolFault, PoolPlan } from './plan/pool-plan.js';
+import type { PoolFault, PoolPlan, VoterChange } from './plan/pool-plan.js';
 import type {
   PoolHearer,
   PoolInvariant,
@@ -71,10 +73,11 @@ export class PoolWorld implements PoolWorldView {
   readonly network: MemoryNetwork;
   readonly elections = new Set<string>();
   readonly #members: ReadonlyMap<string, MemberMachine>;
-  readonly #voters: ReadonlyMap<string, VoterMachine>;
+  readonly #voters: Map<string, VoterMachine>;
   readonly #faults: PoolFaults;
   readonly #watch: Watch<PoolWorldEvent, PoolWorldView>;
   readonly #time: WatchedTime<PoolWorldEvent, PoolWorldView>;
+  #decoded: { readonly bytes: Uint8Array; readonly message: PoolMessage | ControlMessage } | undefined;
   #newestLeader: MemberMachine | undefined;
   #quietSinceMs = Number.POSITIVE_INFINITY;
 
@@ -104,12 +107,10 @@ export class PoolWorld implements PoolWorldView {
     this.#watch = new Watch([...everyPoolInvariant(plan), ...invariants], [], hearers);
     this.#time = new WatchedTime({ world: this, clock: this.clock, watch: this.#watch, step: STEP });
     this.#faults = new PoolFaults({
-      plan,
+      ...ports,
       clock: this.clock,
-      network: this.network,
       voters: this.#voters,
       members: this.#members,
-      tell: ports.tell,
       leader: () => this.#newestLeader,
     });
     this.network.tap((frame) => this.#onFrame(frame));
@@ -127,6 +128,10 @@ export class PoolWorld implements PoolWorldView {
 
   get voters(): ReadonlyMap<string, PoolVoterView> {
     return this.#voters;
+  }
+
+  get pendingChange(): VoterChange | undefined {
+    return this.#faults.pendingChange;
   }
 
   get quietSinceMs(): number {
@@ -224,8 +229,9 @@ export class PoolWorld implements PoolWorldView {
     this.#faults.endAll();
   }
 
-  /** True when every process runs, and all messages from before the healing have arrived. */
+  /** True when every process runs, no change of the voters is pending, and all messages from before the healing have arrived. */
   get isHealed(): boolean {
+    if (this.pendingChange !== undefined) return false;
     return this.nowMs >= this.#faults.lastArrivalMs && this.#machines().every(({ isReady }) => isReady);
   }
 
@@ -281,7 +287,15 @@ export class PoolWorld implements PoolWorldView {
   #onFrame({ kind: what, from, to, bytes }: FrameEvent): void {
     const kind = what === 'dropped' ? 'lost' : what;
     if (from === undefined || !this.#watch.wants(kind)) this.#time.touch();
-    else this.#tell({ kind, from, to, message: decodePoolMessage(publishedIn(bytes).payload) });
+    else this.#tell({ kind, from, to, message: this.#decode(bytes) });
+  }
+
+  /** Decodes a message once for all its receivers. */
+  #decode(bytes: Uint8Array): PoolMessage | ControlMessage {
+    if (this.#decoded === undefined || Buffer.compare(this.#decoded.bytes, bytes) !== 0) {
+      this.#decoded = { bytes, message: decodePoolMessage(publishedIn(bytes).payload) };
+    }
+    return this.#decoded.message;
   }
 
   #machines(): readonly (MemberMachine | VoterMachine)[] {

@@ -1,17 +1,18 @@
 import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import type { PoolMessage } from '../../../src/pool/core/messages.js';
+import type { PoolMessage, VoterList } from '../../../src/pool/core/messages.js';
 import type { VoterStatus } from '../../../src/pool/core/status.js';
 import { VoterDurableState } from '../../../src/pool/core/voter/journal.js';
 import type { MembershipStatus } from '../../../src/pool/member/status.js';
 import { parseNodeId } from '../../../src/protocol/names.js';
 import { calmPoolPlan } from '../../../src/testing/pools/plan/calm-pool-plan.js';
-import type { PoolPlan } from '../../../src/testing/pools/plan/pool-plan.js';
+import type { PoolPlan, VoterChange } from '../../../src/testing/pools/plan/pool-plan.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../../../src/testing/pools/pool-events.js';
 
 const POOL = parsePoolName('simulated');
 const A = parseElectionName('a');
 const MEMBERS = ['m1', 'm2'] as const;
 const VOTERS = ['v1', 'v2', 'v3'] as const;
+const REMOVAL: VoterChange = { kind: 'removeVoter', voter: 'v3' };
 
 export type MemberId = (typeof MEMBERS)[number];
 export type VoterId = (typeof VOTERS)[number];
@@ -25,6 +26,7 @@ export class HandMadePoolWorld implements PoolWorldView {
   readonly members = new Map(MEMBERS.map((id, index) => [id, this.#member(id, index + 1)]));
   readonly voters = new Map(VOTERS.map((id) => [id, this.#voter(id)]));
   nowMs = 0;
+  pendingChange: VoterChange | undefined;
   quietSinceMs = Number.POSITIVE_INFINITY;
   /** The first breach that the invariant reported. */
   breach: string | undefined;
@@ -34,6 +36,7 @@ export class HandMadePoolWorld implements PoolWorldView {
   readonly #shards = new Map<string, readonly [first: number, last: number]>();
   /** The member that each voter stands by; `waits` for a voter that may not vote yet. */
   readonly #standsBy = new Map<string, MemberId | 'waits'>();
+  readonly #lists = new Map<string, VoterList>();
 
   constructor(invariant: PoolInvariant) {
     this.#invariant = invariant;
@@ -74,6 +77,17 @@ export class HandMadePoolWorld implements PoolWorldView {
     this.#standsBy.clear();
     for (const [voter, member] of Object.entries(whom)) this.#standsBy.set(voter, member);
     return this;
+  }
+
+  /** A person begins to remove v3. These voters have taken over the list without it. */
+  removesV3(...knowing: readonly VoterId[]): this {
+    const seats = VOTERS.map((id, index) => ({ voter: parseNodeId(id), journal: index + 1 }));
+    for (const id of VOTERS) {
+      this.#lists.set(id, knowing.includes(id) ? { number: 2, seats: seats.slice(0, 2) } : { number: 1, seats });
+    }
+    this.voters.set('v3', this.#voter('v3', { isRetired: true }));
+    this.pendingChange = knowing.length < 2 ? REMOVAL : undefined;
+    return this.tells({ kind: 'changeBegun', change: REMOVAL, voters: 3 });
   }
 
   looks(): this {
@@ -137,7 +151,7 @@ export class HandMadePoolWorld implements PoolWorldView {
     return { id, life: 1, condition: 'running', session, status, isLeader } as const;
   }
 
-  #voter(id: VoterId) {
+  #voter(id: VoterId, { isRetired = false } = {}) {
     const status = (): VoterStatus => {
       const whom = this.#standsBy.get(id);
       const known = whom === undefined || whom === 'waits' ? undefined : this.members.get(whom);
@@ -150,7 +164,7 @@ export class HandMadePoolWorld implements PoolWorldView {
       return {
         ...{
           id: parseNodeId(id),
-          list: undefined,
+          list: this.#lists.get(id),
           membership: 'listed',
           waitsFor: [],
           votes: whom !== 'waits',
@@ -159,6 +173,6 @@ export class HandMadePoolWorld implements PoolWorldView {
         pools: [{ pool: POOL, sessions: 2, elections: [{ election: A, standsBy, term: 1 }], spreads: [] }],
       };
     };
-    return { id, life: 1, condition: 'running', status } as const;
+    return { id, life: 1, condition: 'running', journal: VOTERS.indexOf(id) + 1, isRetired, status } as const;
   }
 }

@@ -32,6 +32,27 @@ const CASES: readonly HandMadeCase[] = [
     good: (world) => world.led('m1').stoodBy({ v1: 'm1', v2: 'waits' }).looks(),
   },
   {
+    invariant: 'a quorum is bound to the leader',
+    harm: 'a removed voter and one that has missed the change could elect another one',
+    bad: (world) => world.removesV3('v1').led('m1').stoodBy({ v1: 'm1' }).looks(),
+    says: /^m1 leads a at 0\.0 ms, and v2, v3 could elect another one$/,
+    good: (world) => world.removesV3('v1', 'v2').led('m1').stoodBy({ v1: 'm1' }).looks(),
+  },
+  {
+    invariant: 'nothing impossible is reported',
+    harm: 'a voter says that it was replaced, and it was not',
+    bad: (world) => world.removesV3().tells({ kind: 'error', by: 'v1', code: 'VOTER_REPLACED', text: 'gone' }),
+    says: /^v1 reports VOTER_REPLACED/,
+    good: (world) => world.removesV3().tells({ kind: 'error', by: 'v3', code: 'VOTER_REPLACED', text: 'gone' }),
+  },
+  {
+    invariant: 'all is well after healing',
+    harm: 'a change of the voters never ends',
+    bad: (world) => world.removesV3().quiet().at(9_000).led('m1').stoodBy(ALL_BEHIND_M1).looks(),
+    says: /^removeVoter v3 is not over at 9000\.0 ms/,
+    good: (world) => world.removesV3('v1', 'v2').quiet().at(9_000).led('m1').stoodBy({ v1: 'm1', v2: 'm1' }).looks(),
+  },
+  {
     invariant: 'fencing tokens rise',
     harm: 'a token comes again',
     bad: (world) => world.elects('m1', 5).elects('m2', 5),

@@ -55,6 +55,21 @@ describe('a world of a pool', () => {
     await world.close();
   });
 
+  test('keeps its leader while a machine is lost and comes back, and three voters become five and three', async () => {
+    const world = await PoolWorld.start({ members: 1, service: serviceListedIn([]) });
+    const leader = await world.untilLeader(NIGHTLY);
+    const token = leader.fencingToken(NIGHTLY);
+    world.strike({ kind: 'loseMachine', voter: 'v3', how: 'down', awayMs: 1_000 });
+    await world.until(() => world.isWell);
+    for (const voter of ['v4', 'v5']) world.strike({ kind: 'addVoter', voter });
+    for (const voter of ['v1', 'v4']) world.strike({ kind: 'removeVoter', voter });
+    await world.until(() => world.isWell);
+    const voting = [...world.voters.values()].filter((voter) => voter.status()?.votes);
+    expect(voting.map(({ id }) => id)).toEqual(['v2', 'v3-4', 'v5']);
+    expect(leader.fencingToken(NIGHTLY)).toBe(token);
+    await world.close();
+  });
+
   test('leads on through lost messages, cuts of single links and a voter that is away', async () => {
     const world = await PoolWorld.start({ seed: 8, weather: { loss: 0.1 }, service: serviceListedIn([]) });
     const leader = await world.untilLeader(NIGHTLY);

@@ -49,6 +49,16 @@ test('worlds with shards keep every invariant too', { timeout: 120_000 }, async 
   for (const seed of withShards) expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
 });
 
+test.each(['loseMachine', 'addVoter', 'removeVoter'])('so do worlds with %s', { timeout: 120_000 }, async (kind) => {
+  let left = rounds({ quick: 1, all: 20 });
+  for (let seed = 1_001; left > 0 && seed < 2_000; seed++) {
+    if (!drawPoolPlan(seed).schedule.some((item) => item.kind === kind)) continue;
+    expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
+    left -= 1;
+  }
+  expect(left).toBe(0);
+});
+
 test('members that come and go are back when the faults end: seed 972, where one came back as the world ended', async () => {
   expect(await runPoolWorld(972)).toMatchObject({ verdict: 'passed' });
 });

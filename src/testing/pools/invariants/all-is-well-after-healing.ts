@@ -54,7 +54,8 @@ export class AllIsWellAfterHealing implements PoolInvariant {
 }
 
 /** Describes the first thing that is wrong; `undefined` when all is well. */
-export function troubleIn({ members, voters }: PoolWorldView): string | undefined {
+export function troubleIn({ members, voters, pendingChange }: PoolWorldView): string | undefined {
+  if (pendingChange !== undefined) return `${pendingChange.kind} ${pendingChange.voter} is not over`;
   const statuses = [...members.values()].flatMap((member) => member.status() ?? []);
   const wanted = new Set(statuses.flatMap(({ elections }) => elections.map(({ election }) => election)));
   for (const election of wanted) {
@@ -63,6 +64,7 @@ export function troubleIn({ members, voters }: PoolWorldView): string | undefine
     );
     if (leader === undefined) return `nobody leads ${election}`;
     for (const voter of voters.values()) {
+      if (voter.isRetired) continue;
       const known = voter.status()?.pools[0]?.elections.find((each) => each.election === election);
       if (known?.standsBy?.session === leader.session && known.standsBy.leads) continue;
       return `${voter.id} stands by ${known?.standsBy?.member ?? 'nobody'} in ${election}, and ${leader.name} leads`;

@@ -26,7 +26,7 @@ export class VotesAreDurable implements PoolInvariant {
     if (event.kind === 'durable') this.#disks.set(event.by, event.state);
     if (event.kind !== 'sent') return undefined;
     if (event.message.kind === 'frame') this.#note(event.message);
-    return event.message.kind === 'answer' ? this.#check(event.message, world) : undefined;
+    return event.message.kind === 'answer' ? this.#check(event.from, event.message, world) : undefined;
   }
 
   #note({ session, number, claims }: Frame): void {
@@ -38,7 +38,7 @@ export class VotesAreDurable implements PoolInvariant {
     if (frames.size > MOST_FRAMES && oldest !== undefined) frames.delete(oldest);
   }
 
-  #check({ voter, session, frame, stances }: Answer, { nowMs, plan }: PoolWorldView): string | undefined {
+  #check(voter: string, { session, frame, stances }: Answer, { nowMs, plan }: PoolWorldView): string | undefined {
     const asked = this.#asked.get(session)?.get(frame);
     if (asked === undefined) return undefined;
     for (const { election, kind } of stances) {

@@ -1,3 +1,4 @@
+import type { JournalId } from '../../../pool/core/ids.js';
 import type { VoterStatus } from '../../../pool/core/status.js';
 import { VoterDurableState } from '../../../pool/core/voter/journal.js';
 import { decodeJournal, encodeEverything } from '../../../pool/journal/journal-file.js';
@@ -26,16 +27,24 @@ const LAST_STEPS: ReadonlySet<WriteStep> = new Set(['syncData', 'syncDirectory']
 /** A machine with a disk. It runs voters, one after the other. */
 export class VoterMachine implements PoolVoterView, FaultyMachine {
   readonly id: string;
+  /** The name of its voter. A machine that replaces another one has the same name, and another id. */
+  readonly name: string;
   readonly writes: WriteFaults;
+  journal: JournalId | undefined;
+  isRetired = false;
+  /** True if the machine has come after the world began. */
+  readonly #isLate: boolean;
   readonly #ports: PoolMachinePorts;
   readonly #host: ProcessHost<Voter>;
   #disk: SimulatedDisk;
   #disksLost = 0;
   #survivor: Uint8Array | undefined;
 
-  constructor({ id, rate }: VoterPlan, ports: PoolMachinePorts) {
+  constructor({ id, rate }: VoterPlan, ports: PoolMachinePorts, name = id) {
     const { seed, disk, hasBegun } = ports.plan;
     this.id = id;
+    this.name = name;
+    this.#isLate = !ports.plan.voters.some((voter) => voter.id === id);
     this.#ports = ports;
     this.#host = new ProcessHost({
       ...ports,
@@ -47,7 +56,7 @@ export class VoterMachine implements PoolVoterView, FaultyMachine {
     });
     this.#disk = new SimulatedDisk(derivedRng(seed, `disk ${id}`));
     this.writes = new WriteFaults(disk, derivedRng(seed, `writes ${id}`));
-    if (hasBegun) {
+    if (hasBegun && !this.#isLate) {
       this.#disk.install(
         JOURNAL_PATH,
         encodeBatchFile(encodeEverything(begunJournal(ports.plan, id)), JOURNAL_ROOM_BYTES).bytes,
@@ -86,6 +95,7 @@ export class VoterMachine implements PoolVoterView, FaultyMachine {
     this.#disksLost += 1;
     this.#disk = new SimulatedDisk(derivedRng(this.#ports.plan.seed, `disk ${this.id} ${this.#disksLost}`));
     this.#survivor = undefined;
+    this.journal = undefined;
   }
 
   status(): VoterStatus | undefined {
@@ -123,11 +133,13 @@ export class VoterMachine implements PoolVoterView, FaultyMachine {
     const { plan, tell, broken } = this.#ports;
     const { clock, rng, driver, isAlive } = process;
     const voter = await Voter.start({
-      id: this.id,
-      voters: plan.voters.map(({ id }) => id),
+      id: this.name,
+      voters: [...new Set([...plan.voters.map(({ id }) => id), this.name])],
       directory: new SimulatedJournal(this.#mount(process)),
-      rpc: driver,
+      // The network knows machines, so that it can cut off one of two voters with the same name.
+      rpc: { openChannel: (context, signal) => driver.openChannel({ ...context, id: parseNodeId(this.id) }, signal) },
       replace: true,
+      add: this.#isLate,
       promiseMs: plan.promiseMs,
       forgetAfterMs: plan.forgetAfterMs,
       clock,
@@ -159,7 +171,9 @@ export class VoterMachine implements PoolVoterView, FaultyMachine {
     const survivor = this.#disk.survivor(JOURNAL_PATH);
     if (survivor === undefined || survivor.length === 0 || survivor === this.#survivor) return;
     this.#survivor = survivor;
-    this.#ports.tell({ kind: 'durable', by: this.id, state: decodeJournal(survivor, JOURNAL_PATH) });
+    const state = decodeJournal(survivor, JOURNAL_PATH);
+    this.journal = state.journal.id;
+    this.#ports.tell({ kind: 'durable', by: this.id, state });
   }
 }
 

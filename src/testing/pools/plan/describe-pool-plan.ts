@@ -5,6 +5,9 @@ import type { PoolFault, PoolPlan } from './pool-plan.js';
 
 /** Describes a fault in words. `nameOf` names the machine that it concerns, if that is known already. */
 export function describePoolFault(fault: PoolFault, nameOf: (whom: Whom) => string = (whom) => whom): string {
+  if (fault.kind === 'loseMachine')
+    return `loseMachine of ${fault.voter}, ${fault.how} for ${Math.round(fault.awayMs)} ms`;
+  if ('voter' in fault) return `${fault.kind} ${fault.voter}`;
   if (fault.kind === 'loseDisk') return `loseDisk of ${nameOf(fault.whom)}`;
   if (fault.kind !== 'stepDown') return describeCommonFault(fault, nameOf);
   return `stepDown of ${nameOf(fault.whom)}${fault.election === undefined ? '' : ` in ${fault.election}`}`;

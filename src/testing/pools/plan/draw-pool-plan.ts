@@ -3,7 +3,8 @@ import { CommonFaultDraw } from '../../simulation/plan/draw-common-fault.js';
 import { drawDisk, drawNetwork, drawRate } from '../../simulation/plan/draw-plan.js';
 import type { NetworkPlan, Whom } from '../../simulation/plan/plan.js';
 import { PlanRandom } from '../../simulation/plan/plan-random.js';
-import type { MemberPlan, PoolFault, PoolPlan, PoolScheduleItem, VoterPlan } from './pool-plan.js';
+import { withVoterChanges } from './draw-voter-changes.js';
+import type { MemberPlan, PoolFault, PoolPlan, PoolScheduleItem, VoterChange, VoterPlan } from './pool-plan.js';
 
 /** The weight of each number of voters and of members, and of each length of a promise. */
 const VOTERS = { 1: 2, 2: 6, 3: 70, 4: 6, 5: 16 };
@@ -13,7 +14,7 @@ const PROMISES_MS = { 500: 80, 150: 15, 1000: 5 };
 const MAX_CLOCK_DRIFT = 0.05;
 
 /** The weight of each kind of fault. */
-const WEIGHTS: Readonly<Record<Exclude<PoolFault['kind'], 'loseDisk'>, number>> = {
+const WEIGHTS: Readonly<Record<Exclude<PoolFault['kind'], 'loseDisk' | VoterChange['kind']>, number>> = {
   cut: 12,
   isolate: 12,
   split: 6,
@@ -51,7 +52,7 @@ export function drawPoolPlan(seed: number): PoolPlan {
   const ground = { voters, members, promiseMs };
   const { schedule, quietAtMs } = drawPoolSchedule(new PlanRandom(derivedRng(seed, 'pool schedule')), ground);
   const lostDisks = drawLostDisks(new PlanRandom(derivedRng(seed, 'lost disks')), voters, quietAtMs);
-  return {
+  const plan: PoolPlan = {
     seed,
     pool: 'simulated',
     ...ground,
@@ -63,14 +64,15 @@ export function drawPoolPlan(seed: number): PoolPlan {
     schedule: [...schedule, ...lostDisks].sort((one, other) => one.atMs - other.atMs),
     quietAtMs,
   };
+  return seed > LAST_PLAIN_SEED ? withVoterChanges(plan) : plan;
 }
 
-/** Up to this seed, worlds have no shards. They are older than shards, and keep their meaning. */
-const LAST_WITHOUT_SHARDS = 1_000;
+/** Up to this seed, worlds have no shards and no changes of voters. They are older than both, and keep their meaning. */
+const LAST_PLAIN_SEED = 1_000;
 
 function drawShards(seed: number): number | undefined {
   const random = new PlanRandom(derivedRng(seed, 'pool shards'));
-  return seed > LAST_WITHOUT_SHARDS && random.chance(0.2) ? 1 + Math.floor(random.upTo(9)) : undefined;
+  return seed > LAST_PLAIN_SEED && random.chance(0.2) ? 1 + Math.floor(random.upTo(9)) : undefined;
 }
 
 /**

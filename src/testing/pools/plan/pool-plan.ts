@@ -54,10 +54,11 @@ export type PoolScheduleItem = PoolFault & { readonly atMs: number };
 
 /**
  * A fault or an operation in a world of a pool. `whom` is the id of a member or a voter. It may also be `LEADER`, the
- * member that was elected last.
+ * member that was elected last, or `NEWCOMER`, the machine that got a voter last.
  */
 export type PoolFault =
   | CommonFault
+  | VoterChange
   /**
    * A voter loses its disk, and takes its seat with an empty one (rule P9, lost disk). Nothing happens to a member, and
    * nothing while another voter has no seat, since a majority has to be left.
@@ -65,3 +66,18 @@ export type PoolFault =
   | { readonly kind: 'loseDisk'; readonly whom: Whom }
   /** Calls `Pool.stepDown()` for this election, or for all that `whom` leads. Nothing happens if it leads none. */
   | { readonly kind: 'stepDown'; readonly whom: Whom; readonly election?: string | undefined };
+
+/**
+ * A change that a person makes to the voters (rule P10, replacing voters). It waits until the change before it is over,
+ * and until every voter has its seat. `voter` is the name of a voter, on whichever machine it runs by then.
+ */
+export type VoterChange =
+  /**
+   * The voter takes its seat on a new machine. The old machine is down or cut off for `awayMs`, and then its voter comes
+   * back with the old disk. Nothing happens with fewer than three voters.
+   */
+  | { readonly kind: 'loseMachine'; readonly voter: string; readonly how: 'down' | 'cutOff'; readonly awayMs: number }
+  /** A further voter joins. Nothing happens if there is one of that name. */
+  | { readonly kind: 'addVoter'; readonly voter: string }
+  /** The voter is taken off the list, and its process runs on. Nothing happens to the only voter. */
+  | { readonly kind: 'removeVoter'; readonly voter: string };
