@@ -50,6 +50,7 @@ export class Voter implements AsyncDisposable {
   readonly #held = new HeldMessages();
   readonly #questions: QuestionAnswerer;
   #channel: PoolChannel | undefined;
+  #hasStarted = false;
   #closing: Promise<void> | undefined;
   #stopWarmUps: () => void = () => undefined;
 
@@ -150,6 +151,7 @@ export class Voter implements AsyncDisposable {
       throw error;
     }
     this.#loop.post({ kind: 'start' });
+    this.#hasStarted = true;
   }
 
   async #close(): Promise<void> {
@@ -191,7 +193,7 @@ export class Voter implements AsyncDisposable {
   #perform(effect: VoterEffect): void {
     switch (effect.kind) {
       case 'report':
-        this.#reporter.report(new GraftError(effect.code, effect.text));
+        this.#report(new GraftError(effect.code, effect.text));
         return;
       case 'write':
         this.#journal.write(effect.write, effect.records);
@@ -212,6 +214,12 @@ export class Voter implements AsyncDisposable {
       default:
         effect satisfies never;
     }
+  }
+
+  /** Holds an error back until `start()` has resolved. Nobody can listen before, and a replaced voter says so at once. */
+  #report(error: GraftError): void {
+    if (this.#hasStarted) this.#reporter.report(error);
+    else this.#loop.timer.setTimer(0, () => this.#reporter.report(error));
   }
 
   #logProgress(records: readonly JournalRecord[]): void {

@@ -70,6 +70,18 @@ describe('a world of a pool', () => {
     await world.close();
   });
 
+  test('a voter that was removed tells its listeners so again after each start', async () => {
+    const told: unknown[] = [];
+    const world = await PoolWorld.start({ members: 1, hearers: [{ hears: ['error'], hear: (event) => told.push(event) }] });
+    world.strike({ kind: 'removeVoter', voter: 'v3' });
+    await world.until(() => world.isWell);
+    world.strike({ kind: 'restart', whom: 'v3', forMs: 10 });
+    await world.run(200);
+    const replaced = { by: 'v3', code: 'VOTER_REPLACED' };
+    expect(told).toMatchObject([replaced, replaced]);
+    await world.close();
+  });
+
   test('leads on through lost messages, cuts of single links and a voter that is away', async () => {
     const world = await PoolWorld.start({ seed: 8, weather: { loss: 0.1 }, service: serviceListedIn([]) });
     const leader = await world.untilLeader(NIGHTLY);
