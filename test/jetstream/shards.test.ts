@@ -1,6 +1,7 @@
 // Shards in a pool on JetStream, over one real server (rule J9, fair share, in docs/jetstream-design.md).
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Pool, type ShardWork } from '../../src/pool/index.js';
+import { graftHere } from '../cli/graft-here.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 
 const LIMIT = { timeout: 40_000 };
@@ -36,6 +37,10 @@ test('a copy leads all shards, a second one gets half of them, and all when the 
   const second = await start();
   await vi.waitFor(() => expect([first.shards.size, second.shards.size]).toEqual([SHARDS / 2, SHARDS / 2]), LIMIT);
   expect([...first.shards].filter((shard) => second.shards.has(shard))).toEqual([]);
+  await vi.waitFor(async () => {
+    const { stdout } = await graftHere(['status', '--pool', 'sharded', '--jetstream', '--server', server.urls.join()]);
+    expect(stdout).toContain('shard: 60 shards over 2 members, evenly spread: 30 each');
+  }, LIMIT);
   await first.pool.close();
   await vi.waitFor(() => expect(second.shards.size).toBe(SHARDS), LIMIT);
 });

@@ -3,7 +3,7 @@ import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { openInquirer } from './asking/open-inquirer.js';
 import { overviewLines, voterLines } from './asking/overview-lines.js';
-import { missingOf, type PoolOverview, poolTroublesOf } from './asking/pool-overview.js';
+import { isAllLed, missingOf, type PoolOverview, poolTroublesOf } from './asking/pool-overview.js';
 import { VoterInquirer } from './asking/voter-inquirer.js';
 import { askingPoolFlags, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from './pool-flags.js';
 
@@ -46,13 +46,13 @@ export const votersStatusCommand: Command = {
     const [missing, troubles] = [missingOf(reports), poolTroublesOf(reports)];
     const voters = reports.map(({ kind: _kind, asker: _asker, ...voter }) => voter);
     if (terminal.json) terminal.value({ voters, missing, troubles });
-    else for (const line of voterLines({ voters, missing, troubles }, terminal)) terminal.line(line);
+    else for (const line of voterLines({ voters, notInStep: [], missing, troubles }, terminal)) terminal.line(line);
     return missing.length + troubles.length > 0 ? EXIT.degraded : EXIT.done;
   },
 };
 
-function exitCodeFor({ memberCount, elections, servers, missing, troubles }: PoolOverview): number {
-  const isLed = elections.every(({ leader }) => leader !== undefined);
-  if (!isLed || (servers !== undefined && memberCount === 0)) return EXIT.noLeader;
+function exitCodeFor(overview: PoolOverview): number {
+  const { memberCount, servers, missing, troubles } = overview;
+  if (!isAllLed(overview) || (servers !== undefined && memberCount === 0)) return EXIT.noLeader;
   return missing.length + troubles.length > 0 ? EXIT.degraded : EXIT.done;
 }

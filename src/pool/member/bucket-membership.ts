@@ -193,7 +193,8 @@ export class BucketMembership implements Membership {
   #answerRollCall({ asker }: RollCall): void {
     const { name: member, session, elections: all } = this.status();
     const elections = all.map(({ election, term, leaseLeftMs }) => ({ election, term, leaseLeftMs }));
-    this.#bucket?.tell(asker, encodeRecord({ kind: 'report', session, member, elections }));
+    const groups = [...this.#shards].map(([group, shards]) => ({ group, shards }));
+    this.#bucket?.tell(asker, encodeRecord({ kind: 'report', session, member, elections, groups }));
   }
 
   // ------------------------------------------------------------ effects

@@ -58,11 +58,18 @@ export class QuestionAnswerer {
   }
 }
 
+/** Chooses the elections that fit into a report. Shards come last, since the spreads count them anyway. */
+function listedOf({ elections, spreads }: Pick<PoolStatus, 'elections' | 'spreads'>): PoolStatus['elections'] {
+  const prefixes = spreads.slice(0, MAX_GROUPS).map(({ group }) => `${group}.`);
+  const named = elections.filter(({ election }) => !prefixes.some((prefix) => election.startsWith(prefix)));
+  return [...new Set([...named.slice(0, MAX_REPORTED), ...elections.slice(0, MAX_REPORTED)])].slice(0, MAX_REPORTED);
+}
+
 function poolReport(
   { pool, sessions, elections, spreads }: PoolStatus,
   { withElections }: { readonly withElections: boolean },
 ) {
-  const named = withElections ? elections.slice(0, MAX_REPORTED) : [];
+  const named = withElections ? listedOf({ elections, spreads }) : [];
   const report: PoolReport = {
     pool,
     memberCount: sessions,

@@ -9,7 +9,7 @@ import type {
   ShardCount,
 } from '../core/bucket/records.js';
 import { type ElectionName, isElectionName, type Session } from '../core/ids.js';
-import { MAX_GROUPS } from '../core/shards.js';
+import { MAX_GROUPS, MAX_SHARDS, type ShardGroup } from '../core/shards.js';
 
 /**
  * The values that a pool on JetStream keeps in its bucket, and the messages of its members, as JSON. People can read
@@ -33,6 +33,8 @@ export interface MemberReport {
   readonly member: NodeId;
   /** The elections in which the member takes part. */
   readonly elections: readonly MemberElectionReport[];
+  /** The shard groups in which it takes part. Of their elections, it lists only those that it has taken. */
+  readonly groups: readonly ShardGroup[];
 }
 
 export interface MemberElectionReport {
@@ -119,9 +121,15 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
 
 /** Reads a member's answer to a {@link RollCall}; `undefined` if it is none. */
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections } = parse(payload) ?? {};
+  const { kind, session, member, elections, groups } = parse(payload) ?? {};
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
-  return { kind, session, member, elections: elections.flatMap((one) => readElectionReport(one) ?? []) };
+  const known = Array.isArray(groups) ? groups.slice(0, MAX_GROUPS).flatMap((one) => readGroup(one) ?? []) : [];
+  return { kind, session, member, elections: elections.flatMap((one) => readElectionReport(one) ?? []), groups: known };
+}
+
+function readGroup(value: unknown): ShardGroup | undefined {
+  const { group, shards } = fieldsOf(value) ?? {};
+  return isElectionName(group) && isCount(shards) && shards <= MAX_SHARDS ? { group, shards } : undefined;
 }
 
 function readElectionReport(value: unknown): MemberElectionReport | undefined {

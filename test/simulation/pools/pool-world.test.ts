@@ -72,7 +72,10 @@ describe('a world of a pool', () => {
 
   test('a voter that was removed tells its listeners so again after each start', async () => {
     const told: unknown[] = [];
-    const world = await PoolWorld.start({ members: 1, hearers: [{ hears: ['error'], hear: (event) => told.push(event) }] });
+    const world = await PoolWorld.start({
+      members: 1,
+      hearers: [{ hears: ['error'], hear: (event) => told.push(event) }],
+    });
     world.strike({ kind: 'removeVoter', voter: 'v3' });
     await world.until(() => world.isWell);
     world.strike({ kind: 'restart', whom: 'v3', forMs: 10 });

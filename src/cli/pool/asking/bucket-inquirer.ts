@@ -9,7 +9,7 @@ import { parseNodeId } from '../../../protocol/names.js';
 import type { CommandCall } from '../../command.js';
 import { natsSource } from '../../flags/nats/nats-flags.js';
 import type { AskingLimits, PoolInquirer } from './pool-inquirer.js';
-import { overviewOfMembers, type PoolOverview } from './pool-overview.js';
+import { isAllLed, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 
 const LIMITS = { openTimeoutMs: 5_000, closeTimeoutMs: 1_000 };
 /** The pause without an answer after which all members have answered, if every election has a leader. */
@@ -62,7 +62,7 @@ export class BucketInquirer implements PoolInquirer {
       signal.throwIfAborted();
       if (this.#refusal !== undefined) throw this.#refusal;
       const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket);
-      const isLed = overview.elections.length > 0 && overview.elections.every(({ leader }) => leader !== undefined);
+      const isLed = overview.elections.length > 0 && isAllLed(overview);
       if (performance.now() >= endMs || (isLed && answered === this.#reports.size)) return overview;
     }
   }

@@ -1,10 +1,11 @@
-import type { ElectionName } from '../../../pool/core/ids.js';
-import { shardOf } from '../../../pool/core/shards.js';
 import type { Terminal } from '../../output/terminal.js';
 import { table } from '../../text/table.js';
 import { brief, elapsed } from '../../text/time-text.js';
 import type { PoolOverview } from './pool-overview.js';
 import { spreadLines } from './spread-lines.js';
+import { isShardOf } from './spread-overview.js';
+
+const MOST_LEADERLESS = 10;
 
 /** Texts for voters that do not vote. */
 const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
@@ -17,11 +18,12 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
 /** The state of a pool, in lines for people. */
 export function overviewLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
   const { pool, memberCount, electionCount, elections, spreads, voters, servers } = overview;
-  // The leaders of shards are counted, not listed.
-  const sharded = (election: ElectionName) => spreads.some(({ group }) => shardOf(election)?.group === group);
-  const listed = elections.filter(({ election, leader }) => !sharded(election) || leader === undefined);
-  const counted = spreads.reduce((sum, { shards, leaderless }) => sum + shards - leaderless, 0);
-  const unnamed = Math.max(0, electionCount - listed.length - counted);
+  // Shards are counted, not listed. The first few without a leader are named, to begin a search with.
+  const named = elections.filter(({ election }) => !isShardOf(spreads, election));
+  const leaderless = elections.filter(({ election, leader }) => leader === undefined && isShardOf(spreads, election));
+  const listed = [...named, ...leaderless.slice(0, MOST_LEADERLESS)];
+  const counted = spreads.reduce((sum, { shards }) => sum + shards, 0);
+  const unnamed = Math.max(0, electionCount - named.length - counted);
   return [
     `${terminal.paint('bold', pool)}: ${count(memberCount, 'member')}, ${count(electionCount, 'election')}`,
     ...spreads.flatMap((spread) => ['', ...spreadLines(spread, terminal)]),
@@ -50,9 +52,10 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
 
 /** The voters and their problems, in lines for people. */
 export function voterLines(
-  { voters, missing, troubles }: Pick<PoolOverview, 'voters' | 'missing' | 'troubles'>,
+  { voters, notInStep, missing, troubles }: Pick<PoolOverview, 'voters' | 'notInStep' | 'missing' | 'troubles'>,
   terminal: Terminal,
 ): readonly string[] {
+  const lagging = new Set(notInStep.map(({ voter }) => voter));
   return [
     ...table([
       ['', 'voter', 'votes', 'in step for', 'version'].map((heading) => terminal.paint('dim', heading)),
@@ -60,12 +63,15 @@ export function voterLines(
         votes ? terminal.paint('green', '●') : '○',
         voter,
         votes ? 'yes' : terminal.paint('yellow', NOT_VOTING[membership]),
-        votes ? elapsed(inStepMs) : '',
+        votes && !lagging.has(voter) ? elapsed(inStepMs) : '',
         version,
       ]),
       ...missing.map((voter) => ['✗', voter, terminal.paint('red', 'no answer')]),
     ]),
-    ...troubleLines(troubles, terminal),
+    ...troubleLines(
+      [...troubles, ...notInStep.map(({ voter, reason }) => `${voter} is not in step: it ${reason}`)],
+      terminal,
+    ),
   ];
 }
 

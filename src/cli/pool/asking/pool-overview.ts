@@ -3,7 +3,8 @@ import { quorumSize } from '../../../election/quorum.js';
 import type { ElectionName } from '../../../pool/core/ids.js';
 import type { MemberReport } from '../../../pool/wire/bucket-json.js';
 import type { ElectionReport, Report } from '../../../pool/wire/control.js';
-import { type SpreadOverview, spreadsOf } from './spread-overview.js';
+import { notInStepOf, type VoterLag } from './not-in-step.js';
+import { isShardOf, type SpreadOverview, spreadsOf, spreadsOfMembers } from './spread-overview.js';
 
 /** The state of a pool, put together from the answers of all voters; or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -12,9 +13,10 @@ export interface PoolOverview {
   readonly electionCount: number;
   /** The elections that the voters have listed, sorted by name. */
   readonly elections: readonly ElectionOverview[];
-  /** The spread of each shard group over its members; empty on JetStream. */
+  /** The spread of each shard group over its members. */
   readonly spreads: readonly SpreadOverview[];
   readonly voters: readonly Omit<Report, 'kind' | 'asker' | 'pools'>[];
+  readonly notInStep: readonly VoterLag[];
   /** The servers that keep the bucket of a pool on JetStream; `undefined` if voters elect. */
   readonly servers?: readonly BucketServer[];
   /** The voters, or servers, that have not answered. */
@@ -42,17 +44,29 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
   const ofPool = reports.flatMap((report) => report.pools);
   const most = (count: (one: Report['pools'][number]) => number) => Math.max(0, ...ofPool.map(count));
   const names = new Set(ofPool.flatMap(({ elections }) => elections.map(({ election }) => election)));
-  const seen = [...names].sort().map((election) => {
-    const said = ofPool.flatMap(({ elections }) => elections.filter((each) => each.election === election));
-    return electionOf(election, said, quorumSize(votersOf(reports).length));
+  const quorum = quorumSize(votersOf(reports).length);
+  const seen = [...names].sort().flatMap((election) => {
+    const listed = ofPool.map(({ elections }) => elections.find((each) => each.election === election));
+    const overview = electionOf(
+      election,
+      listed.filter((each) => each !== undefined),
+      quorum,
+    );
+    // A voter that had no room to list the election may well stand by its leader.
+    const isUnsure = ofPool.some(
+      (each, index) => listed[index] === undefined && each.elections.length < each.electionCount,
+    );
+    return overview.leader === undefined && isUnsure ? [] : [overview];
   });
+  const spreads = spreadsOf(ofPool, quorum);
   return {
     pool,
     memberCount: most(({ memberCount }) => memberCount),
     electionCount: most(({ electionCount }) => electionCount),
     elections: seen,
-    spreads: spreadsOf(ofPool, quorumSize(votersOf(reports).length)),
+    spreads,
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
+    notInStep: notInStepOf(reports, spreads, quorum),
     missing: missingOf(reports),
     troubles: poolTroublesOf(reports),
   };
@@ -64,23 +78,40 @@ export function overviewOfMembers(
   reports: readonly MemberReport[],
   { servers, trouble }: BucketServers,
 ): PoolOverview {
-  const names = new Set(reports.flatMap(({ elections }) => elections.map(({ election }) => election)));
-  const elections = [...names].sort().map((election): ElectionOverview => {
-    const led = reports.flatMap(({ member, session, elections: all }) =>
-      all
-        .filter((each) => each.election === election && each.term !== undefined)
-        .map(({ term = 0, leaseLeftMs: promiseLeftMs }) => ({ leader: member, session, term, promiseLeftMs })),
-    );
-    // During a handover, both may have said that they lead, one after the other.
-    const newest = led.sort((one, other) => other.term - one.term)[0];
-    const nobody = { leader: undefined, session: undefined, term: 0, promiseLeftMs: 0 };
-    return { election, ...(newest ?? nobody), standingBy: 0 };
-  });
+  const newest = new Map<ElectionName, ElectionOverview>();
+  for (const { member, session, elections: all } of reports) {
+    for (const { election, term = 0, leaseLeftMs: promiseLeftMs } of all) {
+      // During a handover, both may have said that they lead, one after the other.
+      if (term <= (newest.get(election)?.term ?? -1)) continue;
+      const who = term > 0 ? { leader: member, session } : { leader: undefined, session: undefined };
+      newest.set(election, { election, ...who, term, promiseLeftMs, standingBy: 0 });
+    }
+  }
+  const elections = [...newest.values()].sort((one, other) => (one.election < other.election ? -1 : 1));
   const missing = servers.filter(({ answers }) => !answers).map(({ server }) => server);
   const silence = reports.length === 0 ? [`no member of pool ${pool} answers: nobody leads`] : [];
   const troubles = [...silence, ...(trouble === undefined ? [] : [trouble])];
-  const [memberCount, electionCount] = [reports.length, elections.length];
-  return { pool, memberCount, electionCount, elections, spreads: [], voters: [], servers, missing, troubles };
+  const spreads = spreadsOfMembers(reports, elections);
+  const named = elections.filter(({ election }) => !isShardOf(spreads, election));
+  const electionCount = spreads.reduce((sum, { shards }) => sum + shards, named.length);
+  const memberCount = reports.length;
+  return {
+    pool,
+    memberCount,
+    electionCount,
+    elections,
+    spreads,
+    voters: [],
+    notInStep: [],
+    servers,
+    missing,
+    troubles,
+  };
+}
+
+/** Tells whether every election and every shard has a leader. */
+export function isAllLed({ elections, spreads }: PoolOverview): boolean {
+  return elections.every(({ leader }) => leader !== undefined) && spreads.every(({ leaderless }) => leaderless === 0);
 }
 
 /** Returns the names on the newest list that a voter has reported. */

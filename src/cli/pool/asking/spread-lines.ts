@@ -26,12 +26,21 @@ export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonl
   ];
 }
 
-function state({ shards, holders, leaderless, toMove }: SpreadOverview, terminal: Terminal): string {
-  if (leaderless > 0) return terminal.paint('red', `${number(leaderless)} without a leader`);
-  if (toMove > 0) return terminal.paint('yellow', `${number(toMove)} still to move`);
+function state(spread: SpreadOverview, terminal: Terminal): string {
+  const colour = spread.leaderless > 0 ? 'red' : spread.toMove > 0 ? 'yellow' : 'green';
+  return terminal.paint(colour, spreadText(spread));
+}
+
+/** Says in a few words how far the spread is from an even one. */
+export function spreadText({ shards, holders, leaderless, toMove }: SpreadOverview): string {
+  const open = [
+    ...(leaderless > 0 ? [`${number(leaderless)} without a leader`] : []),
+    ...(toMove > 0 ? [`${number(toMove)} still to move`] : []),
+  ];
+  if (open.length > 0) return open.join(', ');
   const least = Math.floor(shards / holders.length);
   const each = shards % holders.length === 0 ? number(least) : `${number(least)} or ${number(least + 1)}`;
-  return terminal.paint('green', `evenly spread: ${each} each`);
+  return `evenly spread: ${each} each`;
 }
 
 /** @param shares the number of fair shares that a member leads. */

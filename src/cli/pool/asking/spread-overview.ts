@@ -1,8 +1,13 @@
+import type { ElectionName, Session } from '../../../pool/core/ids.js';
+import { shardOf } from '../../../pool/core/shards.js';
 import type { ShardHolder, ShardSpread } from '../../../pool/core/status.js';
+import type { MemberReport } from '../../../pool/wire/bucket-json.js';
 import type { PoolReport } from '../../../pool/wire/control.js';
 
-/** The spread of a shard group over its members, put together from the answers of all voters. */
+/** The spread of a shard group over its members, put together from the answers of all voters or members. */
 export interface SpreadOverview extends ShardSpread {
+  /** The members, sorted by name. `share` is the number that each leads once the spread is even. */
+  readonly holders: readonly (ShardHolder & { readonly share: number })[];
   /** The number of shards that nobody leads. */
   readonly leaderless: number;
   /** The number of shards that still have to change their leader until the spread is even. */
@@ -20,6 +25,30 @@ export function spreadsOf(reports: readonly PoolReport[], quorum: number): reado
   });
 }
 
+/** Counts the shards of members on JetStream, by the session that leads each election. */
+export function spreadsOfMembers(
+  reports: readonly MemberReport[],
+  elections: readonly { readonly election: ElectionName; readonly session: Session | undefined }[],
+): readonly SpreadOverview[] {
+  const all = reports.flatMap(({ groups }) => groups);
+  return [...new Set(all.map(({ group }) => group))].sort().map((group) => {
+    const shards = Math.max(...all.filter((each) => each.group === group).map((each) => each.shards));
+    const ofGroup = elections.filter(({ election }) => isShardOf([{ group, shards }], election));
+    const holders = reports.flatMap(({ member, session, groups }) => {
+      const led = ofGroup.filter((each) => each.session === session).length;
+      // A member that has left the group leads its shards until their work has ended.
+      return led > 0 || groups.some((each) => each.group === group) ? [{ member, session, led }] : [];
+    });
+    return spreadOf({ group, shards, holders });
+  });
+}
+
+/** Tells whether one of these spreads counts the election. */
+export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
+  const place = shardOf(election);
+  return spreads.some(({ group, shards }) => place?.group === group && place.shard < shards);
+}
+
 /** A member leads as many shards as a quorum says. One voter alone may have just restarted. */
 function holdersOf(said: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
   const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
@@ -28,22 +57,20 @@ function holdersOf(said: readonly ShardSpread[], quorum: number): readonly Shard
     known.led.push(led);
     counts.set(session, known);
   }
-  const holders = [...counts].map(([session, { member, led }]) => {
+  return [...counts].map(([session, { member, led }]) => {
     return { member, session, led: led.sort((one, other) => other - one)[quorum - 1] ?? 0 };
   });
-  return holders.sort((one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }));
 }
 
-function spreadOf(spread: ShardSpread): SpreadOverview {
-  const { shards, holders } = spread;
-  const led = holders.reduce((sum, holder) => sum + holder.led, 0);
-  const least = Math.floor(shards / holders.length);
-  // So many members lead one more than the others. It is for those that lead most already.
-  let fuller = shards % holders.length;
-  let toMove = 0;
-  for (const holder of [...holders].sort((one, other) => other.led - one.led)) {
-    toMove += Math.max(0, holder.led - (fuller > 0 ? least + 1 : least));
-    fuller -= 1;
-  }
-  return { ...spread, leaderless: Math.max(0, shards - led), toMove };
+function spreadOf({ group, shards, holders: unsorted }: ShardSpread): SpreadOverview {
+  const sorted = unsorted.toSorted(
+    (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
+  );
+  const least = Math.floor(shards / sorted.length);
+  // Some members lead one more than the others. It is for those that lead most already.
+  const fuller = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
+  const holders = sorted.map((holder) => ({ ...holder, share: fuller.has(holder) ? least + 1 : least }));
+  const allLed = holders.reduce((sum, { led }) => sum + led, 0);
+  const toMove = holders.reduce((sum, { led, share }) => sum + Math.max(0, led - share), 0);
+  return { group, shards, holders, leaderless: Math.max(0, shards - allLed), toMove };
 }

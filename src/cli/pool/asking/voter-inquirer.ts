@@ -11,6 +11,7 @@ import type { CommandCall } from '../../command.js';
 import { natsSource } from '../../flags/nats/nats-flags.js';
 import type { AskingLimits, PoolInquirer } from './pool-inquirer.js';
 import { overviewOf, type PoolOverview } from './pool-overview.js';
+import { VoterReports } from './voter-reports.js';
 
 const GREATEST_ASKER = 2 ** 48 - 1;
 
@@ -58,13 +59,11 @@ export class VoterInquirer implements PoolInquirer {
    * @throws GraftError `DRIVER_FAILED` when none has answered.
    */
   async ask({ limitMs, signal }: AskingLimits): Promise<readonly Report[]> {
-    const reports = new Map<string, Report>();
+    const reports = new VoterReports();
     const all = new AbortController();
     this.#hear = (report) => {
-      // A replaced voter may still run beside the one that has its seat.
-      if (report.membership === 'replaced' && reports.has(report.voter)) return;
-      reports.set(report.voter, report);
-      if (report.voters.every((voter) => reports.has(voter))) all.abort();
+      reports.take(report);
+      if (reports.isComplete) all.abort();
     };
     this.#channel?.say(this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool), {
       kind: 'question',
@@ -72,7 +71,7 @@ export class VoterInquirer implements PoolInquirer {
     });
     await pause(limitMs, AbortSignal.any([all.signal, signal]));
     signal.throwIfAborted();
-    if (reports.size > 0) return [...reports.values()].sort((one, other) => (one.voter < other.voter ? -1 : 1));
+    if (reports.all.length > 0) return reports.all;
     throw new GraftError(
       'DRIVER_FAILED',
       this.#obstacle?.message ??
