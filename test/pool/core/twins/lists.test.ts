@@ -7,11 +7,13 @@ import {
   WithAcceptedListsIgnored,
   WithChangesMissed,
   WithFenceOfOneVoter,
+  WithFloorsLeftOut,
   WithOnlyTheNumberTakenOver,
   WithoutNewcomerWait,
   WithReplacedVotersCounted,
   WithRoundsGivenTwice,
   WithTermsGoingOn,
+  WithTermsOfTheNextList,
   WithTheFirstListForEver,
   WithTooFewLeft,
 } from './without.js';
@@ -112,6 +114,48 @@ describe('a new directory', () => {
   test('has nothing to copy, since terms begin anew', () => {
     const [first = 0, second = 0] = tokensOf({});
     expect(second).toBeGreaterThan(first);
+  });
+});
+
+describe('the terms of a new list', () => {
+  const winsOf = ({ events }: Stage) => events.filter((event) => event.includes('leads'));
+
+  /** m1 was elected by v2 and v3, which have forgotten the election when v3 moves. v1 and the new voter elect m2. */
+  function afterForgetting(options: StageOptions): readonly string[] {
+    const stage = joining({ ...options, settings: { replace: true, forgetAfterMs: 1_000 } });
+    cutOff(stage.hasVoted('v2', 100_000).hasVoted('v3', 100_000), 'm1', 'v1').startVoters().startMembers('m1').run(900);
+    stage.kill('m1').run(10_000).addMachine('new', 'v3').startVoters('new').run(2_000);
+    return winsOf(stage.kill('v2').startMembers('m2').run(1_000));
+  }
+
+  test('make tokens fall if they do not begin above the floors', () => {
+    expect(afterForgetting({ makeVoter: (start) => new WithFloorsLeftOut(start) })).toEqual([
+      'm1 leads 100001',
+      'm2 leads 66537',
+    ]);
+  });
+
+  test('begin above the floors', () => {
+    expect(afterForgetting({})).toEqual(['m1 leads 100001', 'm2 leads 165538']);
+  });
+
+  /** v1 and v2 have accepted the list. Before it counts, m1 asks v2 and the old v3 for a term far above its number. */
+  function duringChange(options: StageOptions): readonly string[] {
+    const stage = cutOff(cutOff(joining(options), 'm1', 'v1'), 'new', 'v3').hasVoted('v3', 100_000);
+    stage.startVoters().run(1_000).addMachine('new', 'v3').startVoters('new').run(505.5);
+    cutOff(stage, 'new', 'v1', 'v2').startMembers('m1').run(1_000).kill('m1').kill('v3').heal().run(2_000);
+    return winsOf(stage.kill('v2').startMembers('m2').run(1_000));
+  }
+
+  test('make tokens fall if a voter gives them away under the old list', () => {
+    expect(duringChange({ makeVoter: (start) => new WithTermsOfTheNextList(start) })).toEqual([
+      'm1 leads 100001',
+      'm2 leads 66537',
+    ]);
+  });
+
+  test('are kept free from the moment at which the list is accepted', () => {
+    expect(duringChange({})).toEqual(['m2 leads 66537']);
   });
 });
 

@@ -11,6 +11,7 @@ import type { MemberStatus } from '../../../../src/pool/core/status.js';
 import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
 import { PoolVoting, type VoterMemory } from '../../../../src/pool/core/voter/pool-voting.js';
 import type { KnownSession } from '../../../../src/pool/core/voter/sessions.js';
+import type { VoterStart } from '../../../../src/pool/core/voter/voter-io.js';
 import { type Pace, type VoterLink, VoterLinks } from '../../../../src/pool/core/voter/voter-links.js';
 import type { VoterOutbox } from '../../../../src/pool/core/voter/voter-outbox.js';
 import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
@@ -233,6 +234,29 @@ export class WithTermsGoingOn extends changingBy(
     })(this.settings, durable, outbox);
   }
 }
+
+/** Without rule P9: a new list begins above all votes, and not above the floors of forgotten elections. */
+export class WithFloorsLeftOut extends VoterRules {
+  constructor(start: VoterStart) {
+    super(start);
+    const { durable } = start;
+    durable.greatestTerm = () => {
+      const terms = [...durable.pools()].flatMap((pool) =>
+        [...durable.electionsOf(pool)].map((election) => durable.newestTerm(pool, election)),
+      );
+      return Math.max(durable.list?.number ?? 0, ...terms);
+    };
+  }
+}
+
+/** Without rule P9: a voter that has accepted the next list votes in its terms already. */
+export const WithTermsOfTheNextList = votingAs(
+  class extends PoolVoting {
+    protected override termsEnd(): number {
+      return Number.POSITIVE_INFINITY;
+    }
+  },
+);
 
 /** Without rule P9: two new voters may leave too few that vote. */
 export const WithTooFewLeft = changingBy(
