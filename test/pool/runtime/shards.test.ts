@@ -106,6 +106,21 @@ test('work sees which shards its copy leads, and one of them can be given away',
   expect(led()).toEqual([0, 2]);
 });
 
+test('a shard that is given away stays away, though all copies have their share: another one comes in its place', async () => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const shards = new Shards();
+  const one = await sim.join('m1');
+  for (const member of [one, await sim.join('m2'), await sim.join('m3')])
+    void member.pool.lead(SHARDS, shards.workOf(member));
+  await sim.clock.advance(5_000);
+  const [shard] = shards.running.get('m1') ?? [];
+  await sim.run(one.pool.stepDown(`shard.${shard}`));
+  await sim.clock.advance(2_000);
+  expect(shards.running.get('m1')).not.toContain(shard);
+  expect([shards.sizes, shards.overlaps]).toEqual([[10, 10, 10], []]);
+});
+
 test('work that fails on one shard ends all of them, and another copy leads them', async () => {
   const { sim, shards, join } = await share('m1');
   const bad = await sim.join('bad');

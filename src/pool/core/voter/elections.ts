@@ -83,10 +83,12 @@ export class Elections {
   leave(session: KnownSession, election: ElectionName): void {
     const known = this.#known.get(election);
     if (known === undefined) return;
+    const hasLedShard = known.group !== undefined && known.isLed && known.standsBy === session.session;
     this.release(session, known);
     session.elections.delete(election);
     known.sessions.delete(session.session);
-    known.invited.delete(session.session);
+    // A member that gives a shard away is the only one below its share. It would get that very shard back at once.
+    if (!hasLedShard) known.invited.delete(session.session);
     this.#dropIfUnwanted(known);
   }
 
