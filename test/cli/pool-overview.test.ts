@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { isAllLed, overviewOf, overviewOfMembers } from '../../src/cli/pool/asking/pool-overview.js';
 import { VoterReports } from '../../src/cli/pool/asking/voter-reports.js';
-import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
+import { type ElectionName, parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
 import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
 import { decodeMemberReport, encodeRecord } from '../../src/pool/wire/bucket-json.js';
 import { MAX_REPORTED, type Report } from '../../src/pool/wire/control.js';
@@ -44,16 +44,20 @@ describe('with more elections than a report can list', () => {
     expect(isAllLed(beside(third, { ...EVEN, electionCount: 0 }))).toBe(false);
   });
 
-  test('a voter lists elections with names before shards', () => {
+  test('a voter lists elections with names before shards, and any shard that is asked for', () => {
     const names = [...Array.from({ length: MAX_REPORTED }, (_, shard) => `shard.${shard}`), 'nightly'];
     const elections = names.map((name) => ({ election: parseElectionName(name), standsBy: undefined, term: 1 }));
     const pool = parsePoolName('orders');
     const pools = [{ pool, sessions: 1, elections, spreads: EVEN.spreads }];
     const own = { id: parseNodeId('v1'), list: undefined, membership: 'listed', votes: true, inStepMs: 1 } as const;
     const status = () => ({ ...own, waitsFor: [], pools });
-    const listed = new QuestionAnswerer({ voters: [], promiseMs: 500, status, nowMs: () => 0 }).answer(1, pool)
-      ?.pools[0]?.elections;
-    expect([listed?.length, listed?.[0]?.election]).toEqual([MAX_REPORTED, 'nightly']);
+    const answerer = new QuestionAnswerer({ voters: [], promiseMs: 500, status, nowMs: () => 0 });
+    const listed = (wanted?: ElectionName) =>
+      answerer.answer(1, pool, wanted)?.pools[0]?.elections.map(({ election }) => election);
+    expect([listed()?.length, listed()?.[0]]).toEqual([MAX_REPORTED, 'nightly']);
+    const last = parseElectionName(`shard.${MAX_REPORTED - 1}`);
+    expect(listed()).not.toContain(last);
+    expect(listed(last)).toContain(last);
   });
 });
 

@@ -1,5 +1,5 @@
 import { pause } from '../../drivers/time-limit.js';
-import { parsePoolName } from '../../pool/core/ids.js';
+import { parseElectionName, parsePoolName } from '../../pool/core/ids.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
@@ -42,12 +42,13 @@ export const poolStepDownCommand: Command = {
   async run(call) {
     const { given, terminal, signal } = call;
     const pool = parsePoolName(given.required('pool'));
-    const [member, election] = [given.text('member'), given.text('election')];
+    const [member, named] = [given.text('member'), given.text('election')];
+    const election = named === undefined ? undefined : parseElectionName(named);
     if (election === undefined) given.required('member');
     const limitMs = given.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
     await using inquirer = await openInquirer(call, pool);
     const look = async () =>
-      (await inquirer.look(pool, { limitMs: Math.min(limitMs, ANSWER_LIMIT_MS), signal })).elections;
+      (await inquirer.look(pool, { limitMs: Math.min(limitMs, ANSWER_LIMIT_MS), signal }, election)).elections;
     const isMeant = (each: ElectionOverview) =>
       each.leader !== undefined &&
       (member === undefined || each.leader === member) &&

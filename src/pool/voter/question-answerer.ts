@@ -1,6 +1,6 @@
 import type { NodeId } from '../../protocol/names.js';
 import { VERSION } from '../../version.js';
-import type { PoolName, Session } from '../core/ids.js';
+import type { ElectionName, PoolName, Session } from '../core/ids.js';
 import { MAX_GROUPS } from '../core/shards.js';
 import type { PoolStatus, VoterStatus } from '../core/status.js';
 import { type ElectionReport, MAX_REPORTED, type PoolReport, type Report } from '../wire/control.js';
@@ -34,9 +34,10 @@ export class QuestionAnswerer {
   /**
    * Answers a question.
    * @param pool the pool that was asked about; `undefined` for all pools, without their elections.
+   * @param wanted an election that is listed in any case.
    * @returns `undefined` if people have asked too much.
    */
-  answer(asker: Session, pool: PoolName | undefined): Report | undefined {
+  answer(asker: Session, pool: PoolName | undefined, wanted?: ElectionName): Report | undefined {
     const { voters, promiseMs, status, nowMs } = this.#start;
     const begunMs = nowMs();
     this.#spentMs = Math.max(0, this.#spentMs - (begunMs - this.#lookedMs) * SHARE);
@@ -51,7 +52,7 @@ export class QuestionAnswerer {
       hasBegun: list !== undefined,
       membership,
       inStepMs: Math.max(0, Math.floor(inStepMs)),
-      pools: asked.map((each) => poolReport(each, { withElections: pool !== undefined })),
+      pools: asked.map((each) => poolReport(each, { withElections: pool !== undefined, wanted })),
     };
     this.#spentMs += nowMs() - begunMs;
     return report;
@@ -59,17 +60,24 @@ export class QuestionAnswerer {
 }
 
 /** Chooses the elections that fit into a report. Shards come last, since the spreads count them anyway. */
-function listedOf({ elections, spreads }: Pick<PoolStatus, 'elections' | 'spreads'>): PoolStatus['elections'] {
+function listedOf(
+  { elections, spreads }: Pick<PoolStatus, 'elections' | 'spreads'>,
+  wanted: ElectionName | undefined,
+): PoolStatus['elections'] {
   const prefixes = spreads.slice(0, MAX_GROUPS).map(({ group }) => `${group}.`);
   const named = elections.filter(({ election }) => !prefixes.some((prefix) => election.startsWith(prefix)));
-  return [...new Set([...named.slice(0, MAX_REPORTED), ...elections.slice(0, MAX_REPORTED)])].slice(0, MAX_REPORTED);
+  const first = elections.filter(({ election }) => election === wanted);
+  return [...new Set([...first, ...named.slice(0, MAX_REPORTED), ...elections.slice(0, MAX_REPORTED)])].slice(
+    0,
+    MAX_REPORTED,
+  );
 }
 
 function poolReport(
   { pool, sessions, elections, spreads }: PoolStatus,
-  { withElections }: { readonly withElections: boolean },
+  { withElections, wanted }: { readonly withElections: boolean; readonly wanted: ElectionName | undefined },
 ) {
-  const named = withElections ? listedOf({ elections, spreads }) : [];
+  const named = withElections ? listedOf({ elections, spreads }, wanted) : [];
   const report: PoolReport = {
     pool,
     memberCount: sessions,

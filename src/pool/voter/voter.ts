@@ -5,7 +5,6 @@ import { drawIncarnation } from '../../node/identity.js';
 import type { Clock } from '../../node/loop/clock.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { NodeId } from '../../protocol/names.js';
-import type { Session } from '../core/ids.js';
 import type { PoolMessage } from '../core/messages.js';
 import type { VoterStatus } from '../core/status.js';
 import type { JournalRecord, VoterDurableState } from '../core/voter/journal.js';
@@ -17,7 +16,7 @@ import { Reporter } from '../reporter.js';
 import { PoolChannel } from '../transport/pool-channel.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, poolOf, toMember } from '../transport/subjects.js';
 import { startWarmUps } from '../warm-up.js';
-import type { ControlMessage } from '../wire/control.js';
+import type { ControlMessage, PoolQuestion } from '../wire/control.js';
 import { HeldMessages } from './held-messages.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
 import { QuestionAnswerer } from './question-answerer.js';
@@ -166,7 +165,7 @@ export class Voter implements AsyncDisposable {
   }
 
   #receive(message: PoolMessage | ControlMessage, subject: string): boolean {
-    if (message.kind === 'question') return this.#hearQuestion(message.asker, subject);
+    if (message.kind === 'question') return this.#hearQuestion(message, subject);
     // The answer of another voter to a person who has asked all voters. It is published where all voters hear it.
     if (message.kind === 'report') return subject === AMONG_VOTERS;
     if (message.kind === 'introduction' && subject === AMONG_VOTERS) {
@@ -183,9 +182,9 @@ export class Voter implements AsyncDisposable {
     return true;
   }
 
-  #hearQuestion(asker: Session, subject: string): boolean {
+  #hearQuestion({ asker, election }: PoolQuestion, subject: string): boolean {
     const pool = poolOf(subject);
-    const report = this.#questions.answer(asker, pool);
+    const report = this.#questions.answer(asker, pool, election);
     if (report !== undefined) this.#say(pool === undefined ? AMONG_VOTERS : toMember(pool, asker), report);
     return true;
   }

@@ -14,6 +14,8 @@ export interface PoolQuestion {
   readonly kind: 'question';
   /** A random number that identifies the asker, as a session identifies a member. */
   readonly asker: Session;
+  /** An election that the report should list, even if it has no room for all. */
+  readonly election?: ElectionName | undefined;
 }
 
 /** A voter's answer: its status, and what it knows about the pools in question. */
@@ -87,7 +89,7 @@ export const MAX_REPORTED = 500;
 export function toControl(message: ControlMessage): wire.PoolMessage {
   switch (message.kind) {
     case 'question':
-      return { Question: { Asker: message.asker } };
+      return { Question: { Asker: message.asker, Election: message.election ?? '' } };
     case 'report':
       return { Report: toReport(message) };
     case 'stepDown':
@@ -100,10 +102,19 @@ export function toControl(message: ControlMessage): wire.PoolMessage {
  * @throws GraftError `MALFORMED_MESSAGE`.
  */
 export function fromControl({ Question, Report, StepDown }: wire.PoolMessage): ControlMessage | undefined {
-  if (Question !== undefined) return { kind: 'question', asker: readAsker('question', Question.Asker) };
+  if (Question !== undefined) return fromQuestion(Question);
   if (Report !== undefined) return fromReport(Report);
   if (StepDown !== undefined) return { kind: 'stepDown', election: readElectionName('step-down', StepDown.Election) };
   return undefined;
+}
+
+function fromQuestion({ Asker, Election }: wire.Question): PoolQuestion {
+  const kind = 'question';
+  return {
+    kind,
+    asker: readAsker(kind, Asker),
+    ...(Election !== '' && { election: readElectionName(kind, Election) }),
+  };
 }
 
 function toReport(report: Report): wire.Report {

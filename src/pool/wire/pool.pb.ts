@@ -897,10 +897,11 @@ export function writeAcceptedList(writer: WireWriter, fields: AcceptedList): voi
 
 export interface Question {
   Asker: WireInteger;
+  Election: string;
 }
 
 function noQuestion(): Question {
-  return { Asker: 0 };
+  return { Asker: 0, Election: '' };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -910,6 +911,9 @@ export function readQuestion(reader: WireReader, fields = noQuestion()): Questio
     switch (tag) {
       case 8:
         fields.Asker = reader.integer();
+        break;
+      case 18:
+        fields.Election = reader.text();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -921,6 +925,9 @@ export function readQuestion(reader: WireReader, fields = noQuestion()): Questio
 export function writeQuestion(writer: WireWriter, fields: Question): void {
   if (fields.Asker) {
     writer.tag(8).integer(fields.Asker);
+  }
+  if (fields.Election) {
+    writer.tag(18).string(fields.Election);
   }
 }
 

@@ -97,7 +97,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     greatestTerm: number,
     promiseMs: uint32,
   }),
-  question: fc.record({ kind: fc.constant('question'), asker: count }),
+  question: fc.record({ kind: fc.constant('question'), asker: count, election }, { requiredKeys: ['kind', 'asker'] }),
   report: fc.record({
     kind: fc.constant('report'),
     asker: count,

@@ -10,8 +10,11 @@ export interface AskingLimits {
 
 /** Asks about a pool from outside. It takes part in nothing. */
 export interface PoolInquirer extends AsyncDisposable {
-  /** Resolves as soon as all have answered, or after the limit. Rejects with `DRIVER_*` if nobody can be asked. */
-  look(pool: PoolName, limits: AskingLimits): Promise<PoolOverview>;
+  /**
+   * Resolves as soon as all have answered, or after the limit. Rejects with `DRIVER_*` if nobody can be asked.
+   * @param election is listed even if there are too many to list them all.
+   */
+  look(pool: PoolName, limits: AskingLimits, election?: ElectionName): Promise<PoolOverview>;
   /** The refusal of the server, if this user lacks a permission. */
   readonly refusal: GraftError | undefined;
   /** Asks a member to let another one lead. There is no answer: {@link look} shows when it has happened. */

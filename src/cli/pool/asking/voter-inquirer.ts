@@ -58,7 +58,7 @@ export class VoterInquirer implements PoolInquirer {
    * Asks the voters. Resolves as soon as all have answered, and after `limitMs` at the latest.
    * @throws GraftError `DRIVER_FAILED` when none has answered.
    */
-  async ask({ limitMs, signal }: AskingLimits): Promise<readonly Report[]> {
+  async ask({ limitMs, signal }: AskingLimits, election?: ElectionName): Promise<readonly Report[]> {
     const reports = new VoterReports();
     const all = new AbortController();
     this.#hear = (report) => {
@@ -68,6 +68,7 @@ export class VoterInquirer implements PoolInquirer {
     this.#channel?.say(this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool), {
       kind: 'question',
       asker: this.#asker,
+      election,
     });
     await pause(limitMs, AbortSignal.any([all.signal, signal]));
     signal.throwIfAborted();
@@ -80,8 +81,8 @@ export class VoterInquirer implements PoolInquirer {
   }
 
   /** {@inheritDoc PoolInquirer.look} */
-  async look(pool: PoolName, limits: AskingLimits): Promise<PoolOverview> {
-    return overviewOf(pool, await this.ask(limits));
+  async look(pool: PoolName, limits: AskingLimits, election?: ElectionName): Promise<PoolOverview> {
+    return overviewOf(pool, await this.ask(limits, election));
   }
 
   /** The refusal of the server, if this user lacks a permission, such as the one to ask a member to step down. */
