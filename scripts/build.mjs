@@ -22,7 +22,7 @@ try {
   process.exit(1);
 }
 // The compiler copies only code, so the other files of the page are copied here.
-for (const name of ['index.html', 'style.css', 'icon.svg']) {
+for (const name of ['index.html', 'style.css', 'icon.svg', 'pool/index.html', 'pool/style.css']) {
   const page = 'cli/dashboard/page';
   cpSync(join(project, 'src', page, name), join(project, 'dist', page, name));
 }

@@ -159,7 +159,7 @@ function help(): string {
     [
       'Pools, for any number of copies without disks (docs/pools.md):',
       '  voters     runs one of the few voters of all pools; graft voters status asks them',
-      '  run, status, watch, step-down and demo with --pool: graft COMMAND --pool --help',
+      '  run, status, watch, dashboard, step-down and demo with --pool: graft COMMAND --pool --help',
     ].join('\n'),
     'graft COMMAND --help explains a command, its options, exit codes and examples. graft --version says which this is.',
     'Try it: graft demo',

@@ -1,18 +1,11 @@
-import { isLoopback } from '../../drivers/http/loopback.js';
 import type { Command } from '../command.js';
-import { readAssets } from '../dashboard/assets.js';
-import { DashboardServer } from '../dashboard/dashboard-server.js';
-import { parseAllowedNames } from '../dashboard/guards/allowed-names.js';
+import { PAGE_FLAGS, readPageFlags, servePage } from '../dashboard/serve-page.js';
 import { Watcher } from '../dashboard/watcher.js';
 import { EXIT } from '../exit-codes.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
 import { INTERVAL_FLAG, readIntervalFlag } from '../flags/interval-flag.js';
-import { parseListenAddress } from '../flags/listen-address.js';
 
-const DEFAULT_LISTEN = '127.0.0.1:7480';
 const DEFAULT_TIMEOUT_MS = 1_000;
-/** The page reports silence after this many milliseconds, in addition to the length of a round. */
-const PATIENCE_MS = 2_000;
 
 export const dashboardCommand: Command = {
   summary: 'shows the same in a browser',
@@ -33,8 +26,7 @@ export const dashboardCommand: Command = {
     {
       title: 'The page',
       flags: {
-        listen: { value: 'HOST:PORT', help: 'address of the page; port 0 is any free port', default: DEFAULT_LISTEN },
-        'allow-host': { value: 'NAMES', help: 'host names of the page, besides localhost and IP addresses' },
+        ...PAGE_FLAGS,
         'allow-step-down': { help: 'lets the page make the leader hand over' },
         interval: INTERVAL_FLAG,
       },
@@ -44,8 +36,7 @@ export const dashboardCommand: Command = {
   exits: ['unreachable'],
   async run(call) {
     const { given, terminal, signal } = call;
-    const listen = parseListenAddress(given.text('listen') ?? DEFAULT_LISTEN);
-    const names = parseAllowedNames(given.list('allow-host') ?? []);
+    const address = readPageFlags(given);
     const intervalMs = readIntervalFlag(given);
     const limitMs = given.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
     const canStepDown = given.switch('allow-step-down');
@@ -53,20 +44,8 @@ export const dashboardCommand: Command = {
     const watcher = new Watcher({ client, intervalMs, limitMs });
     // Asks once before it serves the page, so that a wrong command line fails at once and does not show an empty page.
     const first = await watcher.look(signal);
-    await using server = await DashboardServer.start({
-      listen,
-      assets: await readAssets(),
-      cluster: given.required('cluster'),
-      names,
-      patienceMs: PATIENCE_MS + intervalMs + limitMs,
-      stepDownClient: canStepDown ? client : undefined,
-    });
-    if (!isLoopback(listen.host)) {
-      const also = canStepDown ? ' and can make the leader hand over' : '';
-      terminal.note(`graft: everybody who can reach ${server.url} sees the cluster${also}; no password is asked for`);
-    }
-    if (terminal.json) terminal.value({ url: server.url });
-    else terminal.line(server.url);
+    const page = { ...address, cluster: given.required('cluster'), stepDownClient: canStepDown ? client : undefined };
+    await using server = await servePage({ ...page, shown: 'cluster', roundMs: intervalMs + limitMs }, terminal);
     server.tell(first);
     await watcher.run((snapshot) => server.tell(snapshot), signal);
     return EXIT.done;

@@ -11,6 +11,8 @@ export interface Asset {
  */
 const ROOT = new URL('../', import.meta.url);
 const PAGE = 'dashboard/page/';
+/** The page of a pool. It uses files of the page of a cluster too. */
+const POOL_PAGE = `${PAGE}pool/`;
 /** The files that the page shares with the command line. */
 const SHARED: readonly string[] = ['text/time-text.js', 'dashboard/page-protocol.js'];
 
@@ -25,13 +27,16 @@ const TYPES: ReadonlyMap<string, string> = new Map([
  * Reads the files of the page, by path. They are read once at the start. So either the whole page is there or the start
  * fails, and no request can ever reach another file.
  */
-export async function readAssets(): Promise<ReadonlyMap<string, Asset>> {
-  const names = (await readdir(new URL(PAGE, ROOT))).map((name) => PAGE + name);
+export async function readAssets(shown: 'cluster' | 'pool'): Promise<ReadonlyMap<string, Asset>> {
+  const folders = shown === 'pool' ? [PAGE, POOL_PAGE] : [PAGE];
+  const listing = folders.map(async (folder) => (await readdir(new URL(folder, ROOT))).map((name) => folder + name));
+  const names = (await Promise.all(listing)).flat();
   const reading = [...names, ...SHARED].map(async (name) => {
     const type = TYPES.get(name.split('.').at(-1) ?? '');
     // Source maps and TypeScript files are not served.
     if (type === undefined) return [];
-    const path = name === `${PAGE}index.html` ? '/' : `/${name}`;
+    // The page of the last folder takes the place of the other one.
+    const path = name.endsWith('/index.html') ? '/' : `/${name}`;
     return [[path, { type, body: await readFile(new URL(name, ROOT)) }] as const];
   });
   return new Map((await Promise.all(reading)).flat());

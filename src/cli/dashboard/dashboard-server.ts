@@ -10,7 +10,7 @@ import type { Asset } from './assets.js';
 import { PAGE_HEADERS } from './guards/page-headers.js';
 import { type GuardRefusal, RequestGuard } from './guards/request-guard.js';
 import { MAX_LISTENERS, OpenPages } from './open-pages.js';
-import type { Snapshot } from './page-protocol.js';
+import type { PoolSnapshot, Snapshot } from './page-protocol.js';
 import { StepDownRoute } from './step-down-route.js';
 
 const LIMITS = {
@@ -83,7 +83,7 @@ export class DashboardServer implements AsyncDisposable {
     return `http://${name}:${port}/`;
   }
 
-  tell(snapshot: Snapshot): void {
+  tell(snapshot: Snapshot | PoolSnapshot): void {
     this.#pages.tell(snapshot);
   }
 

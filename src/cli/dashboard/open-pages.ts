@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import type { Greeting, Snapshot } from './page-protocol.js';
+import type { Greeting, PoolSnapshot, Snapshot } from './page-protocol.js';
 
 /** The most pages that can be open at the same time. */
 export const MAX_LISTENERS = 32;
@@ -10,7 +10,7 @@ const MAX_SKIPPED = 100;
 export class OpenPages {
   readonly #greeting: Greeting;
   readonly #skipped = new Map<ServerResponse, number>();
-  #newest: Snapshot | undefined;
+  #newest: Snapshot | PoolSnapshot | undefined;
 
   constructor(greeting: Greeting) {
     this.#greeting = greeting;
@@ -34,7 +34,7 @@ export class OpenPages {
     if (this.#newest !== undefined) response.write(event('snapshot', this.#newest));
   }
 
-  tell(snapshot: Snapshot): void {
+  tell(snapshot: Snapshot | PoolSnapshot): void {
     this.#newest = snapshot;
     this.#send(event('snapshot', snapshot));
   }

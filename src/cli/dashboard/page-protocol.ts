@@ -67,8 +67,54 @@ export interface Snapshot {
   readonly changes: readonly PastChange[];
 }
 
+/** A state in words, and how bad it is. */
+export interface StateView {
+  readonly tone: 'good' | 'warn' | 'bad' | 'unseen';
+  readonly text: string;
+}
+
+/** One member of a shard group. */
+export interface HolderView {
+  readonly member: string;
+  readonly session: number;
+  readonly led: number;
+  /** The number of shards that it leads once the spread is even. */
+  readonly share: number;
+  /** The number of shards that it has got in the present or a recent move; negative if it has given some away. */
+  readonly gained: number;
+}
+
+/** The spread of one shard group over its members. */
+export interface SpreadView {
+  readonly group: string;
+  readonly shards: number;
+  readonly leaderless: number;
+  readonly state: StateView;
+  readonly holders: readonly HolderView[];
+}
+
+/** A line about a voter, a server or an election. */
+export interface PoolRow extends StateView {
+  readonly name: string;
+  readonly detail: string;
+}
+
+/** Everything that the page of a pool shows at one instant. */
+export interface PoolSnapshot extends Pick<Snapshot, 'sinceMs' | 'troubles' | 'changes'> {
+  /** Its tone is `unseen` if nobody can be asked. Everything else in the snapshot is older then. */
+  readonly headline: StateView;
+  readonly counts: string;
+  readonly spreads: readonly SpreadView[];
+  readonly isOnJetstream: boolean;
+  /** The voters, or on JetStream the servers that keep the bucket. */
+  readonly keepers: readonly PoolRow[];
+  /** The elections that are no shards. Those without a leader come first. */
+  readonly elections: readonly PoolRow[];
+}
+
 /** The first message to a page. */
 export interface Greeting {
+  /** The name of the cluster, or of the pool. */
   readonly cluster: string;
   /** The version of the package that serves the page. A page of another version loads itself again. */
   readonly version: string;

@@ -1,5 +1,6 @@
 import type { Command } from '../command.js';
 import { beginAnewCommand, removeVoterCommand } from './change-voters.js';
+import { poolDashboardCommand } from './dashboard.js';
 import { poolDemoCommand } from './demo.js';
 import { poolRunCommand } from './run.js';
 import { poolStatusCommand, votersStatusCommand } from './status.js';
@@ -16,6 +17,7 @@ export const POOL_COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['run', poolRunCommand],
   ['status', poolStatusCommand],
   ['watch', poolWatchCommand],
+  ['dashboard', poolDashboardCommand],
   ['step-down', poolStepDownCommand],
   ['demo', poolDemoCommand],
 ]);

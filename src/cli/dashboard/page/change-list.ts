@@ -17,7 +17,7 @@ export class ChangeList {
   readonly #announcer = byId('announcer');
   #heardMs: number | undefined;
 
-  show({ changes, sinceMs }: Snapshot): void {
+  show({ changes, sinceMs }: Pick<Snapshot, 'changes' | 'sinceMs'>): void {
     // Several changes may have the same millisecond. Two with the same text count as one.
     const keyed = new Map(changes.map((change) => [`${change.atMs} ${change.text}`, change]));
     this.#rows.show([...keyed.keys()].reverse(), (key) => ({ element: lineOf(keyed.get(key)) }));

@@ -32,7 +32,7 @@ class Page {
   #drawnMs = 0;
 
   open(): void {
-    connect({
+    connect<Snapshot>({
       greet: ({ cluster, version, patienceMs, stepDownToken }) => {
         // A different version serves the page now, and its snapshots may have another form.
         if (this.#version !== undefined && this.#version !== version) location.reload();

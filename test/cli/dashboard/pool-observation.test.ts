@@ -1,0 +1,71 @@
+// What the page of a pool is told, from one look to the next.
+import { expect, test } from 'vitest';
+import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/squares.js';
+import { PoolObservation } from '../../../src/cli/dashboard/pool/pool-observation.js';
+import { overviewOf } from '../../../src/cli/pool/asking/pool-overview.js';
+import { seenSpread, voterReport } from '../pool-reports.js';
+
+const look = (led: readonly number[], voters = ['v1', 'v2', 'v3']) =>
+  overviewOf(
+    'orders',
+    voters.map((voter) => voterReport(voter, seenSpread(led))),
+  );
+const texts = ({ snapshot }: PoolObservation) => snapshot.changes.map(({ text }) => text);
+const gains = ({ snapshot }: PoolObservation) => snapshot.spreads[0]?.holders.map(({ gained }) => gained);
+
+test('a new member is one move, however many looks it takes, and its gains stay for a while', () => {
+  const seen = new PoolObservation(look([45, 45]), 0);
+  seen.take(look([45, 45, 0]), 1);
+  seen.take(look([40, 40, 9]), 2);
+  expect([seen.snapshot.headline.text, gains(seen)]).toEqual(['Shards are moving', [-5, -5, 9]]);
+  seen.take(look([30, 30, 30]), 3);
+  expect([seen.snapshot.headline.tone, gains(seen)]).toEqual(['good', [-15, -15, 30]]);
+  seen.take(look([30, 30, 30]), 10_003);
+  expect(gains(seen)).toEqual([0, 0, 0]);
+  expect(texts(seen)).toEqual([
+    'shard: m3 has joined',
+    'shard: 30 still to move',
+    'shard: 30 shards moved, evenly spread: 30 each',
+  ]);
+});
+
+test('a move between two looks is told too', () => {
+  const seen = new PoolObservation(look([30, 30, 30]), 0);
+  seen.take(look([45, 45]), 1);
+  expect(texts(seen)).toEqual(['shard: m3 is gone', 'shard: 30 shards moved, evenly spread: 45 each']);
+});
+
+test('shards without a leader, and a voter that is silent, are alarms', () => {
+  expect(new PoolObservation(look([30, 30], ['v1', 'v3']), 0).snapshot).toMatchObject({
+    headline: { tone: 'bad', text: 'Shards have no leader' },
+    counts: '2 members · 90 elections · 2 of 3 voters in step',
+    keepers: [{ tone: 'good' }, { name: 'v2', tone: 'bad' }, { tone: 'good' }],
+  });
+});
+
+test('shards between two leaders are an alarm only after a second', () => {
+  const seen = new PoolObservation(look([45, 45]), 0);
+  seen.take(look([45, 40]), 999);
+  expect(seen.snapshot.headline.tone).toBe('warn');
+  seen.take(look([45, 40]), 1_000);
+  expect(seen.snapshot.headline.tone).toBe('bad');
+});
+
+test('while nobody can be asked, the page does not say that all is well', () => {
+  const seen = new PoolObservation(look([90]), 0);
+  for (const atMs of [1, 2]) seen.lose('no voter has answered', atMs);
+  expect(seen.snapshot.headline).toEqual({ tone: 'unseen', text: 'Out of sight' });
+  seen.take(look([90]), 3);
+  expect([seen.snapshot.headline.tone, ...texts(seen)]).toEqual(['good', 'out of sight', 'in sight again']);
+});
+
+test('only the last 100 changes are kept', () => {
+  const seen = new PoolObservation(look([90]), 0);
+  for (let atMs = 1; atMs <= 60; atMs++) seen.take(look(atMs % 2 === 0 ? [90] : [45, 45]), atMs);
+  expect(texts(seen)).toHaveLength(100);
+});
+
+test('a stack has 250 squares at most, in rows of ten from below', () => {
+  expect([1, 250, 251, 1_000, 1_000_000].map(shardsPerSquare)).toEqual([1, 1, 2, 5, 5_000]);
+  expect([squaresPath(9, 11), squaresPath(5, 3)]).toEqual(['M91 -9h8v8h-8zM1 -19h8v8h-8z', '']);
+});

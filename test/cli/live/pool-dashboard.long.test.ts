@@ -1,0 +1,145 @@
+// graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/dashboard.md).
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { NatsRpcDriver } from '../../../src/drivers/nats/index.js';
+import { Pool, type PoolOptions, Voter } from '../../../src/pool/index.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { graftHere } from '../graft-here.js';
+import { GraftProcess } from '../graft-process.js';
+import { REBOUND, TestBrowser, type Visit } from './browser.js';
+
+vi.setConfig({ testTimeout: 300_000 });
+
+const VOTERS = ['v1', 'v2', 'v3'];
+/** Long enough that a busy machine ends no lease. */
+const PROMISE_MS = 2_000;
+const LIMIT = { timeout: 90_000, interval: 200 };
+
+let server: JetstreamCluster;
+let browser: TestBrowser;
+let folder: string;
+
+// Installs a browser first if there is none.
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'graft-pool-dashboard-'));
+  [server, browser] = await Promise.all([JetstreamCluster.start(1), TestBrowser.start()]);
+}, 600_000);
+afterAll(async () => {
+  await browser?.[Symbol.asyncDispose]();
+  await server?.[Symbol.asyncDispose]();
+  await rm(folder, { recursive: true, force: true });
+});
+
+const rpc = () => new NatsRpcDriver({ servers: server.urls });
+
+async function startVoter(id: string): Promise<Voter> {
+  const directory = await mkdtemp(join(folder, id));
+  const voter = await Voter.start({ id, voters: VOTERS, directory, rpc: rpc(), promiseMs: PROMISE_MS, replace: true });
+  onTestFinished(() => voter.close());
+  return voter;
+}
+
+async function startCopy(options: PoolOptions, shards: number): Promise<Pool> {
+  const pool = await Pool.join(options);
+  onTestFinished(() => pool.close());
+  pool.on('asyncError', () => undefined);
+  const work = async ({ signal }: { readonly signal: AbortSignal }) => {
+    if (!signal.aborted) await once(signal, 'abort');
+  };
+  for (const leading of [pool.lead({ shards }, work), pool.lead('nightly-report', work)])
+    leading.catch(() => undefined);
+  return pool;
+}
+
+async function startDashboard(...args: readonly string[]): Promise<GraftProcess> {
+  const started = await GraftProcess.start([
+    'dashboard',
+    '--listen',
+    '0',
+    '--server',
+    server.urls.join(),
+    '--timeout',
+    '5s',
+    ...args,
+  ]);
+  await started.says(/^http:\S+\n/);
+  return started;
+}
+
+async function shows({ page }: Visit, selector: string, pattern: RegExp): Promise<void> {
+  await vi.waitFor(async () => expect(await page.textContent(selector)).toMatch(pattern), LIMIT);
+}
+
+/** Waits until the picture has so many squares: led, to hand over, and still to get. */
+async function draws({ page }: Visit, squares: readonly number[]): Promise<void> {
+  const count = `['.stack-led .within', '.surplus', '.lacking'].map((kind) =>
+    [...document.querySelectorAll(kind)].map((path) => path.getAttribute('d')).join('').split('z').length - 1)`;
+  await vi.waitFor(async () => expect(await page.evaluate(count)).toEqual(squares), LIMIT);
+}
+
+test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, and then all voters are gone', async () => {
+  const copy = (number: number) => startCopy({ name: 'orders', member: `web-${number}`, rpc: rpc() }, 1_000);
+  // The copies come first. Otherwise the fastest one would get all shards, and need long to hand them over.
+  await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(copy));
+  const voters = await Promise.all(VOTERS.map(startVoter));
+  await using dashboard = await startDashboard('--pool', 'orders');
+  const url = dashboard.stdout.trim();
+  await using visit = await browser.visit(url);
+  await shows(visit, '#spreads h2', /^shard: 1,000 shards over 9 members, evenly spread: 111 or 112 each$/);
+
+  // It has to wait for six promises before it gets anything.
+  await copy(10);
+  await draws(visit, [900, 100, 100]);
+  await draws(visit, [1_000, 0, 0]);
+  await shows(visit, '#headline', /^All shards are led, evenly$/);
+  await shows(visit, '#changes', /shards moved, evenly spread: 100 each.*web-10 has joined/);
+  await shows(visit, '#elections', /^nightly-report is led by web-\d+ term \d+$/);
+
+  const drained = await graftHere([
+    'step-down',
+    '--pool',
+    'orders',
+    '--election',
+    'shard.999',
+    '--server',
+    server.urls.join(),
+  ]);
+  expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('has handed shard.999 over') });
+
+  await voters.pop()?.close();
+  await shows(visit, '#keepers', /v3 does not answer/);
+  await shows(visit, '#troubles', /one more loss/);
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await visit.page.emulateMedia({ colorScheme });
+    expect(await visit.faintTexts()).toEqual([]);
+  }
+  await visit.page.setViewportSize({ width: 320, height: 640 });
+  expect(await visit.overflowPx()).toBeLessThanOrEqual(0);
+  voters.push(await startVoter('v3'));
+  await shows(visit, '#counts', /^10 members · 1,001 elections · 3 of 3 voters in step$/);
+
+  await Promise.all(voters.map((voter) => voter.close()));
+  await shows(visit, '#headline', /^Out of sight$/);
+  expect(visit.complaints).toEqual([]);
+  expect(await dashboard.end('SIGINT')).toBe(0);
+  await shows(visit, '#sight', /no connection/);
+});
+
+test('on JetStream it shows the same picture; it only watches, and is not there for other sites', async () => {
+  const pool = { name: 'tenants', jetstream: { servers: server.urls }, promiseMs: PROMISE_MS };
+  const [first] = await Promise.all(['a', 'b'].map((member) => startCopy({ ...pool, member }, 30)));
+  await using dashboard = await startDashboard('--pool', 'tenants', '--jetstream');
+  const url = dashboard.stdout.trim();
+  await using visit = await browser.visit(url);
+  await shows(visit, '#spreads h2', /30 shards over 2 members, evenly spread: 15 each/);
+  await first?.close();
+  await shows(visit, '#changes', /evenly spread: 30 each.*a is gone/);
+  await draws(visit, [30, 0, 0]);
+  await shows(visit, '#keepers-title', /^Servers/);
+  expect(visit.complaints).toEqual([]);
+  expect((await fetch(new URL('step-down', url), { method: 'POST' })).status).toBe(403);
+  expect((await visit.page.goto(url.replace('127.0.0.1', REBOUND)))?.status()).toBe(421);
+});
