@@ -39,6 +39,8 @@ export class Pool implements AsyncDisposable {
   readonly #events: GuardedEvents<PoolEvents>;
   readonly #elections = new Map<string, ElectionWork>();
   readonly #shardGroups = new Map<string, ShardedWork>();
+  /** Elections that were won without work. Listeners have not heard of the gain, so they do not hear of the loss. */
+  readonly #unwanted = new Set<ElectionName>();
   #closing: Promise<void> | undefined;
 
   /**
@@ -262,7 +264,10 @@ export class Pool implements AsyncDisposable {
   #win({ election, term }: Extract<MemberEffect, { kind: 'won' }>): void {
     const work = this.#elections.get(election) ?? this.#shardGroups.get(groupOf(election))?.workFor(election);
     // The work was given up while this copy stood for election. Another copy has to lead.
-    if (work === undefined) this.#membership.leave(election);
+    if (work === undefined) {
+      this.#unwanted.add(election);
+      this.#membership.leave(election);
+    }
     work?.win(term, () => {
       this.#events.emit('elected', { election, term });
       this.#reporter.log('info', `leads ${election} with token ${term}`, { election, term });
@@ -271,6 +276,7 @@ export class Pool implements AsyncDisposable {
 
   #lose({ election, term, reason }: Extract<MemberEffect, { kind: 'lost' }>): void {
     this.#elections.get(election)?.lose(`leadership of ${election} is over: ${reason}`);
+    if (this.#unwanted.delete(election)) return;
     this.#events.emit('deposed', { election, term, reason });
     const level = reason === 'leaseExpired' ? 'warn' : 'info';
     this.#reporter.log(level, `leads ${election} no more (${reason})`, { election, term, reason });

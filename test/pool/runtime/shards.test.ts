@@ -77,11 +77,14 @@ test('a copy that gives its shards up while it stands for them leads none withou
   const end = new AbortController();
   const over = one.pool.lead(SHARDS, shards.workOf(one), { signal: end.signal }).catch(() => undefined);
   await sim.clock.advanceUntil(() => one.pool.status().elections.some(({ role }) => role === 'standing'), 10_000);
+  const told: unknown[] = [];
+  one.pool.on('elected', (event) => told.push(event)).on('deposed', (event) => told.push(event));
   end.abort();
   await sim.run(over);
   void other.pool.lead(SHARDS, shards.workOf(other));
   await sim.clock.advanceUntil(() => shards.all === SHARDS.shards, 10_000);
   expect(shards.sizes).toEqual([0, 30]);
+  expect(told).toEqual([]);
 });
 
 test('work sees which shards its copy leads, and one of them can be given away', async () => {

@@ -63,6 +63,10 @@ test('members that come and go are back when the faults end: seed 972, where one
   expect(await runPoolWorld(972)).toMatchObject({ verdict: 'passed' });
 });
 
+test('nobody is deposed who was not elected: seed 1931, where a closing member won a shard', async () => {
+  expect(await runPoolWorld(1_931, { keep: [1, 2], untilStep: 700 })).toMatchObject({ verdict: 'passed' });
+});
+
 test('delays alone never end a lease: seed 14943, where a promise of 150 ms met delays of 60 ms', async () => {
   expect(await runPoolWorld(14_943)).toMatchObject({ verdict: 'passed' });
 });
