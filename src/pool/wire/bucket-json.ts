@@ -144,10 +144,10 @@ function readShardCount(value: unknown): ShardCount | undefined {
 }
 
 function readReleased(value: unknown): ReleasedElection | undefined {
-  const { election, revision, record } = fieldsOf(value) ?? {};
+  const { election, revision, record, isDrained } = fieldsOf(value) ?? {};
   const known = readElectionRecord(fieldsOf(record));
   if (!isElectionName(election) || !isCount(revision) || known === undefined) return undefined;
-  return { election, revision, record: known };
+  return { election, revision, record: known, ...(isDrained === true && { isDrained }) };
 }
 
 function readElectionRecord(record: Fields | undefined): ElectionRecord | undefined {

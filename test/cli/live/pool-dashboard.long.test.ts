@@ -135,6 +135,8 @@ test('on JetStream it shows the same picture; it only watches, and is not there 
   const url = dashboard.stdout.trim();
   await using visit = await browser.visit(url);
   await shows(visit, '#spreads h2', /30 shards over 2 members, evenly spread: 15 each/);
+  const words = ['step-down', '--pool', 'tenants', '--jetstream', '--election', 'shard.7'];
+  expect(await graftHere([...words, '--server', server.urls.join()])).toMatchObject({ code: 0 });
   await first?.close();
   await shows(visit, '#changes', /evenly spread: 30 each.*a is gone/);
   await draws(visit, [30, 0, 0]);

@@ -38,6 +38,8 @@ export class BucketElection {
   readonly group: ElectionName | undefined;
   /** True once this member was asked to let others lead, since it leads more than its share. */
   isHandedOver = false;
+  /** The last term whose leader gave this shard away because it was told to, and not because it had too many. */
+  drainedTerm: Term | undefined;
   /** True while the application wants this member to take part. */
   isWanted = true;
   /** The time at which to take part again after a step-down. */
@@ -106,6 +108,11 @@ export class BucketElection {
     this.freeMs = Number.POSITIVE_INFINITY;
     if (entry.revision !== this.claim?.expected && !this.#isClaimed(entry)) this.claim = undefined;
     return order < 0 ? 'lost' : 'new';
+  }
+
+  /** True if a member may take this shard beyond its share. Otherwise only its former leader would have room for it. */
+  get isDrained(): boolean {
+    return this.drainedTerm !== undefined && this.drainedTerm === this.#entry.record?.term;
   }
 
   /** True while this member leads, or may be about to. */

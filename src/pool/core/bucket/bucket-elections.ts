@@ -157,6 +157,7 @@ export class BucketElections {
     const led = this.#elections.get(election);
     if (led?.leads === undefined) return;
     led.returnMs = at.nowMs + this.parts.settings.promiseMs;
+    if (led.group !== undefined && !led.isHandedOver) led.drainedTerm = led.leads;
     this.#giveUp([led], at);
   }
 
@@ -180,10 +181,11 @@ export class BucketElections {
    * Takes in that a leader has given elections up. That stays true of these revisions, however late the notice comes.
    */
   hearReleased(released: readonly ReleasedElection[], at: Instant): void {
-    for (const { election, revision, record } of released) {
+    for (const { election, revision, record, isDrained } of released) {
       const one = this.#elections.get(election);
       if (one === undefined || record.session === this.parts.own.session) continue;
       this.#learn(one, { revision, record: { ...record, isFree: true } }, at);
+      if (isDrained === true) one.drainedTerm = record.term;
     }
   }
 
@@ -214,7 +216,7 @@ export class BucketElections {
       if (one.isElected(own.session)) one.claim = undefined;
       one.learn({ revision, record: { ...record, isFree: true } }, nowMs);
       one.freeMs = nowMs + TURN_MS;
-      released.push({ election: one.election, revision, record });
+      released.push({ election: one.election, revision, record, ...(one.isDrained && { isDrained: true }) });
     }
     for (let from = 0; from < released.length; from += RELEASED_AT_ONCE) {
       outbox.tell({ kind: 'released', elections: released.slice(from, from + RELEASED_AT_ONCE) });
@@ -275,7 +277,7 @@ export class BucketElections {
     }
     // Whoever has its share leaves shards to others, unless nobody takes them (rule J9, fair share).
     const lastMs = turn.dueMs + this.parts.settings.promiseMs;
-    if (at.nowMs < lastMs && this.#hasItsShare(one, at)) {
+    if (at.nowMs < lastMs && !one.isDrained && this.#hasItsShare(one, at)) {
       wake.note(lastMs);
       return false;
     }

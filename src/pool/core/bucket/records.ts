@@ -77,6 +77,8 @@ export interface ReleasedElection {
   readonly election: ElectionName;
   readonly revision: Revision;
   readonly record: ElectionRecord;
+  /** True for a shard that any other member should take, even one that has its share (rule J9, fair share). */
+  readonly isDrained?: boolean | undefined;
 }
 
 /** The number of shards that a member leads of a group (rule J9, fair share). */

@@ -77,3 +77,13 @@ test('shards that nobody has room for are led all the same', () => {
   expect(stage.shares('m1')[0]).toBeGreaterThanOrEqual(99);
   expect(stage.violation).toBeUndefined();
 });
+
+test.each([0, 1])('shard %i stays away when it is given away, though all members have their share', (number) => {
+  const stage = new BucketStage({ group: { ...GROUP, shards: 6 } }).start('m1', 'm2', 'm3').run(15_000);
+  const election = electionOf(GROUP.group, number);
+  const [former = ''] = stage.leaders(election);
+  stage.tell(former, { kind: 'stepDown', election }).run(100);
+  expect(stage.leaders(election)).toHaveLength(1);
+  expect(stage.run(10_000).leaders(election)).not.toContain(former);
+  expect([stage.shares('m1', 'm2', 'm3'), stage.violation]).toEqual([[2, 2, 2], undefined]);
+});
