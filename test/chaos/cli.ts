@@ -78,7 +78,7 @@ function introduction(cast: Cast, options: ChaosOptions): string {
   const { transport, members, voters, servers, isOnJetstream, isReplicated, diskMember, clockMember } = cast;
   const over = transport === 'nats' ? `${servers.length} nats-servers` : 'plain HTTP, without a broker';
   return [
-    `Chaos: ${members.length - voters.length} processes elect ${voters.length > 0 ? `through ${voters.length} voters ` : ''}over ${over}, for ${options.minutes} minutes, seed ${options.seed}.`,
+    `Chaos: ${members.length - voters.length - cast.spares.length} processes elect ${voters.length > 0 ? `through ${voters.length} voters ` : ''}over ${over}, for ${options.minutes} minutes, seed ${options.seed}.`,
     `${isOnJetstream ? 'The' : `The disk of ${diskMember} will be full at times${isReplicated ? ' and lost at others' : ''}, the`} wall clock of ${clockMember} will jump.`,
     ...(options.trustsEvents ? ['TWIN: members believe their last event, and the register has no guard.'] : []),
   ].join('\n');

@@ -15,5 +15,13 @@ export interface WriteEntry {
   readonly ledThroughout: boolean;
 }
 
+/** The shards that a member has led at some instant between `atUs` and `untilUs`, by its leases. */
+export interface ShardsEntry {
+  readonly kind: 'shards';
+  readonly atUs: number;
+  readonly untilUs: number;
+  readonly led: readonly (readonly [shard: number, token: number])[];
+}
+
 /** A line of a member's history: what members tell elsewhere, what they write, and what the clients of a map do. */
-export type ChaosEntry = Entry | WriteEntry | ClientEntry;
+export type ChaosEntry = Entry | WriteEntry | ShardsEntry | ClientEntry;

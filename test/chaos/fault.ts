@@ -4,6 +4,11 @@ export type Target = string;
 /** What is hit when nobody in particular is: the leader of the moment, or any member while there is none. */
 export const LEADER: Target = 'leader';
 
+/** The voters that make five out of three. */
+export const FURTHER_VOTERS: readonly string[] = ['v4', 'v5'];
+/** The machine that runs a replaced voter with its old directory. */
+export const OLD_MACHINE = 'old';
+
 /** Which lines a fault of the network is on. */
 export type Place =
   /** Every line of one member: to the servers, or to and from its peers. */
@@ -37,6 +42,10 @@ export type Action =
   | { readonly kind: 'voterUpdate' }
   /** SIGKILL of a pool's voter, whose directory is gone when it is started again. It takes its seat with a new one. */
   | { readonly kind: 'voterReplaced'; readonly voter: string }
+  /** The same, and another process goes on with the old directory, as on a machine that was given up and comes back. */
+  | { readonly kind: 'voterMoved'; readonly voter: string }
+  /** The next step from three voters to five and back: one is added, or removed. */
+  | { readonly kind: 'votersResized' }
   /** Lines break, and none comes up until the end. */
   | { readonly kind: 'cut'; readonly place: Place }
   /** Lines stay up and bytes wait until the end, as they do while packets are lost. One way, or both. */
@@ -64,6 +73,8 @@ export interface Cast {
   readonly members: readonly string[];
   /** Those of the members that only vote: the voters of a pool. Empty where the members are nodes, which all vote. */
   readonly voters: readonly string[];
+  /** Those of the members that run only while a change of the voters needs them. */
+  readonly spares: readonly string[];
   /** Empty over HTTP. */
   readonly servers: readonly string[];
   /** True if a bucket on the servers keeps the votes. Then the members have no disks, and nobody else votes. */
@@ -101,6 +112,10 @@ export function describeAction(action: Action): string {
       return 'rolling update of the voters';
     case 'voterReplaced':
       return `lost directory of ${action.voter}`;
+    case 'voterMoved':
+      return `new machine for ${action.voter}, and the old one comes back`;
+    case 'votersResized':
+      return 'one voter more or fewer';
     case 'cut':
       return `cut of ${describePlace(action.place)}`;
     case 'silence':

@@ -59,12 +59,13 @@ describe('Chaos', () => {
     },
   );
 
-  test('of a pool, four members never have two leaders while voters are updated, stopped and killed', async () => {
+  test('of a pool, four members never have two leaders while voters are updated, replaced, stopped and killed', async () => {
     await using chaos = await ChaosProcess.start(['--pool', '--minutes', String(MINUTES)]);
     expect(await chaos.end(), chaos.output).toBe(0);
     const { violations, counts, faults } = await chaos.report();
     expect(violations).toEqual([]);
     expect(faults.filter(({ skipped }) => skipped === undefined).length).toBeGreaterThan(15);
+    expect(counts['shardLeaderships']).toBeGreaterThan(0);
     expect(counts['elections']).toBeGreaterThan(0);
     expect(counts['writesTaken']).toBeGreaterThan(10);
     expect(await chaos.leftovers()).toEqual([]);

@@ -26,6 +26,8 @@ export class MemberLife {
   readonly startedUs = nowUs();
   /** Resolves when it is gone. */
   readonly ended: Promise<void>;
+  /** True once this process, a voter of a pool, has said that it votes. */
+  hadSeat = false;
   readonly #historyPath: string;
   readonly #child: ChildProcess;
   #endedUs: number | undefined;
@@ -111,10 +113,14 @@ export class MemberLife {
   async #follow(): Promise<void> {
     const endWithUs = () => this.#child.kill('SIGKILL');
     process.once('exit', endWithUs);
-    this.#child.on('message', (message: { readonly leads?: number; readonly isInStep?: boolean }) => {
-      this.#leads = message.leads;
-      this.#isInStep = message.isInStep ?? false;
-    });
+    this.#child.on(
+      'message',
+      (message: { readonly leads?: number; readonly isInStep?: boolean; readonly votes?: boolean }) => {
+        this.#leads = message.leads;
+        this.#isInStep = message.isInStep ?? false;
+        this.hadSeat ||= message.votes === true;
+      },
+    );
     const [code, signal] = await once(this.#child, 'exit');
     process.off('exit', endWithUs);
     this.#endedUs = nowUs();

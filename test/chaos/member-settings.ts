@@ -37,6 +37,12 @@ export interface VoterProcessSettings extends ProcessSettings {
   readonly fullFlag: string | undefined;
 }
 
+/** Settings of a voter of a pool. */
+export interface PoolVoterSettings extends VoterProcessSettings {
+  /** The name of the voter. It differs from `id` on a machine that was replaced. */
+  readonly voter: string;
+}
+
 /** Settings of a node. */
 export interface MemberSettings extends LeaderSettings, VoterProcessSettings {}
 
@@ -52,4 +58,4 @@ export type ProcessPlan =
   | { readonly program: 'replica-member'; readonly settings: ReplicaMemberSettings }
   | { readonly program: 'member'; readonly settings: MemberSettings }
   | { readonly program: 'pool-member'; readonly settings: PoolMemberSettings }
-  | { readonly program: 'pool-voter'; readonly settings: VoterProcessSettings };
+  | { readonly program: 'pool-voter'; readonly settings: PoolVoterSettings };

@@ -3,7 +3,7 @@ import type { Transport } from './fault.js';
 
 export const HELP = `npm run chaos                            five minutes over NATS, with a seed of its own
 npm run chaos -- --transport http        without a broker: the members are each other's peers
-npm run chaos -- --pool                  a pool: four members that lead, and three voters
+npm run chaos -- --pool                  a pool: four members that lead, and voters that change
 npm run chaos -- --jetstream             a pool without voters: the servers keep the votes
 npm run chaos -- --replica               three replicas of a map, with clients; a disk is lost, too
 

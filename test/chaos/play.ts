@@ -7,7 +7,7 @@ import type { Stage } from './stage.js';
 import type { Supervisor } from './supervisor.js';
 
 /** Where a fault has hit, and what ends it; or why it could not. */
-type Hit =
+export type Hit =
   | { readonly on: string; readonly to?: string; readonly undo: () => unknown }
   | { readonly on: string; readonly skipped: string };
 
@@ -15,7 +15,9 @@ type Hit =
 export async function play(stage: Stage, fault: Fault, { beganUs, signal }: Timing): Promise<PlayedFault> {
   await until(beganUs + fault.startMs * 1000, signal);
   const fromUs = nowUs();
-  const hit = signal.aborted ? { on: '', skipped: 'the run was broken off' } : await strike(stage, fault.action);
+  const hit = signal.aborted
+    ? { on: '', skipped: 'the run was broken off' }
+    : await strike(stage, fault.action, signal);
   if (!('skipped' in hit)) {
     await until(fromUs + fault.durationMs * 1000, signal);
     await hit.undo();
@@ -40,11 +42,12 @@ async function until(atUs: number, signal: AbortSignal): Promise<void> {
   await sleep(Math.max(0, (atUs - nowUs()) / 1000), undefined, { signal }).catch(() => undefined);
 }
 
-async function strike(stage: Stage, action: Action): Promise<Hit> {
+async function strike(stage: Stage, action: Action, signal: AbortSignal): Promise<Hit> {
   switch (action.kind) {
     case 'kill':
     case 'terminate': {
       const member = memberOf(stage, action.member);
+      if (member.isOff) return { on: member.id, skipped: 'it was no voter then' };
       return { on: member.id, undo: member.bringDown(action.kind) };
     }
     case 'pause': {
@@ -71,7 +74,9 @@ async function strike(stage: Stage, action: Action): Promise<Hit> {
     case 'voterUpdate':
       return updateVoters(stage);
     case 'voterReplaced':
-      return await replaceVoter(stage, action.voter);
+    case 'voterMoved':
+    case 'votersResized':
+      return await stage.voters.change(action, signal);
     case 'cut': {
       const { lines, ...where } = at(stage, action.place);
       return { ...where, undo: together(lines.map(({ link }) => link.cut())) };
@@ -89,9 +94,9 @@ async function strike(stage: Stage, action: Action): Promise<Hit> {
 const IN_STEP_LIMIT_MS = 3000;
 
 /** Begins the update, which goes on by itself. The end of the fault waits for it. */
-function updateVoters({ cast, members }: Stage): Hit {
+function updateVoters({ voters: { seated }, members }: Stage): Hit {
   const update = async (): Promise<void> => {
-    for (const id of cast.voters) {
+    for (const id of seated) {
       const voter = members.get(id);
       const startAgain = voter?.bringDown('terminate');
       await voter?.current?.ended;
@@ -101,21 +106,7 @@ function updateVoters({ cast, members }: Stage): Hit {
     }
   };
   const updated = update();
-  return { on: cast.voters.join(), undo: () => updated };
-}
-
-/** Takes the directory of a voter away, while all others vote. With two lost at a time, no majority would be left. */
-async function replaceVoter(stage: Stage, id: string): Promise<Hit> {
-  const voter = stage.members.get(id);
-  const others = stage.cast.voters.filter((other) => other !== id);
-  if (voter === undefined || !others.every((other) => stage.members.get(other)?.current?.isInStep === true)) {
-    return { on: id, skipped: 'another voter did not vote' };
-  }
-  const startAgain = voter.bringDown('kill');
-  await voter.current?.ended;
-  await stage.loseDisk(id);
-  startAgain();
-  return { on: id, undo: () => undefined };
+  return { on: seated.join(), undo: () => updated };
 }
 
 async function strikeServer(stage: Stage, action: Extract<Action, { server: string }>): Promise<Hit> {

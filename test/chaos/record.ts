@@ -16,6 +16,15 @@ export interface PlayedFault {
   readonly skipped: string | undefined;
 }
 
+/** A change of the voters of a pool. */
+export interface RecordedChange {
+  readonly kind: 'replaced' | 'moved' | 'added' | 'removed';
+  readonly voter: string;
+  /** False if it did not end in time. */
+  readonly isOver: boolean;
+  readonly tookMs: number;
+}
+
 /** One process of a member. */
 export interface RecordedLife {
   readonly name: string;
@@ -49,6 +58,7 @@ export interface RunRecord {
   readonly corruptLogs: readonly string[];
   /** The newest term that each voter of a pool has voted in. Empty where nodes play. */
   readonly votedTerms: readonly number[];
+  readonly voterChanges: readonly RecordedChange[];
   /** What the register took. */
   readonly taken: readonly TakenWrite[];
   /** What this machine could do of it. */

@@ -28,6 +28,7 @@ export function report(record: RunRecord, verdict: Verdict): object {
       ...{ what: describeAction(fault.action), on, to, fromMs: sinceMs(fromUs), untilMs: sinceMs(untilUs), skipped },
       drawn: fault,
     })),
+    voterChanges: record.voterChanges,
     processes: record.lives.map(({ name, startedUs, endedUs }) => ({
       ...{ name, fromMs: sinceMs(startedUs), untilMs: sinceMs(endedUs) },
     })),

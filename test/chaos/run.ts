@@ -55,7 +55,10 @@ export async function run(options: RunOptions): Promise<RunRecord> {
     clearInterval(telling);
   }
   const healedUs = nowUs();
-  await sleep(Math.max(0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, { signal });
+  // Changes of the voters may end late. The run has its quiet end all the same.
+  await sleep(Math.max(cast.voters.length > 0 ? quietMs : 0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, {
+    signal,
+  });
   await untilLed(stage, LAST_LEADER_LIMIT_MS, signal);
   const endedUs = nowUs();
   await stage.close();
@@ -84,6 +87,7 @@ export async function run(options: RunOptions): Promise<RunRecord> {
     sightings: stage.sightings,
     corruptLogs: stage.corruptLogs,
     votedTerms,
+    voterChanges: stage.voters.made,
     taken,
     means: meansOf(options),
   };

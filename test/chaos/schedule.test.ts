@@ -107,6 +107,13 @@ describe('The faults of a pool', () => {
     }
   });
 
+  test('move voters, and change their number often enough to go to five and back', () => {
+    const cast = drawCast({ transport: 'nats', seed: 1, pool: true });
+    const kinds = drawSchedule(cast, { seed: 1, lengthMs: 60_000 }).map(({ action }) => action.kind);
+    expect(kinds).toContain('voterMoved');
+    expect(kinds.filter((kind) => kind === 'votersResized').length).toBeGreaterThanOrEqual(4);
+  });
+
   test('fill the disk of one voter alone: members have none', () => {
     for (const { voters, diskMember } of casts) expect(voters).toContain(diskMember);
   });

@@ -1,5 +1,15 @@
 import { seededRandom } from '../support/seeded-random.js';
-import { type Action, type Cast, type Direction, type Fault, LEADER, type Place, type Transport } from './fault.js';
+import {
+  type Action,
+  type Cast,
+  type Direction,
+  type Fault,
+  FURTHER_VOTERS,
+  LEADER,
+  OLD_MACHINE,
+  type Place,
+  type Transport,
+} from './fault.js';
 import type { ChaosOptions } from './options.js';
 
 /** How often something goes wrong, on average. Faults last longer than that: they overlap. */
@@ -34,10 +44,11 @@ export function drawCast({
   const dice = new Dice(seed);
   const servers = transport === 'nats' ? SERVERS : [];
   const voters = pool ? VOTERS : [];
-  const members = pool || jetstream ? [...COPIES, ...voters] : replica ? REPLICAS : MEMBERS;
+  const spares = pool ? [...FURTHER_VOTERS, OLD_MACHINE] : [];
+  const members = pool || jetstream ? [...COPIES, ...voters, ...spares] : replica ? REPLICAS : MEMBERS;
   const [diskMember = '', clockMember = ''] = dice.shuffled(pool ? VOTERS : members);
   const kind = { isOnJetstream: jetstream, isReplicated: replica };
-  return { transport, members, voters, servers, ...kind, diskMember, clockMember };
+  return { transport, members, voters, spares, servers, ...kind, diskMember, clockMember };
 }
 
 /** The faults of a run: the same for the same seed, cast and length. Sorted by their start; all end within the length. */
@@ -118,6 +129,13 @@ const voterReplaced: Draw = (dice, { voters }) => ({
   action: { kind: 'voterReplaced', voter: dice.oneOf(voters) },
 });
 
+const voterMoved: Draw = (dice, { voters }) => ({
+  durationMs: dice.between(3000, 6000),
+  action: { kind: 'voterMoved', voter: dice.oneOf(voters) },
+});
+const votersResized: Draw = () => ({ durationMs: 0, action: { kind: 'votersResized' } });
+const OF_VOTERS: readonly Draw[] = [voterUpdate, voterReplaced, voterMoved, votersResized, votersResized];
+
 type DrawPlace = (dice: Dice, cast: Cast) => Place;
 
 const ofMember: DrawPlace = (dice, cast) => ({ kind: 'member', member: dice.member(cast) });
@@ -174,7 +192,7 @@ const KINDS: Readonly<Record<Transport, readonly Draw[]>> = {
 function kindsOf({ transport, voters, isOnJetstream, isReplicated }: Cast): readonly Draw[] {
   if (isReplicated) return [...KINDS[transport], diskLost];
   if (isOnJetstream) return KINDS[transport].filter((draw) => draw !== diskFull);
-  return voters.length > 0 ? [...KINDS[transport], voterUpdate, voterReplaced, voterReplaced] : KINDS[transport];
+  return voters.length > 0 ? [...KINDS[transport], ...OF_VOTERS] : KINDS[transport];
 }
 
 /** All that is drawn at random, in terms of what is drawn. */
@@ -203,8 +221,10 @@ class Dice {
   }
 
   /** Every second time the leader: what happens to a follower mostly changes nothing. */
-  member({ members }: Cast): string {
-    return this.#random() < 0.5 ? LEADER : this.oneOf(members);
+  member({ members, voters }: Cast): string {
+    // The first voters of a pool count twice, since the further ones are away for half of the time.
+    const targets = [...members.filter((id) => id !== OLD_MACHINE), ...voters];
+    return this.#random() < 0.5 ? LEADER : this.oneOf(targets);
   }
 
   pair(ids: readonly string[]): Place {

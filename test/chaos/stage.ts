@@ -7,7 +7,7 @@ import { LogWatch } from '../processes/log-watch.js';
 import type { NatsServer } from '../support/nats-server.js';
 import { WallClock } from '../support/wall-clock.js';
 import { Cleanup } from './cleanup.js';
-import type { Cast } from './fault.js';
+import { type Cast, OLD_MACHINE } from './fault.js';
 import { HttpNetwork } from './http-network.js';
 import { votedTermIn } from './journal-term.js';
 import { LogDisk } from './log-disk.js';
@@ -18,6 +18,7 @@ import type { Network } from './network.js';
 import type { TakenWrite } from './register.js';
 import { Supervisor } from './supervisor.js';
 import { openVault, type Vault } from './vault.js';
+import { VoterChanges } from './voter-changes.js';
 
 export interface StageOptions {
   readonly cast: Cast;
@@ -43,6 +44,7 @@ interface Parts {
 export class Stage implements AsyncDisposable {
   readonly cast: Cast;
   readonly members: ReadonlyMap<string, Supervisor>;
+  readonly voters: VoterChanges;
   readonly network: Network;
   /** None over HTTP. */
   readonly servers: ReadonlyMap<string, NatsServer>;
@@ -69,6 +71,13 @@ export class Stage implements AsyncDisposable {
     parts.cleanup.add(() => this.#logs.stop());
     this.members = new Map(cast.members.map((id) => [id, new Supervisor(id, (name) => this.#spawn(id, name))]));
     parts.cleanup.add(() => Promise.all([...this.members.values()].map((member) => member.destroy())));
+    this.voters = new VoterChanges({
+      voters: cast.voters,
+      members: this.members,
+      directoryOf: (id) => this.#logOf(id),
+      serverUrls: [...this.servers.values()].map(({ url }) => url),
+    });
+    for (const member of this.members.values()) if (!cast.spares.includes(member.id)) member.switchOn();
   }
 
   /** Starts the servers, where there are any, and all members, each with a new log. */
@@ -115,7 +124,7 @@ export class Stage implements AsyncDisposable {
 
   /** The newest term of the run's election that each voter of a pool has voted in, by its journal. */
   async votedTerms(): Promise<readonly number[]> {
-    return await Promise.all(this.cast.voters.map((id) => votedTermIn(join(this.#logOf(id), 'journal'))));
+    return await Promise.all(this.voters.seated.map((id) => votedTermIn(join(this.#logOf(id), 'journal'))));
   }
 
   /** Removes the log of a member whose process has ended. */
@@ -145,7 +154,7 @@ export class Stage implements AsyncDisposable {
   #spawn(id: string, name: string): MemberLife {
     const { directory, trustsEvents } = this.#options;
     const { network, vault, disk, clock } = this.#parts;
-    const { voters, members, diskMember, isOnJetstream, isReplicated } = this.cast;
+    const { voters, spares, members, diskMember, isOnJetstream, isReplicated } = this.cast;
     const history = join(directory, 'histories', `${name.replace('#', '-')}.jsonl`);
     const common = { id, driver: network.driverOf(id), history };
     const leading = { ...common, register: vault.settings, trustsEvents };
@@ -159,8 +168,13 @@ export class Stage implements AsyncDisposable {
       }
       if (isOnJetstream) return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
       if (voters.length === 0) return { program: 'member', settings: { ...leading, ...voting, voters: members } };
-      if (!voters.includes(id)) return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
-      return { program: 'pool-voter', settings: { ...common, ...voting, voters } };
+      if (![...voters, ...spares].includes(id))
+        return { program: 'pool-member', settings: { ...leading, isOnJetstream } };
+      const voter = id === OLD_MACHINE ? this.voters.oldVoter : id;
+      return {
+        program: 'pool-voter',
+        settings: { ...common, ...voting, voter, voters: [...new Set([...voters, voter])] },
+      };
     };
     return new MemberLife(name, {
       plan: planOf(),

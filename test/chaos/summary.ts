@@ -57,6 +57,12 @@ export function summary(record: RunRecord, verdict: Verdict): string {
     ['register', `${means.register}: ${counts.writesTaken} writes taken, ${counts.writesRefused} refused`],
     ['late writes', `${counts.late} on purpose, ${counts.lateRefused} of them after a newer token, and refused`],
     ...(cast.isReplicated ? [['map', `${counts.calls} calls of clients, ${counts.callsDone} done`] as const] : []),
+    ...(cast.voters.length > 0
+      ? ([
+          ['voters', changesInWords(record)],
+          ['shards', `${counts.shardLeaderships} leaderships`],
+        ] as const)
+      : []),
     ['reported', errors.length === 0 ? 'nothing' : errors.join(', ')],
     ['violations', `${verdict.violations.length}`],
   ];
@@ -72,11 +78,19 @@ export function summary(record: RunRecord, verdict: Verdict): string {
   return lines.join('\n');
 }
 
-function castInWords({ members, voters, isOnJetstream, isReplicated }: Cast): string {
+function changesInWords({ voterChanges }: RunRecord): string {
+  const over = voterChanges.filter(({ isOver }) => isOver);
+  const counts = ['replaced', 'moved', 'added', 'removed'].map(
+    (kind) => `${over.filter((change) => change.kind === kind).length} ${kind}`,
+  );
+  return `${counts.join(', ')}; the longest change took ${ms(Math.max(0, ...over.map(({ tookMs }) => tookMs)))}`;
+}
+
+function castInWords({ members, voters, spares, isOnJetstream, isReplicated }: Cast): string {
   if (isReplicated) return `${members.length} replicas of a map`;
   if (isOnJetstream) return `${members.length} members of a pool on JetStream`;
   if (voters.length === 0) return `${members.length} members`;
-  return `${members.length - voters.length} members and ${voters.length} voters of a pool`;
+  return `${members.length - voters.length - spares.length} members and ${voters.length} voters of a pool`;
 }
 
 function ms(value: number): string {

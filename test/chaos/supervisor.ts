@@ -11,12 +11,30 @@ export class Supervisor {
   readonly lives: MemberLife[] = [];
   readonly #spawn: (name: string) => MemberLife;
   #holds = 0;
+  #isOff = true;
   #isClosing = false;
 
   constructor(id: string, spawn: (name: string) => MemberLife) {
     this.id = id;
     this.#spawn = spawn;
-    this.#start();
+  }
+
+  /** True while the member has no part in the run, as at first. */
+  get isOff(): boolean {
+    return this.#isOff;
+  }
+
+  switchOn(): void {
+    this.#isOff = false;
+    this.#startIfGone();
+  }
+
+  /** Kills the process, and waits until it is gone. No other one starts before {@link switchOn}. */
+  async switchOff(): Promise<void> {
+    this.#isOff = true;
+    const { current } = this;
+    current?.kill();
+    await current?.ended;
   }
 
   /** Its process, if there is one. */
@@ -52,7 +70,7 @@ export class Supervisor {
   }
 
   #startIfGone(): void {
-    if (this.current === undefined && this.#holds === 0 && !this.#isClosing) this.#start();
+    if (this.current === undefined && this.#holds === 0 && !this.#isOff && !this.#isClosing) this.#start();
   }
 
   #start(): void {

@@ -44,6 +44,8 @@ export function bandOf({ kind }: Action): BandKind | undefined {
     case 'voterUpdate':
     case 'diskLost':
     case 'voterReplaced':
+    case 'voterMoved':
+    case 'votersResized':
       return undefined;
     default:
       return kind;

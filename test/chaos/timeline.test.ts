@@ -33,6 +33,7 @@ function recordOf(lengthS: number, rest: Partial<RunRecord> = {}): RunRecord {
       ...['c', 'd', 'e'].map((id) => life(id, [])),
     ],
     votedTerms: [],
+    voterChanges: [],
     sightings: ['a', 'b'].map((id) => ({ log: `${id}.log`, term: 42, votedFor: id })),
     corruptLogs: [],
     taken: [],

@@ -53,6 +53,7 @@ const good: RunRecord = {
   ],
   corruptLogs: [],
   votedTerms: [],
+  voterChanges: [],
   taken: [
     { token: 1, writer: 'a' },
     { token: 2, writer: 'b' },
@@ -154,6 +155,12 @@ describe('A run is failed for', () => {
       claim: 'a leader of a pool whose votes too few journals hold',
       record: { ...good, votedTerms: [2, 1, 1] },
       says: /^b#1 led term 2, which 1 journals know of$/,
+      code: EXIT.violation,
+    },
+    {
+      claim: 'a change of the voters that does not end',
+      record: { ...good, voterChanges: [{ kind: 'added', voter: 'v4', isOver: false, tookMs: 90_000 }] },
+      says: /^v4 could not be added$/,
       code: EXIT.violation,
     },
     {

@@ -14,6 +14,7 @@ import { type Availability, availability } from './availability.js';
 import type { ChaosEntry, WriteEntry } from './entries.js';
 import type { RunRecord } from './record.js';
 import { registerViolations, type Writes } from './register-check.js';
+import { shardLeaderships, shardViolations } from './shard-check.js';
 
 /** What came of a run. */
 export interface Verdict {
@@ -39,6 +40,8 @@ export interface Counts {
   readonly processes: number;
   /** Elections after the first, of leaders that answered that they lead. */
   readonly elections: number;
+  /** Leaderships of the shards of a pool. */
+  readonly shardLeaderships: number;
   readonly answers: number;
   readonly writesTaken: number;
   readonly writesRefused: number;
@@ -63,6 +66,7 @@ export function judge(record: RunRecord): Verdict {
   // The twin leads for as long as no event says otherwise, also while it stands still.
   const beliefs = record.trustsEvents ? told.flatMap(spansOfEvents) : [];
   const leaderships = told.flatMap(spansOfAnswers).sort((one, other) => one.sinceUs - other.sinceUs);
+  const ofShards = shardLeaderships(lives);
   const whole = { sinceUs: beganUs, untilUs: endedUs };
   return {
     violations: [
@@ -72,6 +76,8 @@ export function judge(record: RunRecord): Verdict {
       ...termsWithoutVotes(record, told),
       ...registerViolations(record.taken, writers),
       ...mapViolations(record),
+      ...shardViolations(ofShards),
+      ...record.voterChanges.flatMap(({ kind, voter, isOver }) => (isOver ? [] : [`${voter} could not be ${kind}`])),
     ],
     crashes: lives.flatMap(({ fault }) => fault ?? []),
     isLedAtTheEnd: leaderships.some(
@@ -80,7 +86,7 @@ export function judge(record: RunRecord): Verdict {
     leaderships,
     availability: availability(leaderships, whole),
     afterTheLastFault: availability(leaderships, { ...whole, sinceUs: healedUs }),
-    counts: countsOf(record, leaderships),
+    counts: { ...countsOf(record, leaderships), shardLeaderships: ofShards.length },
   };
 }
 
@@ -102,7 +108,10 @@ function mapViolations({ lives }: RunRecord): readonly string[] {
   return [`the map is not linearizable: ${JSON.stringify(operation)}, and possible were ${JSON.stringify(possible)}`];
 }
 
-function countsOf({ faults, lives, beganUs }: RunRecord, leaderships: readonly Span[]): Counts {
+function countsOf(
+  { faults, lives, beganUs }: RunRecord,
+  leaderships: readonly Span[],
+): Omit<Counts, 'shardLeaderships'> {
   const entries = lives.flatMap((life) => life.entries);
   const writes = entries.filter(isWrite);
   const late = writes.filter(({ isLate }) => isLate);
@@ -131,5 +140,5 @@ function isWrite(entry: ChaosEntry): entry is WriteEntry {
 }
 
 function isTold(entry: ChaosEntry): entry is Entry {
-  return !['write', 'call', 'return', 'failure'].includes(entry.kind);
+  return !['write', 'shards', 'call', 'return', 'failure'].includes(entry.kind);
 }
