@@ -44,13 +44,17 @@ export function openMemoryChannel(network: MemoryNetwork, context: ChannelContex
 
 /** Packs the subject, with its length before it, and the payload. */
 function wrap(subject: string, payload: Uint8Array): Uint8Array {
-  const name = Buffer.from(subject);
-  return Buffer.concat([Uint8Array.of(name.length >> 8, name.length & 0xff), name, payload]);
+  const length = Buffer.byteLength(subject);
+  const bytes = Buffer.allocUnsafe(2 + length + payload.length);
+  bytes.writeUInt16BE(length);
+  bytes.write(subject, 2);
+  bytes.set(payload, 2 + length);
+  return bytes;
 }
 
 /** Reads the subject and the payload out of the bytes that a channel has sent. */
 export function publishedIn(bytes: Uint8Array): { readonly subject: string; readonly payload: Uint8Array } {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const start = 2 + buffer.readUInt16BE(0);
   return { subject: buffer.toString('utf8', 2, start), payload: buffer.subarray(start) };
 }

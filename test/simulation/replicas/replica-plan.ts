@@ -20,6 +20,11 @@ const SHARES = {
   handover: 15,
 } as const;
 
+/** Each kind as often as its share says. */
+const KINDS = (Object.keys(SHARES) as ReplicaFault['kind'][]).flatMap((kind) =>
+  new Array<ReplicaFault['kind']>(SHARES[kind]).fill(kind),
+);
+
 /** The time for which faults come. */
 const FAULTS_LAST_MS = 12_000;
 
@@ -56,7 +61,7 @@ export function drawReplicaPlan(seed: number): ReplicaPlan {
   const dropProbability = rng.next() < 0.5 ? 0 : rng.next() * 0.1;
   const schedule: ReplicaFault[] = [];
   for (let atMs = rng.next() * 1_000; atMs < FAULTS_LAST_MS; atMs += rng.next() * 1_000) {
-    schedule.push({ atMs, kind: drawKind(rng), at: pick(voters, rng), forMs: rng.next() * 3_000 });
+    schedule.push({ atMs, kind: pick(KINDS, rng), at: pick(voters, rng), forMs: rng.next() * 3_000 });
   }
   return {
     seed,
@@ -97,14 +102,6 @@ export function describeReplicaSchedule(
     const { atMs, kind, at, forMs } = fault;
     return `${String(index).padStart(3)}  ${atMs.toFixed(0).padStart(6)} ms  ${kind} at ${at}, ${forMs.toFixed(0)} ms`;
   });
-}
-
-function drawKind(rng: Rng): ReplicaFault['kind'] {
-  const kinds = Object.keys(SHARES) as ReplicaFault['kind'][];
-  return pick(
-    kinds.flatMap((kind) => new Array<ReplicaFault['kind']>(SHARES[kind]).fill(kind)),
-    rng,
-  );
 }
 
 function pick<T>(list: readonly T[], rng: Rng): T {

@@ -215,8 +215,10 @@ async function overwrite(inode: Inode, { bytes, position }: Overwrite, passage: 
 }
 
 function patched(whole: Uint8Array, { bytes, position }: Overwrite): Uint8Array {
-  const result = new Uint8Array(Math.max(whole.length, position + bytes.length));
-  result.set(whole);
+  const grows = position + bytes.length > whole.length;
+  // A copy is not filled with zeros first.
+  const result = grows ? new Uint8Array(position + bytes.length) : new Uint8Array(whole);
+  if (grows) result.set(whole);
   result.set(bytes, position);
   return result;
 }
