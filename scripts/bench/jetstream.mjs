@@ -12,12 +12,14 @@ const THREE = ['a', 'b', 'c'];
 const TEN = Array.from({ length: 10 }, (_, index) => `m${index}`);
 /** The usual limit, the shortest that a quiet server bears, and the shortest that a bucket takes. */
 const [LIMIT_MS, SHORT_MS, SHORTEST_KEY_MS] = [3_000, 500, 1_000];
+/** The part of its limit after which each program renews. */
+const RENEWS_AFTER = { member: 0.6, recipe: 1 / 3 };
 
-/** Measures pools on JetStream beside the lock that many services write by hand. They take turns. */
+/** Measures pools on JetStream beside the lock that many services write by hand. */
 export const jetstream = {
   name: 'jetstream',
   about:
-    'pools on JetStream beside a key with a time to live, in turns: kill -9, stepDown(), writes of 1,000 elections',
+    'pools on JetStream beside a key with a time to live: kill -9, stepDown(), writes of 1,000 elections',
   async run({ library, tiny, progress }) {
     const directory = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     const server = new NatsServer((await ensureNatsServer()).path, ['--jetstream', '--store_dir', directory]);
@@ -25,7 +27,7 @@ export const jetstream = {
     const shared = { library: library.folder, natsUrl: server.url, elections: ['nightly'] };
     try {
       const rows = [
-        ...(await measureCrashes(shared, { count: tiny ? 1 : 20, progress })),
+        ...(await measureCrashes(shared, { count: tiny ? 1 : 40, progress })),
         await measureHandovers(shared, { count: tiny ? 1 : 50, progress }),
         await measureWrites(shared, { size: tiny ? 20 : 1_000, restMs: tiny ? 1_500 : 15_000, progress }),
       ];
@@ -44,20 +46,20 @@ async function measureCrashes(shared, { count, progress }) {
     shortPool: ['member', SHORT_MS],
     shortRecipe: ['recipe', SHORTEST_KEY_MS],
   };
-  const started = Object.entries(all).map(async ([name, [program, limitMs]]) => {
-    return [name, await Contenders.start(program, THREE, { ...shared, name, limitMs }), []];
-  });
-  const contenders = await Promise.all(started);
-  for (let done = 0; done < count; done++) {
-    for (const [name, contender, times] of contenders) {
+  // The four run at the same time, since they mostly wait.
+  const measured = Object.entries(all).map(async ([name, [program, limitMs]]) => {
+    const contenders = await Contenders.start(program, THREE, { ...shared, name, limitMs });
+    const times = [];
+    for (let done = 0; done < count; done++) {
       progress(`${done + 1} of ${count}, kill -9, ${name}`);
-      // The change comes at a random instant between two renewals.
-      await sleep(500 + 1_000 * Math.random());
-      times.push(await contender.crash());
+      // The kills are spread evenly over the time between two renewals.
+      await sleep(500 + (RENEWS_AFTER[program] * limitMs * done) / count);
+      times.push(await contenders.crash());
     }
-  }
-  await Promise.all(contenders.map(([, contender]) => contender.stop()));
-  const p50 = Object.fromEntries(contenders.map(([name, , times]) => [name, percentile(times, 0.5)]));
+    await contenders.stop();
+    return [name, percentile(times, 0.5)];
+  });
+  const p50 = Object.fromEntries(await Promise.all(measured));
   const row = (what, value, recipe, most) => ({
     figure: `jetstream: kill -9 to leader, ${what}, p50`,
     ...{ value, unit: 'ms', samples: count, beside: { name: 'recipe', value: recipe }, aim: { atMost: most * recipe } },

@@ -11,7 +11,7 @@ export const shards = {
   name: 'shards',
   about: '3 members that share 3 to 100,000 shards, beside 1,000 clusters of nodes: messages, CPU, memory, failover',
   async run({ library, tiny, progress }) {
-    const [sizes, restMs, deaths] = tiny ? [[3, 10], 300, 1] : [[3, 1_000, 10_000, 100_000], 20_000, 5];
+    const [sizes, restMs, deaths] = tiny ? [[3, 10], 300, 1] : [[3, 1_000, 10_000, 30_000, 100_000], 10_000, 5];
     const groups = tiny ? 1 : 1_000;
     progress(`${groups} clusters of nodes`);
     const nodes = await measureIdle({ library, groups, ms: restMs });
