@@ -48,15 +48,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
 
   /** The values are frozen, so only the list of them is copied. */
   snapshot(): Iterable<Uint8Array> {
-    const values = [...this.#values];
-    return (function* () {
-      for (let at = 0; at < values.length; at += VALUES_IN_CHUNK) {
-        const chunk: readonly StoredValue<Value>[] = values
-          .slice(at, at + VALUES_IN_CHUNK)
-          .map(([key, { value, version }]) => [key, value, version]);
-        yield new TextEncoder().encode(JSON.stringify(chunk));
-      }
-    })();
+    return chunksOf([...this.#values]);
   }
 
   /** Readers hear of each key that differs now, as of a change. */
@@ -78,8 +70,23 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
 /** A key with its value, as snapshots have it. */
 type StoredValue<Value> = readonly [key: string, value: Value, version: number];
 
-/** The number of values in a chunk of a snapshot. */
+/** The most values in a chunk of a snapshot. */
 const VALUES_IN_CHUNK = 1_000;
+/** A chunk ends earlier once it has so many characters. Heartbeats wait while one is made (rule 28, snapshots). */
+const CHUNK_LENGTH = 256 * 1_024;
+
+function* chunksOf<Value>(values: readonly (readonly [string, VersionedValue<Value>])[]): Iterable<Uint8Array> {
+  const texts: string[] = [];
+  let length = 0;
+  for (const [at, [key, { value, version }]] of values.entries()) {
+    const text = JSON.stringify([key, value, version] satisfies StoredValue<Value>);
+    texts.push(text);
+    length += text.length;
+    if (texts.length < VALUES_IN_CHUNK && length < CHUNK_LENGTH && at < values.length - 1) continue;
+    yield new TextEncoder().encode(`[${texts.splice(0).join()}]`);
+    length = 0;
+  }
+}
 
 /** Freezes a value with all that it has. The user gets it as it is, and a change of it would make the copies differ. */
 function frozen<Value>(value: Value): Value {
