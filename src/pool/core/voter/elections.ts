@@ -30,6 +30,11 @@ export class Elections {
   readonly #groups = new Map<ElectionName, KnownGroup>();
   /** Elections that somebody has wanted since the last {@link takeRecent}, and that nobody wants now. */
   readonly #recent = new Set<ElectionName>();
+  /**
+   * The time until which members may name further shards that they led before this voter met them. It holds for all
+   * groups, since a member may come to its second group only after seconds.
+   */
+  #learnsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(sessions: Sessions, { promiseMs, maxElections }: VoterSettings, { settleMs, mostInvited }: Patience) {
     this.#sessions = sessions;
@@ -231,15 +236,15 @@ export class Elections {
   /**
    * Notes that a session leads a shard which this voter took for free. A member names thousands of shards bit by bit to a
    * voter that has just met it. The rest only seem free, so nobody is invited meanwhile (rule P11, limits).
-   * @returns true if this voter is still learning who leads the group.
+   * @returns true if this voter is still learning who leads.
    */
   learnLeader({ session }: KnownSession, { group }: KnownElection, nowMs: number): boolean {
     const joinedMs = group?.get(session)?.joinedMs;
-    if (group === undefined || joinedMs === undefined) return false;
+    if (joinedMs === undefined) return false;
     const gapMs = 3 * this.#rhythm.heartbeatMs;
-    if (nowMs > Math.max(joinedMs + gapMs, group.learnsUntilMs)) return false;
-    group.learnsUntilMs = nowMs + gapMs;
-    this.#free.pause(group.learnsUntilMs);
+    if (nowMs > Math.max(joinedMs + gapMs, this.#learnsUntilMs)) return false;
+    this.#learnsUntilMs = nowMs + gapMs;
+    this.#free.pause(this.#learnsUntilMs);
     return true;
   }
 

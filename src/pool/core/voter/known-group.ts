@@ -27,8 +27,6 @@ export type ShardChoice = (shard: number, invited: ReadonlySet<Session>) => Sess
  */
 export class KnownGroup {
   readonly group: ElectionName;
-  /** The time until which members may name further shards that they led before this voter met them. */
-  learnsUntilMs = Number.NEGATIVE_INFINITY;
   readonly #settleMs: number;
   readonly #participants = new Map<Session, SharingMember>();
   /** The time of the next count of shares. */
