@@ -1,0 +1,51 @@
+// graft kv as three processes that talk over a real NATS server.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { InstalledCommand } from '../../docs/installed-command.js';
+import { ShellCommand } from '../../docs/shell-command.js';
+import { NatsServer } from '../../support/nats-server.js';
+import { graftHere } from '../graft-here.js';
+
+const LIMIT = { timeout: 60_000, interval: 100 };
+
+/** Asks a node about the key `colour`, again and again while it starts or has no leader. */
+function ask(node: ShellCommand, init?: RequestInit) {
+  return vi.waitFor(async () => {
+    const url = /serves (\S+\/kv)/.exec(node.output)?.[1];
+    expect(url, node.output).toBeDefined();
+    const answer = await fetch(`${url}/colour`, init);
+    const text = await answer.text();
+    expect([503, 504], text).not.toContain(answer.status);
+    return { status: answer.status, text };
+  }, LIMIT);
+}
+
+test('over NATS all nodes have one map, and two go on after kill -9 of the third', { timeout: 240_000 }, async () => {
+  await using command = await InstalledCommand.create();
+  await using server = await NatsServer.start();
+  const cwd = await mkdtemp(join(tmpdir(), 'graft-kv-nats-'));
+  onTestFinished(() => rm(cwd, { recursive: true }));
+  const start = (id: string) => {
+    const line = `graft kv -c flags --voters a,b,c --id ${id} --dir ./${id} --serve 0 --server ${server.url}`;
+    return new ShellCommand(line, { cwd, env: { PATH: command.path } });
+  };
+  await using a = start('a');
+  await using b = start('b');
+  await using c = start('c');
+  // A condition keeps a change whose outcome was unknown from overwriting a later one.
+  const create = (body: string) => ({ method: 'PUT', body, headers: { 'if-none-match': '*' } });
+  await ask(a, create('blue'));
+  expect(await ask(b, create('red'))).toMatchObject({ status: 412 });
+  for (const node of [a, b, c]) expect(await ask(node)).toEqual({ status: 200, text: 'blue' });
+  await vi.waitFor(async () => {
+    const { stdout } = await graftHere(['status', '-c', 'flags', '--server', server.url]);
+    expect(stdout.match(/ yes /g), stdout).toHaveLength(3);
+  }, LIMIT);
+
+  await a.end('SIGKILL');
+  expect(await ask(b, { method: 'PUT', body: 'green' })).toMatchObject({ status: 200 });
+  expect(await ask(c)).toEqual({ status: 200, text: 'green' });
+  for (const node of [b, c]) expect(await node.end('SIGTERM'), node.output).toBe(0);
+});
