@@ -241,10 +241,12 @@ export class Elections {
   learnLeader({ session }: KnownSession, { group }: KnownElection, nowMs: number): boolean {
     const joinedMs = group?.get(session)?.joinedMs;
     if (joinedMs === undefined) return false;
-    const gapMs = 3 * this.#rhythm.heartbeatMs;
+    const { heartbeatMs } = this.#rhythm;
+    // Outlasts a promise, since frames may be lost. After a longer silence the session is forgotten, and joins anew.
+    const gapMs = 6 * heartbeatMs;
     if (nowMs > Math.max(joinedMs + gapMs, this.#learnsUntilMs)) return false;
     this.#learnsUntilMs = nowMs + gapMs;
-    this.#free.pause(this.#learnsUntilMs);
+    this.#free.pause(nowMs + 3 * heartbeatMs);
     return true;
   }
 

@@ -13,7 +13,7 @@ class SlowlyRepeating extends MemberRules {
 }
 
 /** Restarts a voter, and kills the next one as soon as that is ready. Returns the leaderships that have ended. */
-function lostInRollingUpdate(options: StageOptions): readonly string[] {
+function lostInRollingUpdate(options: StageOptions, deafMs = 0): readonly string[] {
   const stage = new Stage({ makeMember: (start) => new SlowlyRepeating(start), ...options });
   stage.startVoters().startMembers('m1');
   for (const name of ['mail', 'bills']) {
@@ -21,6 +21,7 @@ function lostInRollingUpdate(options: StageOptions): readonly string[] {
   }
   expect(stage.ledBy('m1')).toHaveLength(21);
   const limitMs = stage.kill('v1').run(200).startVoters('v1').nowMs + 5_000;
+  stage.run(700).cut('m1', 'v1').run(deafMs).heal();
   while ((stage.voter('v1')?.status(stage.nowMs).inStepMs ?? 0) < 500) {
     expect(stage.run(100).nowMs).toBeLessThan(limitMs);
   }
@@ -30,6 +31,10 @@ function lostInRollingUpdate(options: StageOptions): readonly string[] {
 
 test('a voter is ready only when it has heard of the shards of all groups', () => {
   expect(lostInRollingUpdate({})).toEqual([]);
+});
+
+test.each([300, 400])('it goes on learning after it has missed the frames of %i ms', (deafMs) => {
+  expect(lostInRollingUpdate({}, deafMs)).toEqual([]);
 });
 
 test('twin: leaderships end if it is ready before', () => {
