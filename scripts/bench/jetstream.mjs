@@ -18,8 +18,7 @@ const RENEWS_AFTER = { member: 0.6, recipe: 1 / 3 };
 /** Measures pools on JetStream beside the lock that many services write by hand. */
 export const jetstream = {
   name: 'jetstream',
-  about:
-    'pools on JetStream beside a key with a time to live: kill -9, stepDown(), writes of 1,000 elections',
+  about: 'pools on JetStream beside a key with a time to live: kill -9, stepDown(), writes of 1,000 elections',
   async run({ library, tiny, progress }) {
     const directory = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     const server = new NatsServer((await ensureNatsServer()).path, ['--jetstream', '--store_dir', directory]);
@@ -52,8 +51,8 @@ async function measureCrashes(shared, { count, progress }) {
     const times = [];
     for (let done = 0; done < count; done++) {
       progress(`${done + 1} of ${count}, kill -9, ${name}`);
-      // The kills are spread evenly over the time between two renewals.
-      await sleep(500 + (RENEWS_AFTER[program] * limitMs * done) / count);
+      // The restarted process hears one renewal first. Then the kills are spread evenly over the time between two.
+      await sleep(RENEWS_AFTER[program] * limitMs * (1 + done / count));
       times.push(await contenders.crash());
     }
     await contenders.stop();

@@ -165,8 +165,9 @@ export class BucketMembership implements Membership {
   // ------------------------------------------------------------ inputs
 
   #handle(happening: Happening): BucketMemberOutcome {
-    const outcome = this.#rules.handle({ ...happening, ...this.#now() });
-    if (!this.#rules.isHandingOver) for (const resolve of this.#waiting) resolve();
+    const { nowMs, wallMs } = this.#now();
+    const outcome = this.#rules.handle({ nowMs, wallMs, ...happening });
+    if (this.#waiting.size > 0 && !this.#rules.isHandingOver) for (const resolve of this.#waiting) resolve();
     return outcome;
   }
 

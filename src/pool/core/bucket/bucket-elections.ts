@@ -45,6 +45,10 @@ export class BucketElections {
     this.#holders = new Holders(parts);
   }
 
+  get size(): number {
+    return this.#elections.size;
+  }
+
   /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
     return this.#elections.get(election)?.leads !== undefined && this.parts.own.leaseLeftMs(at) > 0;
@@ -132,7 +136,7 @@ export class BucketElections {
     const group = this.#shares.groupOf(election);
     if (known !== undefined) {
       known.isWanted = true;
-    } else if (group !== undefined || this.#countNamed() < MAX_CLAIMS) {
+    } else if (group !== undefined || this.size < MAX_CLAIMS || this.#countNamed() < MAX_CLAIMS) {
       this.#elections.set(election, new BucketElection(election, group));
     } else {
       const text = `election ${election} is one too many: a member takes part in ${MAX_CLAIMS} elections at most`;
@@ -292,7 +296,7 @@ export class BucketElections {
   #holderOf({ entry: { record } }: BucketElection, { nowMs }: Instant): OtherSession | undefined {
     const { own, others } = this.parts;
     if (record === undefined || record.isFree || record.session === own.session) return undefined;
-    return others.of({ ...record, nowMs });
+    return others.get(record.session) ?? others.of({ ...record, nowMs });
   }
 
   #turnOf(one: BucketElection, vacantSinceMs: number, { nowMs }: Instant): Turn {

@@ -36,6 +36,8 @@ export class BucketMemberRules {
   readonly #others: OtherSessions;
   readonly #elections: BucketElections;
   #presentMs = Number.POSITIVE_INFINITY;
+  /** The earliest time of the next pass through all elections. */
+  #passMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
@@ -185,12 +187,25 @@ export class BucketMemberRules {
 
   // ------------------------------------------------------------ due work
 
+  /**
+   * Returns a millisecond for each fifty elections. Ten members with 1,000 elections hear thousands of answers and writes.
+   * With a pass for each, their renewals would come too late (rule J10, limits).
+   */
+  protected pauseBetweenPassesMs(): number {
+    return Math.min(Math.floor(this.#elections.size / 50), this.#settings.promiseMs / 50);
+  }
+
   #goOn(at: Instant): void {
     this.#wake.clear();
     if (this.#closeMs !== Number.POSITIVE_INFINITY) {
       this.#goOnClosing(at);
       return;
     }
+    if (at.nowMs < this.#passMs) {
+      this.#wake.note(this.#passMs);
+      return;
+    }
+    this.#passMs = at.nowMs + this.pauseBetweenPassesMs();
     const needsSession = this.#elections.goOn(at);
     if (needsSession) this.#own.renew(at);
     // The renewals of a session are notices of presence too. They name no groups.

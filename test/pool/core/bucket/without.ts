@@ -160,3 +160,10 @@ export class WithCountedTokens extends BucketMemberRules {
     return super.isLeader(election, { ...at, wallMs: 0 });
   }
 }
+
+/** Without rule J10 (limits): each input is followed by a pass through all elections. */
+export class WithPassAfterEachInput extends BucketMemberRules {
+  protected override pauseBetweenPassesMs(): number {
+    return 0;
+  }
+}
