@@ -55,7 +55,8 @@ const KIND = 'log record';
 
 function readWrite(payload: Uint8Array): wire.LogWrite {
   try {
-    return readLogWrite(new WireReader(payload));
+    // A part of a Buffer costs far more than one of a plain array, and each entry needs one.
+    return readLogWrite(new WireReader(new Uint8Array(payload.buffer, payload.byteOffset, payload.length)));
   } catch (cause) {
     throw new GraftError('MALFORMED_MESSAGE', 'malformed log record: it is no protobuf', { cause });
   }
