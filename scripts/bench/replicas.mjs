@@ -97,7 +97,8 @@ async function withSystems({ library, tiny }, measure) {
 
 async function measureRound(trio, { system, tiny }) {
   const load = (outstanding) => trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : 2_000, most: UNLIMITED });
-  // The first load is not counted: code is compiled meanwhile.
+  // The first loads are not counted: code is compiled meanwhile.
+  await load(256);
   await load(16);
   const run = {};
   for (const outstanding of Object.keys(AIMS)) run[outstanding] = await load(Number(outstanding));
