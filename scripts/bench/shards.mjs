@@ -1,17 +1,18 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'nats';
 import { NatsServer } from '../demo/nats-server.mjs';
 import { ensureNatsServer } from '../ensure-nats-server.mjs';
 import { measureIdle } from './idle.mjs';
 import { countMessages } from './pool/count-messages.mjs';
 import { ShardCluster } from './pool/shard-cluster.mjs';
-import { percentile } from './statistics.mjs';
+import { median, percentile } from './statistics.mjs';
 
 /** Measures one pool with more and more shards, beside one cluster of nodes for each of 1,000 elections. */
 export const shards = {
   name: 'shards',
   about: '3 members that share 3 to 100,000 shards, beside 1,000 clusters of nodes: messages, CPU, memory, failover',
   async run({ library, tiny, progress }) {
-    const [sizes, restMs, deaths] = tiny ? [[3, 10], 300, 1] : [[3, 1_000, 10_000, 30_000, 100_000], 10_000, 5];
+    const [sizes, restMs] = tiny ? [[3, 10], 300] : [[3, 1_000, 10_000, 30_000, 100_000], 10_000];
     const groups = tiny ? 1 : 1_000;
     progress(`${groups} clusters of nodes`);
     const nodes = await measureIdle({ library, groups, ms: restMs });
@@ -21,6 +22,7 @@ export const shards = {
     let one;
     for (const size of sizes) {
       progress(`${size} shards`);
+      const deaths = tiny || size > 10_000 ? 1 : 9;
       try {
         const measured = await measureShards({ library, size, restMs, deaths, progress });
         one ??= measured;
@@ -46,13 +48,16 @@ async function measureShards({ library, size, restMs, deaths, progress }) {
     const counts = countMessages(observer);
     const [usage, messages] = await Promise.all([cluster.measure(restMs), counts.perSecond(restMs)]);
     counts.stop();
-    const deathsMs = [];
+    const crashes = [];
     for (let death = 0; death < deaths; death++) {
       progress(`${size} shards, death ${death + 1} of ${deaths}`);
       await cluster.untilEven();
-      deathsMs.push(await cluster.crash());
+      // The kills are spread evenly over the time between two frames.
+      await sleep(200 + (100 * death) / deaths);
+      crashes.push(await cluster.crash());
     }
-    return { ...usage, messages: messages.all, deathsMs };
+    const deathCpuMs = median(crashes.map(({ cpuMs }) => cpuMs));
+    return { ...usage, messages: messages.all, deathsMs: crashes.map(({ times }) => times), deathCpuMs };
   } finally {
     await cluster.stop();
     await observer.close();
@@ -105,5 +110,7 @@ function rowsOf({ size, measured, one, nodes, groups }) {
       samples: measured.deathsMs.length,
       ...beside(({ deathsMs }) => shareMs(deathsMs, 1), 1.5),
     },
+    { figure: `${name}: kill -9, CPU of the others in the first second`, value: measured.deathCpuMs, unit: 'ms' },
+    { figure: `${name}: kill -9, most elections that followed`, value: most(measured.deathsMs, 'length'), unit: '' },
   ];
 }

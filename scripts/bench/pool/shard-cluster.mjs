@@ -22,7 +22,6 @@ export class ShardCluster {
     const cluster = new ShardCluster({ library, natsUrl, shards });
     await Promise.all(VOTERS.map((id) => cluster.#start('voter', id)));
     await Promise.all(MEMBERS.map((id) => cluster.#start('shard-member', id)));
-    await cluster.#untilAllLed(MEMBERS);
     return cluster;
   }
 
@@ -46,23 +45,31 @@ export class ShardCluster {
 
   /** Returns what each process uses: `{ members, voters }`, each with `cpuSecondsPerMinute` and `rssMb`. */
   async measure(measureMs) {
-    const measureAll = (ids) => Promise.all(ids.map((id) => this.#ask(id, { measureMs }, ({ measured }) => measured)));
-    const [members, voters] = await Promise.all([measureAll(MEMBERS), measureAll(VOTERS)]);
+    const [members, voters] = await Promise.all([MEMBERS, VOTERS].map((ids) => this.#measure(ids, measureMs)));
     return { members, voters };
+  }
+
+  #measure(ids, measureMs) {
+    return Promise.all(ids.map((id) => this.#ask(id, { measureMs }, ({ measured }) => measured)));
   }
 
   /**
    * Kills a member that leads its share, and starts it again.
-   * @returns for each of its shards, the milliseconds until another member leads it.
+   * @returns `times`: for each shard that was won, the milliseconds until then. `cpuMs`: the processor time that the other
+   *   five processes took in the first second.
    */
   async crash() {
     const [victim, ...others] = MEMBERS.toSorted((one, other) => this.led[other] - this.led[one]);
     const begunMs = nowMs();
     this.#processes.kill(victim);
+    const usage = await this.#measure([...others, ...VOTERS], 1_000);
     await this.#untilAllLed(others);
     const won = await Promise.all(others.map((id) => this.#ask(id, { wonSinceMs: begunMs }, (message) => message.won)));
     await this.#start('shard-member', victim);
-    return won.flatMap((message) => message.won.map((atMs) => atMs - begunMs));
+    return {
+      times: won.flatMap((message) => message.won.map((atMs) => atMs - begunMs)),
+      cpuMs: (sum(usage.map(({ cpuSecondsPerMinute }) => cpuSecondsPerMinute)) * 1_000) / 60,
+    };
   }
 
   async #untilAllLed(ids) {
