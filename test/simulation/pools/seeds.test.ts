@@ -67,6 +67,10 @@ test('nobody is deposed who was not elected: seed 1931, where a closing member w
   expect(await runPoolWorld(1_931, { keep: [1, 2], untilStep: 700 })).toMatchObject({ verdict: 'passed' });
 });
 
+test('a floor on the disk stands for a vote: seed 38017, where an election was forgotten while writes failed', async () => {
+  expect(await runPoolWorld(38_017, { keep: [4] })).toMatchObject({ verdict: 'passed' });
+});
+
 test('delays alone never end a lease: seed 14943, where a promise of 150 ms met delays of 60 ms', async () => {
   expect(await runPoolWorld(14_943)).toMatchObject({ verdict: 'passed' });
 });

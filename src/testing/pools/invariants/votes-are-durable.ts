@@ -44,7 +44,10 @@ export class VotesAreDurable implements PoolInvariant {
     for (const { election, kind } of stances) {
       const term = asked.get(election);
       if (kind !== 'standsBy' || term === undefined) continue;
-      const vote = this.#disks.get(voter)?.vote(parsePoolName(plan.pool), election);
+      const [disk, pool] = [this.#disks.get(voter), parsePoolName(plan.pool)];
+      const vote = disk?.vote(pool, election);
+      // The election may have been forgotten while the answer waited. The floor then keeps the term used up (rule P2).
+      if (disk !== undefined && vote === undefined && disk.floor(pool) >= term) continue;
       // A newer vote may have replaced this one.
       if (vote !== undefined && (vote.term > term || (vote.term === term && vote.session === session))) continue;
       return `${voter} gives its vote in term ${term} of ${election} at ${instant(nowMs)}, and its disk does not hold it`;
