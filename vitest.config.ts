@@ -56,6 +56,8 @@ export default defineConfig({
           sequence: { groupOrder: 0 },
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
+          // With all their seeds, some take minutes on a busy machine.
+          testTimeout: 300_000,
           isolate: false,
         },
       },
