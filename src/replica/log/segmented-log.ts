@@ -267,14 +267,14 @@ export class SegmentedLog implements StoredLog {
     const { segment, at: position } = first.place;
     try {
       const bytes = await this.#start.fs.readAt(segment, { position, length: endOf(last) - position });
-      const found = ranges.map((range) => {
+      const [oldest = [], ...later] = ranges.map((range) => {
         const { at, seed } = range.place;
         const batch = readBatch(bytes, { at: at - position, seed });
         if (batch === undefined) throw damaged(segment, { at, expected: 'the write that was there', found: 'another' });
         return entriesIn(decodeWrite(batch.payload).records, range);
       });
       // `flatMap` would copy the entries one by one.
-      return new Array<LogEntry>().concat(...found);
+      return oldest.concat(...later);
     } catch (error) {
       if (errnoOf(error) === 'ENOENT' && last.last <= this.#droppedUpTo) return undefined;
       throw logFailure('LOG_READ_FAILED', `log segment ${segment} could not be read`, error);
