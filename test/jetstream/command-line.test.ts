@@ -35,11 +35,14 @@ test('graft run works on one copy; status names it, step-down makes the other on
   await vi.waitUntil(() => LEADS.test(one.stderr + two.stderr), 30_000);
   const [from, to] = LEADS.test(one.stderr) ? ['one', 'two'] : ['two', 'one'];
   const ask = (...words: readonly string[]) => [...words, '--pool', 'orders', ...address];
-  expect(await graftHere(ask('status'))).toMatchObject({
-    code: 0,
-    stderr: '',
-    stdout: expect.stringMatching(`^orders: 2 members, 1 election\n[^]*nightly +${from} +\\d+`),
-  });
+  // The first copy may lead before the second one has joined.
+  await vi.waitFor(async () => {
+    expect(await graftHere(ask('status'))).toMatchObject({
+      code: 0,
+      stderr: '',
+      stdout: expect.stringMatching(`^orders: 2 members, 1 election\n[^]*nightly +${from} +\\d+`),
+    });
+  }, 30_000);
   await using watch = await GraftProcess.start(ask('watch'));
   await watch.says(new RegExp(`${from} leads nightly`));
   expect(await graftHere(ask('step-down', '--member', from))).toMatchObject({

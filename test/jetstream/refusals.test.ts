@@ -53,7 +53,9 @@ describe('with the permissions in docs/jetstream.md', () => {
       '--password',
       'x',
     ];
-    expect(await graftHere(['status', ...asks])).toMatchObject({ code: 0, stderr: '' });
+    await vi.waitFor(async () => {
+      expect(await graftHere(['status', ...asks])).toMatchObject({ code: 0, stderr: '' });
+    }, 30_000);
     expect(await graftHere(['step-down', '--election', 'nightly', ...asks])).toMatchObject({ code: 0, stderr: '' });
     expect(leaders()).not.toContain(first);
     expect(errors).toEqual([]);

@@ -58,7 +58,10 @@ test('three members elect with one permission for their service, and hand over w
   const leaders = () => pools.filter((pool) => pool.isLeader('nightly'));
   await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);
   const asks = ['--pool', 'orders', '--server', server.url, '--user', 'orders', '--password', 'x'];
-  expect(await graftHere(['status', ...asks])).toMatchObject({ code: 0, stderr: '' });
+  // Two voters are enough to elect. The third one may not vote yet.
+  await vi.waitFor(async () => {
+    expect(await graftHere(['status', ...asks])).toMatchObject({ code: 0, stderr: '' });
+  }, LIMIT);
   const [first] = leaders();
   const refused = await graftHere(['step-down', '--member', first?.member ?? '', ...asks]);
   expect(refused).toMatchObject({
