@@ -173,10 +173,12 @@ describe('graft run --pool', () => {
     const other = copies.find((each) => each !== first);
     expect(first?.stdout).toMatch(/^\d+ orders nightly\n$/);
     expect(leading()).toHaveLength(1);
-    expect(await graftHere(['status', '--pool', 'orders', '--server', server.url])).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/^nightly +\S+ +\d+ +\d+ ms +[23] of 3$/m),
-    });
+    await vi.waitFor(async () => {
+      expect(await graftHere(['status', '--pool', 'orders', '--server', server.url])).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/^nightly +\S+ +\d+ +\d+ ms +[23] of 3$/m),
+      });
+    }, 30_000);
     const pid = Number(/pid (\d+)/.exec(first?.stderr ?? '')?.[1]);
     first?.signal('SIGKILL');
     await other?.says(LEADS);
