@@ -90,7 +90,7 @@ class Screen {
     const { terminal } = this.#call;
     const at = new Date(status.atMs).toISOString();
     for (const change of changesBetween(this.#before, status)) {
-      const line = `${clockTime(status.atMs)}  ${changeText(change, terminal)}`;
+      const line = `${clockTime(status.atMs)}  ${changeText(change, status, terminal)}`;
       if (terminal.json) terminal.value({ at, change, status });
       else if (!terminal.isLive) terminal.line(line);
       this.#recent.push(line);

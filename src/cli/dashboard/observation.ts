@@ -38,7 +38,7 @@ export class Observation {
     if (this.#obstacle !== undefined) this.#note({ atMs, kind: 'appeared', text: 'the cluster can be asked again' });
     this.#obstacle = undefined;
     for (const change of changesBetween(this.#status, status)) {
-      this.#note({ atMs, kind: change.kind, text: changeText(change, PLAIN) });
+      this.#note({ atMs, kind: change.kind, text: changeText(change, status, PLAIN) });
     }
     this.#history.take({ kind: kindOf(status), leader: leader ?? null, term }, atMs);
     const isOther = this.#status?.leader !== leader || this.#status?.term !== term;
