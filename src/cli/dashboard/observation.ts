@@ -112,5 +112,6 @@ function viewOf(node: NodeReport): NodeView {
     work: work ?? null,
     leaseLeftMs: Number.isFinite(leaseLeftMs) ? leaseLeftMs : null,
     heir: heir ?? null,
+    replica: node.replica ?? null,
   };
 }

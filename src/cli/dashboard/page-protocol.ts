@@ -21,6 +21,8 @@ export interface NodeView {
   readonly version: string;
   readonly uptimeMs: number;
   readonly roundTripMs: number;
+  /** The state of its log; null if it is no replica. */
+  readonly replica: { readonly counts: boolean; readonly commitIndex: number; readonly appliedIndex: number } | null;
 }
 
 /** A period with one leader, without a leader, or in which nobody could be asked. */

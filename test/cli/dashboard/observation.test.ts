@@ -174,3 +174,10 @@ describe('the limit of a round is', () => {
     expect(limit.ms).toBe(300);
   });
 });
+
+test('a snapshot has the state of the log of a replica; twin: null for any other node', () => {
+  const observation = new Observation(0);
+  const replica = { counts: true, lastIndex: 9, commitIndex: 8, appliedIndex: 7 };
+  observation.take(statusOf(1_000, leading('a', 1, { replica }), following('b', 'a', 1)));
+  expect(observation.snapshot(1_000, 5).nodes.map((node) => node.replica)).toEqual([replica, null]);
+});

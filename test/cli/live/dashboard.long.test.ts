@@ -357,3 +357,28 @@ test('over HTTP it shows a cluster in the same way as over NATS', async () => {
   expect(await leaderShown(visit.page)).toBe('solo');
   await expectSound(visit);
 });
+
+test('replicas have three more columns, which fit every screen; twin: a plain election has none of them', async () => {
+  const own = (id: string) => ['--voters', 'a,b', '--id', id, '--dir', join(folder, `kv-${id}`), '--serve', '0'];
+  const flags = ['--cluster', 'flags', '--server', server.url];
+  const startReplica = (id: string) => GraftProcess.start(['kv', ...flags, ...own(id), ...STEADY]);
+  await using _a = await startReplica('a');
+  await using web = await startDashboardOf(...flags, '--allow-step-down');
+  await using visit = await browser.visit(urlOf(web));
+  const { page } = visit;
+  const headings = (of: Page) => of.getByRole('columnheader', { name: /Counts|Committed|Applied/ }).count();
+  await shows(page, '[data-label="Counts"]', /^no$/);
+  await expectSound(visit);
+  await using _b = await startReplica('b');
+  await shows(page, '[data-label="Counts"]', /^yes$/);
+  for (const column of ['Committed', 'Applied']) await shows(page, `[data-label="${column}"]`, /^[1-9]\d*$/);
+  expect(await headings(page)).toBe(3);
+  for (const width of [1_280, 1_000, 660, 320]) {
+    await page.setViewportSize({ width, height: 900 });
+    await vi.waitFor(() => expectSound(visit), LIMIT);
+  }
+
+  await using plain = await browser.visit(urlOf(dashboard));
+  await leaderShown(plain.page);
+  expect(await headings(plain.page)).toBe(0);
+});

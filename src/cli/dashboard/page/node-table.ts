@@ -1,11 +1,13 @@
 import { brief, elapsed } from '../../text/time-text.js';
-import type { Snapshot } from '../page-protocol.js';
+import type { NodeView, Snapshot } from '../page-protocol.js';
 import { byId, html, setText } from './elements.js';
 import { KeyedRows } from './keyed-rows.js';
 import { type ClusterMember, membersOf } from './members.js';
 import { linkText, roleText, workText } from './words.js';
 
-const COLUMNS = ['Node', 'Role', 'Term', 'Lease left', 'Round trip', 'Up', 'Version'] as const;
+/** The style hides these unless the table has a replica. */
+const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied'] as const;
+const COLUMNS = ['Node', 'Role', 'Term', 'Lease left', 'Round trip', 'Up', 'Version', ...REPLICA_COLUMNS] as const;
 type Column = (typeof COLUMNS)[number];
 
 /** The choice of the reader: the node that should lead next, or `undefined` to let the leader choose. */
@@ -28,6 +30,8 @@ export class NodeTable {
   }
 
   show(snapshot: Snapshot, canStepDown: boolean): void {
+    const hasReplicas = snapshot.nodes.some(({ replica }) => replica !== null);
+    byId('nodes').classList.toggle('with-replicas', hasReplicas);
     const members = membersOf(snapshot);
     const rows = this.#rows.show(
       members.map(({ key }) => key),
@@ -39,8 +43,13 @@ export class NodeTable {
 }
 
 function headings(): readonly Element[] {
-  const heading = (child: Element | string) => html('th', { role: 'columnheader', scope: 'col' }, child);
+  const heading = (child: Element | string) =>
+    html('th', { role: 'columnheader', scope: 'col', class: classOf(child) }, child);
   return [...COLUMNS.map(heading), heading(html('span', { class: 'unseen' }, 'Hand over'))];
+}
+
+function classOf(heading: Element | string): string {
+  return REPLICA_COLUMNS.some((column) => column === heading) ? 'of-replica' : '';
 }
 
 class NodeRow {
@@ -54,7 +63,7 @@ class NodeRow {
       COLUMNS.map((column) => {
         const isName = column === 'Node';
         const role = isName ? 'rowheader' : 'cell';
-        return [column, html(isName ? 'th' : 'td', { role, 'data-label': column })];
+        return [column, html(isName ? 'th' : 'td', { role, 'data-label': column, class: classOf(column) })];
       }),
     );
     this.#button.addEventListener('click', () => onHandOver(this.#heir));
@@ -72,7 +81,15 @@ class NodeRow {
     this.#set('Round trip', node === undefined ? '' : brief(node.roundTripMs));
     this.#set('Up', node === undefined ? '' : elapsed(node.uptimeMs));
     this.#set('Version', node?.version ?? '');
+    this.#showReplica(node?.replica ?? null);
     this.#offer(member, isAskable);
+  }
+
+  #showReplica(replica: NodeView['replica']): void {
+    this.element.classList.toggle('not-counting', replica?.counts === false);
+    this.#set('Counts', replica === null ? '' : replica.counts ? 'yes' : 'no');
+    this.#set('Committed', String(replica?.commitIndex ?? ''));
+    this.#set('Applied', String(replica?.appliedIndex ?? ''));
   }
 
   #set(column: Column, text: string): void {
