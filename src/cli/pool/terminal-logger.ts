@@ -1,10 +1,12 @@
 import type { LoggerLike } from '../../node/events/logger.js';
 import type { Terminal } from '../output/terminal.js';
+import { withBlockAdvice } from '../text/block-advice.js';
 import { clockTime } from '../text/time-text.js';
 
 /** Writes the log of a voter to the standard error: a line for each entry, or an object with `--json`. */
 export function terminalLogger(terminal: Terminal): LoggerLike {
-  const writer = (level: string) => (text: unknown, fields: unknown) => {
+  const writer = (level: string) => (said: unknown, fields: unknown) => {
+    const text = withBlockAdvice(String(said));
     const nowMs = Date.now();
     if (!terminal.json) {
       terminal.note(`${clockTime(nowMs)}  ${text}`);

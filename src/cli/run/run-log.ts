@@ -1,4 +1,5 @@
 import type { Terminal } from '../output/terminal.js';
+import { withBlockAdvice } from '../text/block-advice.js';
 import { clockTime } from '../text/time-text.js';
 
 /**
@@ -32,7 +33,8 @@ export class RunLog {
     return shard === undefined ? this : new RunLog(this.#terminal, this.#id, shard);
   }
 
-  note(entry: RunLogEntry): void {
+  note(given: RunLogEntry): void {
+    const entry = given.what === 'error' ? { ...given, message: withBlockAdvice(given.message) } : given;
     const nowMs = Date.now();
     if (this.#terminal.json) {
       const at = new Date(nowMs).toISOString();

@@ -1,0 +1,14 @@
+/** The advice at the end of `EVENT_LOOP_BLOCKED`. Only the number of reports that were left out may follow it. */
+const ADVICE_FOR_CODE = /(?<=lease lasts \d+ ms: )break long work up.*?(?= \(and \d+ more|$)/;
+
+/**
+ * Replaces the advice of `EVENT_LOOP_BLOCKED`, and returns any other text as it is. The library advises changes to the
+ * code, which the user of a command cannot make.
+ */
+export function withBlockAdvice(text: string): string {
+  return text.replace(ADVICE_FOR_CODE, (advice) => {
+    const ofPool = /raise promiseMs.*/.exec(advice)?.[0].replace('promiseMs', '--promise');
+    const remedy = ofPool ?? 'all nodes longer timings, such as --timings relaxed';
+    return `if it happens often, give this process more processor time, or ${remedy}`;
+  });
+}
