@@ -120,6 +120,22 @@ test('bodies of entries that are still coming leave a heartbeat its place; twin:
   expect(await post(`${b.url}/appendentries`, headers, Buffer.from('{"term":1,"leader_id":"a"}'))).toBe(202);
 });
 
+test('a short request without an answer is given up as soon as one of the election; twin: a long one gets more time', async () => {
+  await using cluster = await HttpCluster.of(['a', 'b', 'c']);
+  const posted: unknown[] = [];
+  const neverAnswer: RequestListener = ({ method, headers }) => method === 'POST' && posted.push(headers['graft-to']);
+  using _b = await standIn(await cluster.vacate('b'), neverAnswer);
+  using _c = await standIn(await cluster.vacate('c'), neverAnswer);
+  const a = withChannel(await cluster.join('a', { ...patient, requestTimeoutMs: 10 }));
+  a.channel.send(C, new Uint8Array(20_000));
+  await until(() => posted.includes('c'));
+  await until(() => {
+    a.channel.send(B, Uint8Array.of(1));
+    return posted.filter((to) => to === 'b').length > 1;
+  });
+  expect(a.driver.counts.replicas?.['c']?.failed).toBe(0);
+});
+
 test('a gateway that refuses entries is reported once', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   using _b = await standIn(await cluster.vacate('b'), ({ method }, response) => {

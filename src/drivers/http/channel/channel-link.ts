@@ -11,10 +11,14 @@ import { ChannelQueue } from './channel-queue.js';
 const REST_MS = 20;
 /** The milliseconds for which messages may still leave when the link closes. */
 const CLOSING_MS = 1_000;
+/** The most bytes of a short request. It takes hardly longer than a heartbeat, since a peer answers before it writes. */
+const SHORT_BYTES = 16_384;
 
 export interface ChannelLinkStart extends Pick<PeerLinkStart, 'id' | 'base' | 'pool' | 'headers' | 'report'> {
   /** The milliseconds after which a request is given up. */
   readonly limitMs: number;
+  /** The same for a short request. Otherwise a connection that died in silence would hold up the log for seconds. */
+  readonly shortLimitMs: number;
 }
 
 /** The traffic from a replica to one peer. */
@@ -73,7 +77,8 @@ export class ChannelLink {
 
   /** Tells whether the peer has taken the messages. Never rejects. The link of the election reports an outage. */
   async #post(body: Buffer): Promise<boolean> {
-    const { pool, base, limitMs } = this.#start;
+    const { pool, base } = this.#start;
+    const limitMs = body.length <= SHORT_BYTES ? this.#start.shortLimitMs : this.#start.limitMs;
     const headers = { ...this.#start.headers(), 'content-type': 'application/octet-stream' };
     const request = { method: 'POST', path: base.pathname + CHANNEL_PATH, headers, body } as const;
     const reply = await exchange(pool, request, limitMs).catch(() => undefined);

@@ -19,7 +19,7 @@ export const CONNECTIONS = 2;
  * up. Until then, messages go on the second connection. If that one is held up too, nothing more is sent until one of
  * the two requests ends: both messages are with the peer's machine already, and more would make a slow peer slower.
  */
-const LIMITS_UNTIL_GIVEN_UP = 12;
+export const LIMITS_UNTIL_GIVEN_UP = 12;
 
 /** A message may wait for its turn for this many times `requestTimeoutMs`. */
 const LIMITS_UNTIL_STALE = 2;

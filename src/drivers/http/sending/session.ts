@@ -12,7 +12,7 @@ import { CLUSTER_HEADER, FROM_HEADER, TO_HEADER } from '../headers.js';
 import type { HttpSettings } from '../options.js';
 import type { UndiciLike } from './client-like.js';
 import { encodeForPost } from './encoded-message.js';
-import { CONNECTIONS, type PeerCounts, PeerLink } from './peer-link.js';
+import { CONNECTIONS, LIMITS_UNTIL_GIVEN_UP, type PeerCounts, PeerLink } from './peer-link.js';
 
 /** Milliseconds between two looks at idle connections. Every server keeps an idle connection open for longer. */
 const LOOK_INTERVAL_MS = 1_000;
@@ -88,7 +88,8 @@ export class HttpSession {
     const address = peers.get(to);
     if (address === undefined) return undefined;
     const limitMs = Math.min(LONGEST_TIMER_MS, connectTimeoutMs + bodyTimeoutMs);
-    const link = new ChannelLink({ ...this.#wayTo(to, address, 1), limitMs });
+    const shortLimitMs = Math.min(limitMs, this.#start.requestTimeoutMs * LIMITS_UNTIL_GIVEN_UP);
+    const link = new ChannelLink({ ...this.#wayTo(to, address, 1), limitMs, shortLimitMs });
     this.#channelLinks.set(to, link);
     return link;
   }
