@@ -96,6 +96,8 @@ export class KvServer implements AsyncDisposable {
     // An answer has no socket while an earlier one on its connection is still open.
     if (response.socket === null) throw new KvRefusal('BUSY', 'a connection takes one request at a time');
     const asked = await readKvRequest(request, this.#limits.bodyTimeoutMs);
+    // Discards a body that is not needed. Unread, it would hide that the reader of a stream has hung up.
+    request.resume();
     if (this.#routes === undefined) throw new KvRefusal('NODE_CLOSED', 'this node starts or closes: ask another one');
     await this.#routes.answer(asked, response, over.signal);
   }
@@ -106,6 +108,8 @@ function refuse(request: IncomingMessage, response: ServerResponse, { code, mess
     response.destroy();
     return;
   }
+  // Node.js discards the body only once the answer has left, and this one may wait behind a stream.
+  if (response.socket === null) request.resume();
   // A stranger keeps no connection, and the rest of a body is not awaited.
   const hasBodyLeft = request.method === 'PUT' && !request.complete;
   if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;

@@ -189,6 +189,18 @@ describe('a stream', () => {
     expect(lines.slice(-2)).toMatchObject([{ kind: 'current' }, { error: 'NO_LEADER' }]);
   });
 
+  test.each([
+    ['its own request', ''],
+    ['a request behind it', '\r\nPUT /kv/k HTTP/1.1\r\nhost: localhost\r\n'],
+  ])('ends when its reader hangs up after a long body of %s', async (_, next) => {
+    const { port, machine } = await serve();
+    const socket = connect(port, '127.0.0.1');
+    socket.write(`GET /changes HTTP/1.1\r\nhost: localhost\r\n${next}content-length: ${8 * LONGEST}\r\n\r\n`);
+    // A server that leaves the body unread resets the connection after 15 s, which rejects here.
+    expect(await text(socket.end(Buffer.alloc(8 * LONGEST)))).toMatch(/^HTTP\/1.1 200 /);
+    await until(() => machine.listeners.size === 0);
+  });
+
   test('is refused beyond the bound; twin: a reader that has gone makes room', async () => {
     const { ask, open, machine } = await serve({ mostStreams: 1 });
     const first = await open('GET /changes');
