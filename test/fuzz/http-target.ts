@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
 import { HttpRpcDriver } from '../../src/drivers/http/index.js';
 import { encodeJson } from '../../src/drivers/http/json-body.js';
 import { REJECTION_STATUS } from '../../src/drivers/http/receiving/rejections.js';
@@ -10,6 +8,7 @@ import { parseClusterName, parseNodeId } from '../../src/protocol/names.js';
 import { MESSAGES } from './corpus.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { mutateJson } from './mutate-json.js';
+import { chunked, exchange, freePort, statusesIn } from './raw-http.js';
 import type { Source } from './source.js';
 import type { OpenTarget, Target } from './target.js';
 
@@ -43,8 +42,6 @@ const HEADERS: readonly (readonly [string, readonly string[]])[] = [
   ['transfer-encoding', ['chunked', 'gzip, chunked', 'identity', 'chunked, chunked']],
   ['cookie', ['x=1', 'y'.repeat(7_000)]],
 ];
-/** For the server to end a connection whose other side has said all that it will. */
-const ANSWER_LIMIT_MS = 30_000;
 
 /** Whatever arrives at the address of a node, it is answered, counted, and the next honest request is served. */
 export const httpTarget: Target = {
@@ -104,7 +101,7 @@ class OpenHttp implements OpenTarget {
     const said =
       'POST /cluster/timeoutnow HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/json\r\nconnection: close\r\n';
     const body = '{"term":7,"leader_id":"a"}';
-    const heard = await this.#exchange([`${said}content-length: ${body.length}\r\n\r\n${body}`]);
+    const heard = await exchange(this.#port, [`${said}content-length: ${body.length}\r\n\r\n${body}`]);
     if (!heard.startsWith('HTTP/1.1 202 ') || this.#received.length !== 1) {
       throw new Error(`an honest request is answered with ${JSON.stringify(heard.slice(0, 200))}`);
     }
@@ -129,29 +126,7 @@ class OpenHttp implements OpenTarget {
 
   #talk(said: Uint8Array, source: Source): Promise<string> {
     const cutAt = source.below(said.length + 1);
-    return this.#exchange(source.chance(0.3) ? [said.subarray(0, cutAt), said.subarray(cutAt)] : [said]);
-  }
-
-  /** Says it all, hangs up its own side, and hears the other to its end. */
-  async #exchange(parts: readonly (Uint8Array | string)[]): Promise<string> {
-    const socket = connect({ port: this.#port, host: '127.0.0.1', noDelay: true, allowHalfOpen: true });
-    let heard = '';
-    socket.setEncoding('latin1').on('data', (chunk: string) => {
-      heard += chunk;
-    });
-    // A server that has heard enough resets the connection.
-    socket.on('error', () => undefined);
-    const limit = setTimeout(() => socket.destroy(new Error('no end')), ANSWER_LIMIT_MS);
-    const closed = new Promise<boolean>((resolve) => socket.once('close', resolve));
-    for (const part of parts) {
-      if (!socket.write(part)) await Promise.race([once(socket, 'drain').catch(() => undefined), closed]);
-    }
-    socket.end();
-    await closed;
-    clearTimeout(limit);
-    if (socket.errored?.message === 'no end')
-      throw new Error(`a connection is open ${ANSWER_LIMIT_MS} ms after its end`);
-    return heard;
+    return exchange(this.#port, source.chance(0.3) ? [said.subarray(0, cutAt), said.subarray(cutAt)] : [said]);
   }
 }
 
@@ -202,31 +177,4 @@ function lengthOf({ length }: Uint8Array, source: Source): string {
     '99999999999999999999',
     '1, 2',
   ]);
-}
-
-function chunked(body: Uint8Array, source: Source): Uint8Array {
-  const parts: Uint8Array[] = [];
-  for (let at = 0; at < body.length; ) {
-    const part = body.subarray(at, at + 1 + source.size(5_000));
-    at += part.length;
-    const size = source.chance(0.97) ? part.length.toString(16) : source.pick(['-1', 'g', 'ffffffffffffffff', '0']);
-    parts.push(Buffer.from(`${size}\r\n`), part, Buffer.from('\r\n'));
-  }
-  return Buffer.concat([...parts, Buffer.from(source.chance(0.95) ? '0\r\n\r\n' : '0\r\nx: y\r\n')]);
-}
-
-function statusesIn(heard: string): readonly number[] {
-  // A body of ours is one line of JSON and holds no status line.
-  return Array.from(heard.matchAll(/HTTP\/1\.1 (\d{3}) /g), ([, status]) => Number(status)).filter(
-    (code) => code >= 200,
-  );
-}
-
-async function freePort(): Promise<number> {
-  const holder = createServer().listen(0, '127.0.0.1');
-  await once(holder, 'listening');
-  const { port } = holder.address() as AddressInfo;
-  holder.close();
-  await once(holder, 'close');
-  return port;
 }

@@ -1,13 +1,23 @@
 import { CANARIES } from './canaries.js';
 import { codecTarget } from './codec-target.js';
 import { httpTarget } from './http-target.js';
+import { kvTarget } from './kv-target.js';
 import { logTarget } from './log-target.js';
 import { poolTarget } from './pool-target.js';
+import { replicaTarget } from './replica-target.js';
 import { subjectsTarget } from './subjects-target.js';
 import type { Target } from './target.js';
 
 /** Everything that takes bytes from strangers. */
-export const TARGETS: readonly Target[] = [codecTarget, logTarget, poolTarget, httpTarget, subjectsTarget];
+export const TARGETS: readonly Target[] = [
+  codecTarget,
+  logTarget,
+  poolTarget,
+  httpTarget,
+  replicaTarget,
+  kvTarget,
+  subjectsTarget,
+];
 
 /** The target, or the canary, called `name`. */
 export function targetNamed(name: string): Target {
