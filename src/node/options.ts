@@ -101,7 +101,7 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
       `rpc is ${describe(rpc)}: give an RpcDriver, for example new NatsRpcDriver({ servers })`,
     );
   }
-  const { clock = steplessClock(rpc.shared?.get(SharedClock).clock ?? systemClock), rng = { next: Math.random } } =
+  const { clock = rpc.shared?.get(SharedClock).clock ?? steplessClock(systemClock), rng = { next: Math.random } } =
     options;
   if (!hasMethods(clock, ['nowMs', 'wallMs', 'setTimer', 'afterPendingInput'])) {
     throw new GraftError('INVALID_OPTION', `clock is ${describe(clock)}: give a Clock, such as a SimulatedClock`);
@@ -109,7 +109,8 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
   if (!hasMethods(rng, ['next'])) {
     throw new GraftError('INVALID_OPTION', `rng is ${describe(rng)}: give an Rng, such as seededRng(1)`);
   }
-  return { ...common, rpc, log: parseLog(options), clock, rng };
+  // The spread comes last. Otherwise V8 gives the settings of each node a hidden class of their own.
+  return { rpc, log: parseLog(options), clock, rng, ...common };
 }
 
 /**

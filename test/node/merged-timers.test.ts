@@ -40,6 +40,23 @@ describe('merged timers', () => {
     expect([rung, native.timers]).toEqual([1000, 2]);
   });
 
+  test.each([
+    { count: 99, wakeUps: 99, latestMs: 0 },
+    { count: 1_100, wakeUps: 11, latestMs: 9 },
+    { count: 5_000, wakeUps: 11, latestMs: 9 },
+  ])('$count timers wake the process $wakeUps times in 99 ms, at most $latestMs ms late', async (expected) => {
+    const { clock, timers } = merged();
+    const rung: { readonly atMs: number; readonly lateMs: number }[] = [];
+    for (let dueMs = 1; dueMs <= expected.count; dueMs++) {
+      const ring = () => rung.push({ atMs: clock.nowMs(), lateMs: clock.nowMs() - dueMs });
+      timers.setTimer(dueMs <= 99 ? dueMs : 1_000, ring);
+    }
+    await clock.advance(200);
+    expect(rung).toHaveLength(99);
+    expect(new Set(rung.map(({ atMs }) => atMs)).size).toBe(expected.wakeUps);
+    expect(Math.max(...rung.map(({ lateMs }) => lateMs))).toBe(expected.latestMs);
+  });
+
   test('leave nothing behind when all are cancelled, so that the process can end', () => {
     const { clock, timers } = merged();
     const set = [30, 10, 20].map((delayMs) => timers.setTimer(delayMs, () => expect.unreachable()));

@@ -27,6 +27,8 @@ export class NatsSession {
   #channel: NatsChannel | undefined;
   /** Undefined until somebody asks. */
   #questions: QuestionListener | undefined;
+  /** The newest heartbeat of this node, until the server has sent it back. */
+  #ownHeartbeat: Uint8Array | undefined;
 
   private constructor({ context, allowStepDown }: NatsSessionStart) {
     this.#context = context;
@@ -104,10 +106,19 @@ export class NatsSession {
     const hear = (message: NatsMessageLike): void => {
       const use = this.#subjects.useOf(message.subject);
       if (use === undefined) return;
-      if ('kind' in use) this.#context.receive(decodeMessage(use.kind, message.data));
-      else this.#hearQuestion(use.inquiry, message);
+      if ('inquiry' in use) this.#hearQuestion(use.inquiry, message);
+      else if (use.kind === 'heartbeat' && this.#isOwnHeartbeat(message.data)) this.#ownHeartbeat = undefined;
+      else this.#context.receive(decodeMessage(use.kind, message.data));
     };
     return this.#subjects.wildcardsFor(this.#context.id).map((subject) => ({ subject, hear }));
+  }
+
+  /**
+   * Recognises the echo of a heartbeat, which is a fifth of all that idle nodes hear. A second process with the same id
+   * has another incarnation, and so other bytes.
+   */
+  #isOwnHeartbeat(payload: Uint8Array): boolean {
+    return this.#ownHeartbeat !== undefined && Buffer.compare(this.#ownHeartbeat, payload) === 0;
   }
 
   #hearQuestion(inquiry: QuestionKind, message: NatsMessageLike): void {
@@ -125,6 +136,8 @@ export class NatsSession {
 
   #publish(subject: string, message: Message, reply: string | undefined): void {
     const what = `a ${message.kind}`;
-    this.#channel?.publish(subject, encodeMessage(message), reply === undefined ? { what } : { what, reply });
+    const payload = encodeMessage(message);
+    if (message.kind === 'heartbeat') this.#ownHeartbeat = payload;
+    this.#channel?.publish(subject, payload, reply === undefined ? { what } : { what, reply });
   }
 }

@@ -59,19 +59,23 @@ export interface SteplessClock extends Clock {
 }
 
 /**
- * Makes the clock of one node out of `machine`. Steps that were made by setting the wall clock are taken out of its
+ * Makes the clock of nodes out of `machine`. Steps that were made by setting the wall clock are taken out of its
  * wall time, as far as the machine can tell them from sleep.
  */
 export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   const wallTime = new SteplessWallTime(machine);
   let nowMs = machine.nowMs();
+  // A spread of `machine` would give each clock a hidden class of its own in V8. With a thousand nodes, every reading of
+  // the time would then miss the caches for properties, and push everything else out of them.
   return {
-    ...machine,
     nowMs() {
       nowMs = machine.nowMs();
       return nowMs;
     },
     wallMs: () => wallTime.readMs(nowMs),
+    setTimer: machine.setTimer,
+    afterPendingInput: machine.afterPendingInput,
     wallTime,
+    ...(machine.watchDelay && { watchDelay: machine.watchDelay }),
   };
 }

@@ -4,18 +4,24 @@ import { EventQueue, type QueuedEvent } from './event-queue.js';
 /** The timers of the event loop itself. */
 export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
 
+/** The least time between two wake-ups grows by one millisecond with each so many timers. */
+const TIMERS_PER_MS = 100;
+const LONGEST_REST_MS = 10;
+
 /**
  * Serves any number of timers with one timer of the event loop, and runs everything that waits for pending input in one
  * turn of it.
  *
- * In a process with a thousand nodes, some heartbeats are due in each millisecond. Those that are sent in one turn leave
- * in one packet.
+ * In a process with a thousand nodes, some heartbeats are due in each millisecond. Waking up costs more than a heartbeat
+ * does, here and in each process that gets the packet. So with many timers it rests between two wake-ups, and the
+ * heartbeats of that time leave in one packet. No lease depends on a punctual timer (rule 8, lease).
  */
 export class MergedTimers {
   readonly #native: NativeTimers;
   readonly #queue = new EventQueue();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
+  #restEndsAtMs = Number.NEGATIVE_INFINITY;
   #calls: PendingCall[] = [];
 
   constructor(native: NativeTimers) {
@@ -52,15 +58,17 @@ export class MergedTimers {
     this.#timerAtMs = next?.atMs ?? Number.POSITIVE_INFINITY;
     if (next === undefined) return;
     // Event loops count whole milliseconds, and would wake up too early for a fraction.
-    const delayMs = Math.max(0, Math.ceil(next.atMs - this.#native.nowMs()));
+    const delayMs = Math.max(0, Math.ceil(Math.max(next.atMs, this.#restEndsAtMs) - this.#native.nowMs()));
     this.#timer = this.#native.setTimer(delayMs, this.#onTimer);
   }
 
   readonly #onTimer = (): void => {
     this.#timer = undefined;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
+    const nowMs = this.#native.nowMs();
+    this.#restEndsAtMs = nowMs + Math.min(LONGEST_REST_MS, Math.floor(this.#queue.size / TIMERS_PER_MS));
     try {
-      this.#queue.runUntil(this.#native.nowMs());
+      this.#queue.runUntil(nowMs);
     } finally {
       // One callback that throws must not cost the others their timers.
       this.#arm();

@@ -1,10 +1,11 @@
 /** One connection for all nodes of a process. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/drivers/nats/index.js';
+import { encodeMessage } from '../../../src/drivers/wire/codec.js';
 import { parseNodeId } from '../../../src/protocol/names.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { CLIENTS } from './clients.js';
-import { heartbeat, recorder } from './recorder.js';
+import { grant, heartbeat, recorder } from './recorder.js';
 
 const LIMIT = { timeout: 30_000 };
 const GROUPS = 20;
@@ -41,11 +42,22 @@ describe.each(CLIENTS)('a link over a connection of $name', ({ connect }) => {
   test('is followed once for all nodes, and carries to each what is for its group', async () => {
     const { nodes, connection, calls } = await groups((connection) => new NatsLink(connection));
     expect(calls).toEqual({ subscriptions: 2 * GROUPS, followers: 1 });
-    for (const [group, { driver }] of nodes.entries()) driver.broadcast(heartbeat(group + 1));
+    for (const group of nodes.keys())
+      connection.publish(`graft.group-${group}.heartbeat`, encodeMessage(heartbeat(group + 1)));
     await vi.waitFor(() => expect(nodes.every(({ node }) => node.received.length > 0)).toBe(true), LIMIT);
     expect(nodes.map(({ node }) => node.received)).toEqual(nodes.map((_, group) => [heartbeat(group + 1)]));
     await Promise.all(nodes.map(({ driver }) => driver.close()));
     expect(connection.isClosed()).toBe(false);
+  });
+
+  test('spares a node the echo of its heartbeat, but not that of another process with its id (rule 4)', async () => {
+    const { nodes, connection } = await groups((connection) => new NatsLink(connection));
+    const twin = { ...heartbeat(1), incarnation: 12 };
+    connection.publish('graft.group-0.heartbeat', encodeMessage(twin));
+    nodes[0]?.driver.broadcast(heartbeat(1));
+    await connection.flush();
+    expect(nodes[0]?.node.received).toEqual([twin]);
+    await Promise.all(nodes.map(({ driver }) => driver.close()));
   });
 
   test('twin: a connection that is handed over is followed by each node, with six subscriptions each', async () => {
@@ -78,7 +90,7 @@ describe('a link that opens its connection itself', () => {
       }),
     ]);
     await Promise.all([second.close(), channel.close()]);
-    first.broadcast(heartbeat(1));
+    first.send(node.id, grant);
     await vi.waitFor(() => expect(node.received).toHaveLength(1), LIMIT);
     expect(dials).toBe(1);
     await first.close();

@@ -99,9 +99,9 @@ export class NatsChannel {
   }
 
   /** Publishes `payload`, or reports that this failed. */
-  publish(subject: string, payload: Uint8Array, { what, ...options }: Publication): void {
+  publish(subject: string, payload: Uint8Array, { what, reply = '', headers }: Publication): void {
     try {
-      this.#send(subject, payload, options);
+      this.#send(subject, payload, headers === undefined ? { reply } : { reply, headers });
       this.#lastSendError = undefined;
     } catch (cause) {
       // Reported once. A draining connection refuses every heartbeat, ten times a second.
