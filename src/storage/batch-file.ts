@@ -9,6 +9,7 @@ import {
 import type { LogFileHandle, LogFileSystem } from './files/log-file-system.js';
 import { OverwrittenFile } from './files/overwritten-file.js';
 import { replaceFile } from './files/replace-file.js';
+import { ReusedMemory } from './reused-memory.js';
 
 /** The arguments of {@link BatchFile.create}. */
 export interface NewBatchFile {
@@ -22,6 +23,8 @@ export interface NewBatchFile {
   readonly payload: Uint8Array;
   /** The least room for further batches, in bytes. */
   readonly roomBytes: number;
+  /** The memory in which writes are put together. Files that follow each other may share it. Default: its own. */
+  readonly memory?: ReusedMemory;
 }
 
 /** An open file of batches (see `batches.ts`), and the place of the next batch in it. Writes must not overlap. */
@@ -29,10 +32,12 @@ export class BatchFile {
   readonly #file: OverwrittenFile;
   readonly #fileBlocks: number;
   readonly #seed: number;
+  readonly #memory: ReusedMemory;
   #number = 1;
   #nextBlock: number;
 
-  private constructor(file: OverwrittenFile, { fileBlocks, firstBlocks, seed }: BatchFileImage) {
+  private constructor(file: OverwrittenFile, { fileBlocks, firstBlocks, seed }: BatchFileImage, memory: ReusedMemory) {
+    this.#memory = memory;
     this.#file = file;
     this.#fileBlocks = fileBlocks;
     this.#seed = seed;
@@ -44,11 +49,11 @@ export class BatchFile {
    * is replaced: a crash leaves the old one or the new one. Rejects with the system's error.
    */
   static async create(start: NewBatchFile): Promise<BatchFile> {
-    const { fs, path, temporaryFile, directory, payload, roomBytes } = start;
-    const image = encodeBatchFile(payload, roomBytes);
+    const { fs, path, temporaryFile, directory, payload, roomBytes, memory } = start;
+    const image = encodeBatchFile(payload, roomBytes, memory);
     const handle = await replaceFile(fs, { file: path, temporaryFile, directory, bytes: image.bytes });
     try {
-      return new BatchFile(await OverwrittenFile.of(fs, path, handle), image);
+      return new BatchFile(await OverwrittenFile.of(fs, path, handle), image, memory ?? new ReusedMemory());
     } catch (error) {
       await handle.close();
       throw error;
@@ -76,7 +81,11 @@ export class BatchFile {
    * @returns false if somebody has removed the file, cut it, or put another in its place.
    */
   async append(payload: Uint8Array): Promise<boolean> {
-    const bytes = encodeBatch({ number: this.#number, fileBlocks: this.#fileBlocks, seed: this.#seed }, payload);
+    const bytes = encodeBatch(
+      { number: this.#number, fileBlocks: this.#fileBlocks, seed: this.#seed },
+      payload,
+      this.#memory,
+    );
     const isThere = await this.#file.write({ position: this.next.at, bytes });
     this.#number += 1;
     this.#nextBlock += bytes.length / BATCH_BLOCK_BYTES;

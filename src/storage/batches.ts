@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import { ReusedMemory } from './reused-memory.js';
 
 /**
  * The bytes of a file of batches, each of them one durable write. A pool voter's journal is such a file, and so is a
@@ -71,8 +72,12 @@ export function blocksOf(length: number): number {
 }
 
 /** Encodes a batch, as whole blocks. */
-export function encodeBatch({ number, fileBlocks, seed }: BatchPosition, payload: Uint8Array): Uint8Array {
-  const bytes = Buffer.alloc(blocksOf(payload.length) * BATCH_BLOCK_BYTES);
+export function encodeBatch(
+  { number, fileBlocks, seed }: BatchPosition,
+  payload: Uint8Array,
+  memory = new ReusedMemory(),
+): Uint8Array {
+  const bytes = memory.zeros(blocksOf(payload.length) * BATCH_BLOCK_BYTES);
   bytes.writeUInt32BE(MAGIC, 0);
   bytes.writeUInt32BE(number, 4);
   bytes.writeUInt32BE(payload.length, 8);
@@ -93,10 +98,10 @@ export interface BatchFileImage {
 }
 
 /** Makes a file that begins with `payload`, and has room for at least `roomBytes` of further batches. */
-export function encodeBatchFile(payload: Uint8Array, roomBytes: number): BatchFileImage {
+export function encodeBatchFile(payload: Uint8Array, roomBytes: number, memory = new ReusedMemory()): BatchFileImage {
   const firstBlocks = blocksOf(payload.length);
   const fileBlocks = firstBlocks + Math.ceil(roomBytes / BATCH_BLOCK_BYTES);
-  const bytes = Buffer.alloc(fileBlocks * BATCH_BLOCK_BYTES);
+  const bytes = memory.zeros(fileBlocks * BATCH_BLOCK_BYTES);
   bytes.set(encodeBatch({ number: 0, fileBlocks, seed: 0 }, payload));
   return { bytes, fileBlocks, firstBlocks, seed: bytes.readUInt32BE(CHECKSUM_AT) };
 }

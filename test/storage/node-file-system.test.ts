@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import nodeFs, { readdir, readFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseNodeId } from '../../src/protocol/names.js';
 import { FileLog } from '../../src/storage/file-log.js';
 import {
@@ -167,3 +167,16 @@ async function synchronyOf(path: string): Promise<readonly boolean[]> {
   }
   return found;
 }
+
+test.each([
+  ['ext4 is asked at once whether a file has its name', 0xef53, 0],
+  ['NFS is asked in another thread, since its server can hang', 0x6969, 1],
+])('%s', async (_claim, type, callsInThread) => {
+  const stat = vi.spyOn(nodeFs, 'stat');
+  onTestFinished(() => stat.mockRestore());
+  const fs = nodeFileSystem('linux', { open: nodeFs.open, statfs: async () => ({ type }) });
+  const path = await newLogPath();
+  await (await fs.open(path, 'w')).close();
+  expect(await fs.stat(path, { bigint: true })).toMatchObject({ size: 0n });
+  expect(stat.mock.calls.filter(([asked]) => asked === path)).toHaveLength(callsInThread);
+});

@@ -3,6 +3,7 @@ import { WireReader } from '../../drivers/wire/reader.js';
 import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
 import { isClusterName } from '../../protocol/names.js';
+import { ReusedMemory } from '../../storage/reused-memory.js';
 import type * as wire from '../wire/replica.pb.js';
 import { readLogWrite, writeLogWrite } from '../wire/replica.pb.js';
 import { fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from '../wire/voters.js';
@@ -29,9 +30,10 @@ export interface LogWrite {
   readonly records: readonly LogRecord[];
 }
 
-export function encodeWrite({ storageId, header, records }: LogWrite): Uint8Array {
+/** Encodes a write. The result is valid until `memory` is used again. */
+export function encodeWrite({ storageId, header, records }: LogWrite, memory = new ReusedMemory()): Uint8Array {
   const writer = new WireWriter();
-  writer.reserve(roomFor(records.filter((record) => record.kind === 'entry')));
+  writer.buf = memory.zeros(roomFor(records.filter((record) => record.kind === 'entry')));
   const first = header === undefined ? [] : [{ Header: toWireHeader(header) }];
   writeLogWrite(writer, { StorageId: storageId, Records: [...first, ...records.map(toWire)] });
   return writer.payload();

@@ -6,6 +6,7 @@ import { errnoOf } from '../../storage/files/errno.js';
 import type { LogFileHandle } from '../../storage/files/log-file-system.js';
 import { GroupCommit } from '../../storage/group-commit.js';
 import { logFailure } from '../../storage/log-failure.js';
+import { ReusedMemory } from '../../storage/reused-memory.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter } from './entry-places.js';
 import type {
   HardState,
@@ -60,6 +61,8 @@ export class SegmentedLog implements StoredLog {
   readonly #segments: Segment[];
   readonly #snapshots: SnapshotFiles;
   readonly #commits: GroupCommit<LogRecord>;
+  readonly #payloadMemory = new ReusedMemory();
+  readonly #fileMemory = new ReusedMemory();
   #file: BatchFile | undefined;
   /** The number of the next write on the disk. Several calls of `write` can become one of them. */
   #nextWrite: number;
@@ -218,13 +221,14 @@ export class SegmentedLog implements StoredLog {
     const file = this.#file;
     // The file is kept only if the write succeeds. After a failure nobody knows its content.
     this.#file = undefined;
-    const payload = encodeWrite({ storageId: this.storageId, header: undefined, records });
+    const payload = encodeWrite({ storageId: this.storageId, header: undefined, records }, this.#payloadMemory);
     if (file?.hasRoomFor(payload.length) !== true) {
       await file?.close();
       return await this.#beginSegment(records);
     }
     const segment = this.#segments.at(-1)?.path ?? '';
-    const place = { ...file.next, segment, length: payload.length };
+    const { at, seed } = file.next;
+    const place = { at, seed, segment, length: payload.length };
     if (!(await file.append(payload))) {
       await file.close();
       throw new Error(`somebody has removed, cut or replaced ${segment}`);
@@ -241,7 +245,7 @@ export class SegmentedLog implements StoredLog {
     const firstWrite = this.#nextWrite;
     const { nextIndex, hardState, voters } = this.#places;
     const header = { owner, firstWrite, nextIndex, hardState, voters };
-    const payload = encodeWrite({ storageId: this.storageId, header, records });
+    const payload = encodeWrite({ storageId: this.storageId, header, records }, this.#payloadMemory);
     const path = segmentPath(directory, firstWrite);
     const file = await BatchFile.create({
       fs,
@@ -249,6 +253,7 @@ export class SegmentedLog implements StoredLog {
       temporaryFile: join(directory, 'segment.tmp'),
       directory: this.#directory,
       payload,
+      memory: this.#fileMemory,
       roomBytes: Math.max(0, segmentBytes - blocksOf(payload.length) * BATCH_BLOCK_BYTES),
     });
     // A start replaces the last segment by an equal one, if that had a single write.

@@ -16,6 +16,7 @@ export interface SegmentFileSystem extends LogFileSystem {
   readdir(path: string): Promise<readonly string[]>;
 }
 
+/** An open file. When a write has ended, the caller may use its bytes for the next one. */
 export interface LogFileHandle {
   chmod(mode: number): Promise<void>;
   readFile(): Promise<Uint8Array>;

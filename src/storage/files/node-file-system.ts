@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, statSync } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { KEPT_BY_THE_KERNEL } from '../lock/volume.js';
@@ -43,10 +43,13 @@ export function nodeFileSystem(
     );
     return type !== undefined && KEPT_BY_THE_KERNEL.has(type);
   };
+  /** The directories in which a file was opened with O_DSYNC. */
+  const local = new Set<string>();
   return {
     async open(path, flags, mode) {
       // A file that does not exist yet will be on the file system of its directory.
       const isSynchronous = flags !== 'r' && (await writesSynchronously(flags === 'w' ? dirname(path) : path));
+      if (isSynchronous) local.add(dirname(path));
       const file = await open(path, isSynchronous ? SYNCHRONOUS[flags] : flags, mode);
       return {
         chmod: (to) => file.chmod(to),
@@ -76,7 +79,10 @@ export function nodeFileSystem(
     readdir: (path) => nodeFs.readdir(path),
     rename: nodeFs.rename,
     rm: nodeFs.rm,
-    stat: nodeFs.stat,
+    // Each write asks whether its file still has its name. Where the kernel keeps the file, it knows that without the
+    // disk, and answers in less time than it takes to wake a thread. A server or a FUSE daemon could hang.
+    stat: async (path, options) =>
+      local.has(dirname(path)) ? statSync(path, options) : await nodeFs.stat(path, options),
   };
 }
 

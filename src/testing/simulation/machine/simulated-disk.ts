@@ -156,7 +156,8 @@ export class SimulatedDisk {
       readFile: async () => inode.cached,
       writeFile: (bytes) =>
         passage('write', () => {
-          change(inode, bytes);
+          // The caller may use its memory again.
+          change(inode, new Uint8Array(bytes));
         }),
       overwrite: (bytes, position) => overwrite(inode, { bytes, position }, passage),
       sync: () => sync(inode, passage),
