@@ -47,7 +47,7 @@ function describeField(field) {
   const isMessage = resolvedType instanceof protobuf.Type;
   // A oneof may only hold messages, and must be the only content of its message.
   const isChoice = isMessage && parent.fieldsArray.every((other) => other.partOf === partOf);
-  const isKnown = repeated ? isMessage || type === 'string' : scalar || isMessage;
+  const isKnown = repeated ? isMessage || scalar?.wireType === LENGTH_DELIMITED : scalar || isMessage;
   if (map || options?.proto3_optional || !(partOf ? isChoice : isKnown)) {
     throw new Error(`${parent.name}.${name}: teach scripts/generate-wire.mjs such a field first`);
   }
@@ -89,13 +89,13 @@ function describeList({ name, id, type }, isMessage) {
   return {
     name,
     tag,
-    type: `${type}[]`,
+    type: `${type === 'bytes' ? 'Uint8Array' : type}[]`,
     absent: '[]',
-    read: `fields.${name}.push(${isMessage ? `reader.nested(read${type}, undefined)` : 'reader.text()'});`,
+    read: `fields.${name}.push(${isMessage ? `reader.nested(read${type}, undefined)` : `reader.${SCALARS[type].read}()`});`,
     each: `fields.${name}`,
     write: isMessage
       ? [`writer.tag(${tag}).fork();`, `write${type}(writer, each);`, 'writer.ldelim();']
-      : [`writer.tag(${tag}).string(each);`],
+      : [`writer.tag(${tag}).${SCALARS[type].write}(each);`],
   };
 }
 

@@ -8,6 +8,8 @@ const KEY_LASTS_US = 2_000_000;
 const CLIENTS = 3;
 /** The longest pause between two calls of a client, in milliseconds. */
 const PAUSE_MS = 40;
+/** The share of a client's turns in which it makes three calls at once. Their commands share an entry. */
+const BURST_SHARE = 0.1;
 
 /** Clients of a replicated map. They write each call and its result to the history of their process. */
 export class MapClients {
@@ -34,7 +36,8 @@ export class MapClients {
 
   async #work(): Promise<void> {
     while (!this.#isEnding) {
-      await this.#call();
+      const length = Math.random() < BURST_SHARE ? 3 : 1;
+      await Promise.all(Array.from({ length }, () => this.#call()));
       await sleep(Math.random() * PAUSE_MS);
     }
   }

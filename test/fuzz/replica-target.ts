@@ -25,7 +25,7 @@ const MESSAGES: readonly ReplicaMessage[] = [
   { kind: 'acknowledgement', term: 7, voter: a, matchIndex: 9, commitIndex: 8, storageId: 5, isSeated: true },
   { kind: 'mismatch', term: 7, voter: a, previousIndex: 8, lastIndex: 3, storageId: 5 },
   { kind: 'seatNotice', voter: a, storageId: 5, voters },
-  { kind: 'proposal', from: a, command: { ...request, appliedIndex: 8, timeMs: 1_000, data } },
+  { kind: 'proposal', from: a, batch: { ...request, appliedIndex: 8, timeMs: 1_000, commands: [data, data] } },
   { kind: 'refusal', ...request, longestCommand: 100 },
   { kind: 'readRequest', from: a, ...request, byQuorum: true },
   { kind: 'readAnswer', ...request, index: 8 },

@@ -89,8 +89,15 @@ export class EntryReceiver {
     leader.acknowledged = matchIndex;
     leader.knowsSeat = isSeated;
     const { storageId } = voters.own;
-    const place = { matchIndex, commitIndex };
-    this.state.send(leader.id, { kind: 'acknowledgement', term, voter: id, ...place, storageId, isSeated });
+    this.state.send(leader.id, {
+      kind: 'acknowledgement',
+      term,
+      voter: id,
+      matchIndex,
+      commitIndex,
+      storageId,
+      isSeated,
+    });
   }
 
   /** The last entry to acknowledge: on the disk, and proved to agree (rule 17). */

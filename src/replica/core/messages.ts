@@ -65,23 +65,24 @@ export interface RequestId {
   readonly serial: number;
 }
 
-/** A command for the state machine, as an entry of the log has it. */
-export interface ProposedCommand extends RequestId {
-  /** An entry that was committed before the command was first sent, so all copies follow it (rule 26, exactly once). */
+/** Commands that were proposed together, as an entry of the log has them (rule 32, batches). */
+export interface CommandBatch extends RequestId {
+  /** An entry that was committed before the batch was first sent, so all copies follow it (rule 26, exactly once). */
   readonly appliedIndex: LogIndex;
-  /** The leader's wall time when it appended the command, in milliseconds since 1970; 0 before (rule 27, applying). */
+  /** The leader's wall time when it appended the batch, in milliseconds since 1970; 0 before (rule 27, applying). */
   readonly timeMs: number;
-  readonly data: Uint8Array;
+  /** In the order in which they are applied. */
+  readonly commands: readonly Uint8Array[];
 }
 
-/** Asks the leader to append a command. There is no answer but the entry itself, which every node applies. */
+/** Asks the leader to append commands. There is no answer but the entry itself, which every node applies. */
 export interface Proposal {
   readonly kind: 'proposal';
   readonly from: NodeId;
-  readonly command: ProposedCommand;
+  readonly batch: CommandBatch;
 }
 
-/** Says that a command was not appended, since too much waits already (rule 29, bounds), or since it is too long. */
+/** Says that a proposal was not appended, since too much waits already (rule 29, bounds), or since it is too long. */
 export interface Refusal extends RequestId {
   readonly kind: 'refusal';
   /** The most bytes that the leader can send as a command, if this one has more. */

@@ -8,7 +8,7 @@ export interface MapCommand<Value> {
   readonly version?: number | undefined;
 }
 
-/** A value, and the index of the entry that has set it. No other value of the key ever has the same version. */
+/** A value, and the index of the command that has set it. No other value of the key ever has the same version. */
 export interface VersionedValue<Value> {
   readonly value: Value;
   readonly version: number;

@@ -8,8 +8,8 @@ export interface ApplyQueuePorts {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
   /** Returns the entry `from` and some of those after it, or a promise of them if they have to be read from the disk. */
   readonly entries: (from: LogIndex) => readonly LogEntry[] | Promise<readonly LogEntry[]>;
-  /** Applies an entry. */
-  readonly apply: (entry: LogEntry) => void;
+  /** Applies an entry in steps. Messages may get a turn between two of them. */
+  readonly apply: (entry: LogEntry) => Iterator<void>;
   /** Hears of an error of the two functions above. Nothing is applied after it. */
   readonly failed: (error: unknown) => void;
 }
@@ -45,6 +45,10 @@ export class ApplyQueue {
   #restored: LogIndex = 0;
   #committed: LogIndex = 0;
   #isBusy = false;
+  #closed: { readonly reason: unknown } | undefined;
+  /** The steps that are left of an entry which is applied in part. */
+  #steps: Iterator<void> | undefined;
+  readonly #afterEntry: { readonly run: () => void; readonly reject: (error: unknown) => void }[] = [];
   readonly #replacing: Replacing[] = [];
 
   constructor(ports: ApplyQueuePorts) {
@@ -102,11 +106,25 @@ export class ApplyQueue {
     }
   }
 
+  /**
+   * Calls `look` when no entry is applied in part: now, or at the end of the present one. A snapshot from the middle of an
+   * entry would lose the rest of its commands (rule 32, batches).
+   * @throws the error of `look`; the error that {@link close} is given before.
+   */
+  async betweenEntries<Found>(look: () => Found): Promise<Found> {
+    if (this.#closed !== undefined) throw this.#closed.reason;
+    if (this.#steps === undefined) return look();
+    return await new Promise((resolve, reject) => {
+      this.#afterEntry.push({ run: () => resolve(this.betweenEntries(look)), reject });
+    });
+  }
+
   /** Applies nothing more. */
   close(reason: unknown): void {
+    this.#closed = { reason };
     this.#committed = this.#applied;
     this.#isBusy = true;
-    for (const { reject } of this.#waiting) reject(reason);
+    for (const { reject } of [...this.#waiting, ...this.#afterEntry.splice(0)]) reject(reason);
   }
 
   async #run(): Promise<void> {
@@ -122,12 +140,7 @@ export class ApplyQueue {
         const found = entries(this.#applied + 1);
         // An await costs a turn, and most entries are in memory.
         const read = found instanceof Promise ? await found : found;
-        for (const entry of read) {
-          // The queue may have been closed meanwhile.
-          if (entry.index > Math.min(upTo, this.#committed)) break;
-          this.#apply(entry);
-          // One read can have thousands of entries. A slow state machine would hold up heartbeats for all of them.
-          if (clock.nowMs() < turnEndsAtMs) continue;
+        while (!this.#applyUntil(turnEndsAtMs, { read, upTo })) {
           this.#wake();
           await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
           turnEndsAtMs = clock.nowMs() + TURN_MS;
@@ -153,11 +166,31 @@ export class ApplyQueue {
     }
   }
 
-  #apply(entry: LogEntry): void {
-    // The state may have been replaced since the entry was read.
-    if (entry.index !== this.#applied + 1) return;
-    this.#ports.apply(entry);
-    this.#applied = entry.index;
+  /**
+   * Goes on with the entries that were read, up to the entry `upTo`. One read can have thousands of commands, and a slow
+   * state machine would hold up heartbeats for all of them.
+   * @returns false if the time is over.
+   */
+  #applyUntil(
+    endsAtMs: number,
+    { read, upTo }: { readonly read: readonly LogEntry[]; readonly upTo: LogIndex },
+  ): boolean {
+    const { apply, clock } = this.#ports;
+    const first = read[0]?.index ?? 0;
+    do {
+      const entry = read[this.#applied + 1 - first];
+      // The queue may have been closed meanwhile.
+      if (entry === undefined || entry.index > Math.min(upTo, this.#committed)) return true;
+      this.#steps ??= apply(entry);
+      if (this.#steps.next().done) this.#endEntry(entry.index);
+    } while (clock.nowMs() < endsAtMs);
+    return false;
+  }
+
+  #endEntry(index: LogIndex): void {
+    this.#steps = undefined;
+    this.#applied = index;
+    if (this.#afterEntry.length > 0) for (const { run } of this.#afterEntry.splice(0)) run();
   }
 
   #wake(): void {

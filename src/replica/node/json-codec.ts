@@ -9,5 +9,6 @@ export function jsonCodec<Command>(): CommandCodec<Command> {
       return encoder.encode(JSON.stringify(command) ?? 'null');
     },
     decode: (bytes) => JSON.parse(decoder.decode(bytes)),
+    readsInPlace: true,
   };
 }

@@ -27,6 +27,8 @@ export class ReplicaChannel {
   readonly #start: ReplicaChannelStart;
   /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
   readonly #held = new Map<NodeId, AppendRequest>();
+  /** The request that was encoded last. */
+  #encoded: { readonly request: AppendRequest; readonly payload: Uint8Array } | undefined;
   #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
@@ -73,10 +75,19 @@ export class ReplicaChannel {
   }
 
   #sendNow(to: NodeId, message: ReplicaMessage): void {
-    const payload = encodeReplicaMessage(message);
+    const payload = this.#encode(message);
     const isTooLong = payload.length > (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY);
     if (isTooLong && message.kind === 'appendRequest') this.#sendHalves(to, message);
     else this.#channel.send(to, payload);
+  }
+
+  /** Encodes a request once for all followers that keep up. */
+  #encode(message: ReplicaMessage): Uint8Array {
+    if (message.kind !== 'appendRequest') return encodeReplicaMessage(message);
+    if (this.#encoded === undefined || !isSameRequest(this.#encoded.request, message)) {
+      this.#encoded = { request: message, payload: encodeReplicaMessage(message) };
+    }
+    return this.#encoded.payload;
   }
 
   /** Sends entries in two requests, since they do not fit into one message together. */
@@ -104,4 +115,15 @@ export class ReplicaChannel {
     const text = `entry ${index} is longer than a message over the NATS server of replica ${id}, so nobody gets it from there`;
     report(new GraftError('COMMAND_TOO_LARGE', `${text}: give all servers the same max_payload, the greatest one`));
   }
+}
+
+/** Compares two requests of this node. A leader never changes its entries, so term and indexes stand for them. */
+function isSameRequest(one: AppendRequest, other: AppendRequest): boolean {
+  return (
+    one.term === other.term &&
+    one.previous.index === other.previous.index &&
+    one.entries.length === other.entries.length &&
+    one.commitIndex === other.commitIndex &&
+    one.acknowledgedBy === other.acknowledgedBy
+  );
 }

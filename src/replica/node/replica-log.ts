@@ -237,7 +237,7 @@ export class ReplicaLog implements TermLog {
 
   #write(log: StoredLog, records: readonly LogRecord[], write: Omit<PendingWrite, 'number'>): void {
     this.#number += 1;
-    this.#pending.push({ ...write, number: this.#number });
+    this.#pending.push({ number: this.#number, ...write });
     log.write(this.#number, records);
   }
 

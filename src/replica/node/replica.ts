@@ -86,7 +86,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       election,
       send,
       longestPart: () => this.#channel?.longestData ?? 0,
-      applied: (command) => this.#requests.applied(command),
+      applied: (proposal) => this.#requests.applied(proposal),
       taken: () => {
         this.#election.update();
         this.#requests.serveReads();
@@ -144,14 +144,15 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    *   `OUTCOME_UNKNOWN` when it may be applied later, or may have been; `COMMAND_TOO_LARGE`; `NODE_CLOSED`; the reason of
    *   `options.signal` when that aborts, after which the command may be applied, too.
    */
-  async propose(command: Command, options?: Waiting): Promise<Result> {
-    if (options !== undefined) checkWaiting('propose', options);
-    this.#node('propose');
-    const data = this.#settings.codec.encode(command);
-    const outcome = await this.#requests.propose(data, options?.signal);
-    if (outcome.kind === 'applied') return outcome.result;
-    if (outcome.kind === 'threw') throw outcome.error;
-    throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
+  propose(command: Command, options?: Waiting): Promise<Result> {
+    // An async function would make a second promise, and promises are most of what a small command costs.
+    try {
+      if (options !== undefined) checkWaiting('propose', options);
+      this.#node('propose');
+      return this.#requests.propose(this.#settings.codec.encode(command), options?.signal);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**

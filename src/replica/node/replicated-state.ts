@@ -1,9 +1,9 @@
 import { causeText } from '../../protocol/cause.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { RequestId } from '../core/messages.js';
-import { RecentCommands } from '../core/recent-commands.js';
-import type { LogEntry, SeatList } from '../log/log-storage.js';
-import { decodeCommand } from '../wire/messages.js';
+import { RecentProposals } from '../core/recent-proposals.js';
+import type { LogEntry, LogIndex, SeatList } from '../log/log-storage.js';
+import { decodeCommandBatch } from '../wire/messages.js';
 import { decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/state.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
 
@@ -11,22 +11,28 @@ import type { CommandCodec, StateMachine } from './state-machine.js';
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }
   /** `apply` has thrown this. It is the same on every node. */
-  | { readonly kind: 'threw'; readonly error: unknown }
-  /** An earlier copy of the command was applied, or may have been. Its result is not known any more. */
-  | { readonly kind: 'unknown' };
+  | { readonly kind: 'threw'; readonly error: unknown };
 
-/** A command that has come to its end, and the request that it answers. */
-export interface AppliedCommand<Result> {
+/**
+ * The end of each command of a proposal, in order. It is `unknown` if an earlier copy was applied, or may have been: the
+ * results of that one are not kept.
+ */
+export type ProposalOutcome<Result> = readonly CommandOutcome<Result>[] | 'unknown';
+
+/** A proposal that has come to its end. */
+export interface AppliedProposal<Result> {
   readonly id: RequestId;
-  readonly outcome: CommandOutcome<Result>;
+  readonly outcome: ProposalOutcome<Result>;
 }
 
 /** The state that all nodes share: the user's state machine, and what is needed to give it each command once. */
 export class ReplicatedState<Command, Result> {
   readonly #machine: StateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
-  #recent = new RecentCommands();
+  #recent = new RecentProposals();
   #timeMs = 0;
+  /** The index of the last command. Commands that share an entry each get their own (rule 32, batches). */
+  #commandIndex = 0;
   /** The newest list of voters in an entry. A snapshot has it, since its entries are removed (rule 28, snapshots). */
   #voters: SeatList | undefined;
 
@@ -36,28 +42,37 @@ export class ReplicatedState<Command, Result> {
   }
 
   /**
-   * Applies the next entry.
-   * @returns undefined if it has no command.
+   * Applies the next entry. It yields between two commands, so that the caller can let others have a turn.
+   * @param ended hears the outcome, unless the entry has no commands.
    * @throws GraftError `COMMAND_UNREADABLE` when this node cannot read the command. It has to stop then: the others have
    *   applied it.
    */
-  apply({ index, payload, voters }: LogEntry): AppliedCommand<Result> | undefined {
+  *apply({ index, payload, voters }: LogEntry, ended: (proposal: AppliedProposal<Result>) => void): Generator<void> {
     this.#voters = voters ?? this.#voters;
-    if (payload.length === 0) return undefined;
-    const { origin, serial, appliedIndex, timeMs, data } = this.#read(index, () => decodeCommand(payload));
+    if (payload.length === 0) return;
+    const { origin, serial, appliedIndex, timeMs, commands } = this.#read(index, () => decodeCommandBatch(payload));
     const id = { origin, serial };
     const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
     // If the proposing node has applied the earlier copy, it has the result already, and this is no news for it.
-    if (finding !== 'new') return { id, outcome: { kind: 'unknown' } };
+    if (finding !== 'new') return ended({ id, outcome: 'unknown' });
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
-    const command = this.#read(index, () => this.#codec.decode(data));
-    return { id, outcome: this.#run(command, index) };
+    const outcome: CommandOutcome<Result>[] = [];
+    for (const bytes of commands) {
+      if (outcome.length > 0) yield;
+      outcome.push(this.#run(bytes, index));
+    }
+    ended({ id, outcome });
   }
 
-  /** Captures the state as it is now. The chunks are encoded when they are asked for. */
+  /** Captures the state as it is now, which must be between two entries. The chunks are encoded when they are asked for. */
   capture(): Iterable<Uint8Array> {
-    const header = { timeMs: this.#timeMs, recentCommands: this.#recent.all(), voters: this.#voters };
+    const header = {
+      timeMs: this.#timeMs,
+      commandIndex: this.#commandIndex,
+      recentProposals: this.#recent.all(),
+      voters: this.#voters,
+    };
     const chunks = this.#machine.snapshot()[Symbol.iterator]();
     // A generator function begins with this call. Later it would capture a later state.
     const first = chunks.next();
@@ -70,16 +85,23 @@ export class ReplicatedState<Command, Result> {
   /** Replaces the state by one that was captured. */
   restore(state: Uint8Array): void {
     const chunks = splitChunks(state);
-    const { timeMs, recentCommands, voters } = decodeStateHeader(chunks.next().value ?? new Uint8Array());
+    const { timeMs, commandIndex, recentProposals, voters } = decodeStateHeader(
+      chunks.next().value ?? new Uint8Array(),
+    );
     this.#timeMs = timeMs;
+    this.#commandIndex = commandIndex;
     this.#voters = voters;
-    this.#recent = new RecentCommands(recentCommands);
+    this.#recent = new RecentProposals(recentProposals);
     this.#machine.restore(chunks);
   }
 
-  #run(command: Command, index: number): CommandOutcome<Result> {
+  #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
+    // The same bytes may still be sent to a follower.
+    const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
+    const command = this.#read(entry, () => this.#codec.decode(given));
+    this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
     try {
-      const result = this.#machine.apply(command, { index, timeMs: this.#timeMs });
+      const result = this.#machine.apply(command, { index: this.#commandIndex, timeMs: this.#timeMs });
       if (isThenable(result)) refuse(result);
       return { kind: 'applied', result };
     } catch (error) {

@@ -11,7 +11,7 @@ import { votersIn } from '../wire/state.js';
 import { type ApplyLimits, ApplyQueue } from './apply-queue.js';
 import type { ReplicaSettings } from './options.js';
 import { type LogContent, ReplicaLog } from './replica-log.js';
-import { type AppliedCommand, ReplicatedState } from './replicated-state.js';
+import { type AppliedProposal, ReplicatedState } from './replicated-state.js';
 import { ReplicationLoop } from './replication-loop.js';
 import type { CapturedState } from './snapshots/snapshot-taker.js';
 import { Snapshots } from './snapshots/snapshots.js';
@@ -23,8 +23,8 @@ export interface ReplicationPorts<Result> {
   readonly send: (to: NodeId, message: ReplicaMessage) => void;
   /** Returns the most bytes of a snapshot that fit into a message. */
   readonly longestPart: () => number;
-  /** This node has applied a command. */
-  readonly applied: (command: AppliedCommand<Result>) => void;
+  /** This node has applied a proposal. */
+  readonly applied: (proposal: AppliedProposal<Result>) => void;
   /** The replicator has taken an input, or has ended. More may be committed now, and it may lead or no longer do so. */
   readonly taken: () => void;
   /** Reports an error, and says what it has prevented. */
@@ -61,10 +61,7 @@ export class Replication<Command, Result> {
     this.#queue = new ApplyQueue({
       clock,
       entries: (from) => this.replicator?.recent(from, READ_BYTES) ?? this.#log.read(from, READ_BYTES),
-      apply: (entry) => {
-        const command = this.#state.apply(entry);
-        if (command !== undefined) ports.applied(command);
-      },
+      apply: (entry) => this.#state.apply(entry, ports.applied),
       failed,
     });
     this.#log = new ReplicaLog({
@@ -92,7 +89,7 @@ export class Replication<Command, Result> {
       resendAfterMs: RESEND_AFTER_MS,
       election,
       commitIndex: () => this.replicator?.commitIndex ?? 0,
-      capture: () => this.#capture(),
+      capture: () => this.#queue.betweenEntries(() => this.#capture()),
       restore: ({ index, state }) => this.#queue.replace(index, () => this.#state.restore(state)),
       post: (input) => this.#loop.post(input),
       send,

@@ -1,9 +1,10 @@
-import type { LogIndex } from '../log/log-storage.js';
-
 /** The place and the time of a command. They are the same on every node. */
 export interface Entry {
-  /** The place in the log: it rises with each command, and may skip numbers. */
-  readonly index: LogIndex;
+  /**
+   * The number of the command: it rises with each one, and may skip numbers. It can be ahead of the indexes in `status()`,
+   * since commands that come together share an entry of the log.
+   */
+  readonly index: number;
   /**
    * Milliseconds since 1970, by the clock of the leader that took the command. It never goes back. Use it instead of
    * `Date.now()`, which differs from node to node.
@@ -37,4 +38,9 @@ export interface StateMachine<Command, Result> {
 export interface CommandCodec<Command> {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
+  /**
+   * True if `decode` may be given a part of the log's own memory, at any `byteOffset`. Nothing may change these bytes, or
+   * keep them beyond `apply`. That saves a copy of each command. Default false: each has a buffer of its own.
+   */
+  readonly readsInPlace?: boolean | undefined;
 }

@@ -2,11 +2,14 @@ import { readId, readInteger, readTerm, refuse } from '../../drivers/wire/fields
 import { WireReader } from '../../drivers/wire/reader.js';
 import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
-import type { AppendRequest, ProposedCommand, ReplicaMessage, SnapshotPart } from '../core/messages.js';
+import type { AppendRequest, CommandBatch, ReplicaMessage, SnapshotPart } from '../core/messages.js';
 import { fromWireRound, toWireRound } from './read-rounds.js';
 import type * as wire from './replica.pb.js';
-import { readCommand, readReplicaMessage, writeCommand, writeReplicaMessage } from './replica.pb.js';
+import { readCommandBatch, readReplicaMessage, writeCommandBatch, writeReplicaMessage } from './replica.pb.js';
 import { FIELDS_BYTES, fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from './voters.js';
+
+/** The most bytes that tag and length take, for a command that shares its entry with others. */
+export const COMMAND_FRAME_BYTES = 4;
 
 /** Encodes a message from one node to another. */
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
@@ -21,15 +24,21 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
  * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for any other bytes.
  */
 export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
-  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(copied(payload)))));
+  // The transport may use the memory of a message again.
+  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(new Uint8Array(payload)))));
 }
 
-/** Encodes commands as the payloads of entries, with the leader's time. They share one block of memory. */
-export function encodeCommands(commands: readonly ProposedCommand[], timeMs: number): readonly Uint8Array[] {
+/** Counts the bytes that commands take in a message, beyond the envelope of a single one. */
+export function bytesOf(commands: readonly Uint8Array[]): number {
+  return commands.reduce((sum, { length }) => sum + length + COMMAND_FRAME_BYTES, -COMMAND_FRAME_BYTES);
+}
+
+/** Encodes batches as the payloads of entries, with the leader's time. They share one block of memory. */
+export function encodeCommandBatches(batches: readonly CommandBatch[], timeMs: number): readonly Uint8Array[] {
   const writer = new WireWriter();
-  writer.reserve(commands.reduce((sum, { data }) => sum + data.length + FIELDS_BYTES, 0));
-  const ends = commands.map(({ origin, serial, appliedIndex, data }) => {
-    writeCommand(writer, toWireCommand({ origin, serial, appliedIndex, timeMs, data }));
+  writer.reserve(batches.reduce((sum, { commands }) => sum + bytesOf(commands) + FIELDS_BYTES, 0));
+  const ends = batches.map(({ origin, serial, appliedIndex, commands }) => {
+    writeCommandBatch(writer, toWireBatch({ origin, serial, appliedIndex, timeMs, commands }));
     return writer.pos;
   });
   const { buffer, byteOffset } = writer.payload();
@@ -40,11 +49,11 @@ export function encodeCommands(commands: readonly ProposedCommand[], timeMs: num
 }
 
 /**
- * Decodes the payload of an entry.
+ * Decodes the payload of an entry. The commands are parts of `payload`.
  * @throws GraftError `MALFORMED_MESSAGE` for bytes that are no command.
  */
-export function decodeCommand(payload: Uint8Array): ProposedCommand {
-  return guarded('command', () => fromWireCommand(readCommand(new WireReader(payload))));
+export function decodeCommandBatch(payload: Uint8Array): CommandBatch {
+  return guarded('command', () => fromWireBatch(readCommandBatch(new WireReader(payload))));
 }
 
 function guarded<T>(what: string, read: () => T): T {
@@ -62,8 +71,16 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
       return { AppendRequest: toWireAppend(message) };
     case 'acknowledgement': {
       const { term, voter, matchIndex, commitIndex, storageId, isSeated } = message;
-      const place = { MatchIndex: matchIndex, CommitIndex: commitIndex };
-      return { Acknowledgement: { Term: term, Voter: voter, ...place, StorageId: storageId, Seated: isSeated } };
+      return {
+        Acknowledgement: {
+          Term: term,
+          Voter: voter,
+          MatchIndex: matchIndex,
+          CommitIndex: commitIndex,
+          StorageId: storageId,
+          Seated: isSeated,
+        },
+      };
     }
     case 'mismatch': {
       const { term, voter, previousIndex, lastIndex, storageId } = message;
@@ -71,7 +88,7 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
       return { Mismatch: { Term: term, Voter: voter, ...place, StorageId: storageId } };
     }
     case 'proposal':
-      return { Proposal: { From: message.from, Command: toWireCommand(message.command) } };
+      return { Proposal: { From: message.from, Batch: toWireBatch(message.batch) } };
     case 'refusal':
       return {
         Refusal: { Origin: message.origin, Serial: message.serial, LongestCommand: message.longestCommand ?? 0 },
@@ -123,8 +140,8 @@ function toWirePart({ term, leader, last, length, offset, data }: SnapshotPart):
   };
 }
 
-function toWireCommand({ origin, serial, appliedIndex, timeMs, data }: ProposedCommand): wire.Command {
-  return { Origin: origin, Serial: serial, AppliedIndex: appliedIndex, TimeMs: timeMs, Data: data };
+function toWireBatch({ origin, serial, appliedIndex, timeMs, commands }: CommandBatch): wire.CommandBatch {
+  return { Origin: origin, Serial: serial, AppliedIndex: appliedIndex, TimeMs: timeMs, Commands: [...commands] };
 }
 
 function fromWire(message: wire.ReplicaMessage): ReplicaMessage {
@@ -156,8 +173,8 @@ function fromWire(message: wire.ReplicaMessage): ReplicaMessage {
   }
   if (Proposal !== undefined) {
     const kind = 'proposal';
-    const command = Proposal.Command ?? refuse(kind, 'Command', undefined, 'a command');
-    return { kind, from: readId(kind, 'From', Proposal.From), command: fromWireCommand(command) };
+    const batch = Proposal.Batch ?? refuse(kind, 'Batch', undefined, 'a batch of commands');
+    return { kind, from: readId(kind, 'From', Proposal.From), batch: fromWireBatch(batch) };
   }
   if (Refusal !== undefined) {
     const kind = 'refusal';
@@ -232,22 +249,18 @@ function fromWirePart({ Term, Leader, LastTerm, LastIndex, Length, Offset, Data 
   };
 }
 
-function fromWireCommand({ Origin, Serial, AppliedIndex, TimeMs, Data }: wire.Command): ProposedCommand {
+function fromWireBatch({ Origin, Serial, AppliedIndex, TimeMs, Commands }: wire.CommandBatch): CommandBatch {
   const kind = 'command';
   return {
     origin: readInteger(kind, 'Origin', Origin),
     serial: readInteger(kind, 'Serial', Serial),
     appliedIndex: readInteger(kind, 'AppliedIndex', AppliedIndex),
     timeMs: readInteger(kind, 'TimeMs', TimeMs),
-    data: copied(Data),
+    // Entries of version 0 leave the field out for a command without bytes.
+    commands: Commands.length > 0 ? Commands : [new Uint8Array()],
   };
 }
 
 function readRequestId(kind: string, { Origin, Serial }: Pick<wire.Refusal, 'Origin' | 'Serial'>) {
   return { origin: readInteger(kind, 'Origin', Origin), serial: readInteger(kind, 'Serial', Serial) };
-}
-
-/** Copies bytes. The transport may use the memory of a message again, and a state machine may change that of a command. */
-function copied(bytes: Uint8Array | undefined): Uint8Array {
-  return new Uint8Array(bytes ?? []);
 }

@@ -425,20 +425,20 @@ export function writeRestart(writer: WireWriter, fields: Restart): void {
   }
 }
 
-export interface Command {
+export interface CommandBatch {
   Origin: WireInteger;
   Serial: WireInteger;
   AppliedIndex: WireInteger;
   TimeMs: WireInteger;
-  Data: Uint8Array | undefined;
+  Commands: Uint8Array[];
 }
 
-function noCommand(): Command {
-  return { Origin: 0, Serial: 0, AppliedIndex: 0, TimeMs: 0, Data: undefined };
+function noCommandBatch(): CommandBatch {
+  return { Origin: 0, Serial: 0, AppliedIndex: 0, TimeMs: 0, Commands: [] };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readCommand(reader: WireReader, fields = noCommand()): Command {
+export function readCommandBatch(reader: WireReader, fields = noCommandBatch()): CommandBatch {
   while (reader.pos < reader.len) {
     const tag = reader.tag();
     switch (tag) {
@@ -455,7 +455,7 @@ export function readCommand(reader: WireReader, fields = noCommand()): Command {
         fields.TimeMs = reader.integer();
         break;
       case 42:
-        fields.Data = reader.bytes();
+        fields.Commands.push(reader.bytes());
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -464,7 +464,7 @@ export function readCommand(reader: WireReader, fields = noCommand()): Command {
   return fields;
 }
 
-export function writeCommand(writer: WireWriter, fields: Command): void {
+export function writeCommandBatch(writer: WireWriter, fields: CommandBatch): void {
   if (fields.Origin) {
     writer.tag(8).integer(fields.Origin);
   }
@@ -477,8 +477,8 @@ export function writeCommand(writer: WireWriter, fields: Command): void {
   if (fields.TimeMs) {
     writer.tag(32).integer(fields.TimeMs);
   }
-  if (fields.Data?.length) {
-    writer.tag(42).bytes(fields.Data);
+  for (const each of fields.Commands) {
+    writer.tag(42).bytes(each);
   }
 }
 
@@ -905,11 +905,11 @@ export function writeSeatNotice(writer: WireWriter, fields: SeatNotice): void {
 
 export interface Proposal {
   From: string;
-  Command?: Command | undefined;
+  Batch?: CommandBatch | undefined;
 }
 
 function noProposal(): Proposal {
-  return { From: '', Command: undefined };
+  return { From: '', Batch: undefined };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -920,8 +920,8 @@ export function readProposal(reader: WireReader, fields = noProposal()): Proposa
       case 10:
         fields.From = reader.text();
         break;
-      case 18:
-        fields.Command = reader.nested(readCommand, fields.Command);
+      case 26:
+        fields.Batch = reader.nested(readCommandBatch, fields.Batch);
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -934,9 +934,9 @@ export function writeProposal(writer: WireWriter, fields: Proposal): void {
   if (fields.From) {
     writer.tag(10).string(fields.From);
   }
-  if (fields.Command !== undefined) {
-    writer.tag(18).fork();
-    writeCommand(writer, fields.Command);
+  if (fields.Batch !== undefined) {
+    writer.tag(26).fork();
+    writeCommandBatch(writer, fields.Batch);
     writer.ldelim();
   }
 }
@@ -1350,12 +1350,13 @@ export function writeSnapshotFile(writer: WireWriter, fields: SnapshotFile): voi
 
 export interface StateHeader {
   TimeMs: WireInteger;
-  RecentCommands: RecentCommand[];
+  RecentProposals: RecentProposal[];
   Voters?: SeatList | undefined;
+  CommandIndex: WireInteger;
 }
 
 function noStateHeader(): StateHeader {
-  return { TimeMs: 0, RecentCommands: [], Voters: undefined };
+  return { TimeMs: 0, RecentProposals: [], Voters: undefined, CommandIndex: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -1367,10 +1368,13 @@ export function readStateHeader(reader: WireReader, fields = noStateHeader()): S
         fields.TimeMs = reader.integer();
         break;
       case 18:
-        fields.RecentCommands.push(reader.nested(readRecentCommand, undefined));
+        fields.RecentProposals.push(reader.nested(readRecentProposal, undefined));
         break;
       case 26:
         fields.Voters = reader.nested(readSeatList, fields.Voters);
+        break;
+      case 32:
+        fields.CommandIndex = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -1383,9 +1387,9 @@ export function writeStateHeader(writer: WireWriter, fields: StateHeader): void 
   if (fields.TimeMs) {
     writer.tag(8).integer(fields.TimeMs);
   }
-  for (const each of fields.RecentCommands) {
+  for (const each of fields.RecentProposals) {
     writer.tag(18).fork();
-    writeRecentCommand(writer, each);
+    writeRecentProposal(writer, each);
     writer.ldelim();
   }
   if (fields.Voters !== undefined) {
@@ -1393,20 +1397,23 @@ export function writeStateHeader(writer: WireWriter, fields: StateHeader): void 
     writeSeatList(writer, fields.Voters);
     writer.ldelim();
   }
+  if (fields.CommandIndex) {
+    writer.tag(32).integer(fields.CommandIndex);
+  }
 }
 
-export interface RecentCommand {
+export interface RecentProposal {
   Origin: WireInteger;
   Serial: WireInteger;
   Index: WireInteger;
 }
 
-function noRecentCommand(): RecentCommand {
+function noRecentProposal(): RecentProposal {
   return { Origin: 0, Serial: 0, Index: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readRecentCommand(reader: WireReader, fields = noRecentCommand()): RecentCommand {
+export function readRecentProposal(reader: WireReader, fields = noRecentProposal()): RecentProposal {
   while (reader.pos < reader.len) {
     const tag = reader.tag();
     switch (tag) {
@@ -1426,7 +1433,7 @@ export function readRecentCommand(reader: WireReader, fields = noRecentCommand()
   return fields;
 }
 
-export function writeRecentCommand(writer: WireWriter, fields: RecentCommand): void {
+export function writeRecentProposal(writer: WireWriter, fields: RecentProposal): void {
   if (fields.Origin) {
     writer.tag(8).integer(fields.Origin);
   }

@@ -2,7 +2,7 @@ import { readInteger } from '../../drivers/wire/fields.js';
 import { WireReader } from '../../drivers/wire/reader.js';
 import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
-import type { RememberedCommand } from '../core/recent-commands.js';
+import type { RememberedProposal } from '../core/recent-proposals.js';
 import type { SeatList } from '../log/log-storage.js';
 import { readStateHeader, writeStateHeader } from './replica.pb.js';
 import { fromWireVoters, toWireVoters } from './voters.js';
@@ -10,17 +10,20 @@ import { fromWireVoters, toWireVoters } from './voters.js';
 /** The part of a snapshot that is not the user's. */
 export interface StateHeader {
   readonly timeMs: number;
-  readonly recentCommands: readonly RememberedCommand[];
+  /** The index that the state machine was given with the last command. */
+  readonly commandIndex: number;
+  readonly recentProposals: readonly RememberedProposal[];
   /** The newest list of voters in the entries up to there; undefined if none has one. */
   readonly voters: SeatList | undefined;
 }
 
 /** Encodes the beginning of a state, as its first chunk. */
-export function encodeStateHeader({ timeMs, recentCommands, voters }: StateHeader): Uint8Array {
+export function encodeStateHeader({ timeMs, commandIndex, recentProposals, voters }: StateHeader): Uint8Array {
   const writer = new WireWriter();
   writeStateHeader(writer, {
     TimeMs: timeMs,
-    RecentCommands: recentCommands.map(({ origin, serial, index }) => ({
+    CommandIndex: commandIndex,
+    RecentProposals: recentProposals.map(({ origin, serial, index }) => ({
       Origin: origin,
       Serial: serial,
       Index: index,
@@ -32,10 +35,11 @@ export function encodeStateHeader({ timeMs, recentCommands, voters }: StateHeade
 
 /** Decodes the result of {@link encodeStateHeader}. */
 export function decodeStateHeader(chunk: Uint8Array): StateHeader {
-  const { TimeMs, RecentCommands, Voters } = readStateHeader(new WireReader(chunk));
+  const { TimeMs, CommandIndex, RecentProposals, Voters } = readStateHeader(new WireReader(chunk));
   return {
     timeMs: readInteger('state', 'TimeMs', TimeMs),
-    recentCommands: RecentCommands.map(({ Origin, Serial, Index }) => ({
+    commandIndex: readInteger('state', 'CommandIndex', CommandIndex),
+    recentProposals: RecentProposals.map(({ Origin, Serial, Index }) => ({
       origin: readInteger('state', 'Origin', Origin),
       serial: readInteger('state', 'Serial', Serial),
       index: readInteger('state', 'Index', Index),

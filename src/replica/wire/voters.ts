@@ -2,8 +2,8 @@ import { readId, readInteger, refuse } from '../../drivers/wire/fields.js';
 import type { LogEntry, SeatList } from '../log/log-storage.js';
 import type * as wire from './replica.pb.js';
 
-/** The newest version of an entry that this release can read. */
-const ENTRY_VERSION = 0;
+/** The newest version of an entry that this release can read. Version 0 had one command in each entry. */
+const ENTRY_VERSION = 1;
 
 export function toWireVoters({ version, seats, isInForce }: SeatList): wire.SeatList {
   return {

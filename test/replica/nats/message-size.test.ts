@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
 import { parseNodeId } from '../../../src/protocol/names.js';
 import type { AppendRequest, Proposal } from '../../../src/replica/core/messages.js';
-import { encodeCommands, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
+import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 
@@ -81,21 +81,24 @@ test('a leader refuses what its own server cannot carry, though the server of th
   expect(await b.replica.propose(new Uint8Array(10_000))).toBe(10_000);
 });
 
-test('what goes around a command never takes more than the room that is kept for it', () => {
+test.each([
+  ['a command', [new Uint8Array(8_000_000)]],
+  ['a batch', new Array<Uint8Array>(8_192).fill(new Uint8Array())],
+])('what goes around %s never takes more than the room that is kept for it', (_what, commands) => {
   const most = Number.MAX_SAFE_INTEGER;
   const id = parseNodeId('x'.repeat(128));
-  const command = { origin: most, serial: most, appliedIndex: most, timeMs: most, data: new Uint8Array(8_000_000) };
-  const proposal: Proposal = { kind: 'proposal', from: id, command };
+  const batch = { origin: most, serial: most, appliedIndex: most, timeMs: most, commands };
+  const proposal: Proposal = { kind: 'proposal', from: id, batch };
   const request: AppendRequest = {
     kind: 'appendRequest',
     term: most,
     leader: id,
     previous: { term: most, index: most - 1 },
-    entries: [{ term: most, index: most, payload: Buffer.concat(encodeCommands([command], command.timeMs)) }],
+    entries: [{ term: most, index: most, payload: Buffer.concat(encodeCommandBatches([batch], batch.timeMs)) }],
     commitIndex: most,
   };
   for (const message of [proposal, request]) {
-    expect(encodeReplicaMessage(message).length - command.data.length).toBeLessThan(ENVELOPE);
+    expect(encodeReplicaMessage(message).length - bytesOf(commands)).toBeLessThan(ENVELOPE);
   }
 });
 

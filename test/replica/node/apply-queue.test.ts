@@ -12,7 +12,10 @@ class QueueOnSlowDisk {
   readonly queue = new ApplyQueue({
     clock: this.clock,
     entries: () => new Promise((resolve) => this.#reads.push(resolve)),
-    apply: ({ payload }) => void this.applied.push(Buffer.from(payload).toString()),
+    apply: ({ payload }) => {
+      this.applied.push(Buffer.from(payload).toString());
+      return [].values();
+    },
     failed: (error) => {
       throw error;
     },
@@ -71,6 +74,7 @@ test('a slow state machine gives messages a turn every 5 ms, however many entrie
     },
     apply: () => {
       spentMs += 1;
+      return [].values();
     },
     failed: (error) => {
       throw error;

@@ -42,8 +42,8 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
   /** Forwards commands of 1 MiB, and returns the number of those that are taken. */
   const forward = (count: number): number => {
     for (let left = count; left > 0; left--) {
-      const command = { origin: 1, serial: ++serial, appliedIndex: 0, timeMs: 0, data: MIB };
-      router.receive({ kind: 'proposal', from: B, command });
+      const batch = { origin: 1, serial: ++serial, appliedIndex: 0, timeMs: 0, commands: [MIB] };
+      router.receive({ kind: 'proposal', from: B, batch });
     }
     return count - sent.splice(0).filter(({ kind }) => kind === 'refusal').length;
   };

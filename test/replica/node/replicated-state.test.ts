@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../../src/replica/node/json-codec.js';
-import { ReplicatedState } from '../../../src/replica/node/replicated-state.js';
+import { type ProposalOutcome, ReplicatedState } from '../../../src/replica/node/replicated-state.js';
 import type { StateMachine } from '../../../src/replica/node/state-machine.js';
-import { encodeCommands } from '../../../src/replica/wire/messages.js';
+import { encodeCommandBatches } from '../../../src/replica/wire/messages.js';
 import { joinChunks } from '../../../src/replica/wire/state.js';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */
@@ -23,6 +23,16 @@ class Sum implements StateMachine<number, number> {
   }
 }
 
+/** Applies the whole entry `index`, which has these commands. */
+function applyEntry<Result>(state: ReplicatedState<number, Result>, index: number, numbers: readonly number[]) {
+  const commands = numbers.map((number) => Buffer.from(String(number)));
+  const batch = { origin: 1, serial: index, appliedIndex: 0, timeMs: 0, commands };
+  const outcomes: ProposalOutcome<Result>[] = [];
+  const payload = Buffer.concat(encodeCommandBatches([batch], 0));
+  Array.from(state.apply({ index, term: 1, payload }, ({ outcome }) => outcomes.push(outcome)));
+  return outcomes[0];
+}
+
 test('an error of apply is the result of the command, and the next command is applied', () => {
   const machine = new Sum();
   const failing: StateMachine<number, number> = {
@@ -34,12 +44,7 @@ test('an error of apply is the result of the command, and the next command is ap
     restore: (chunks) => machine.restore(chunks),
   };
   const state = new ReplicatedState(failing, jsonCodec<number>());
-  const outcomes = [-1, 5].map((more, at) => {
-    const command = { origin: 1, serial: at + 1, appliedIndex: 0, timeMs: 0, data: Buffer.from(String(more)) };
-    return state.apply({ index: at + 1, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) })
-      ?.outcome;
-  });
-  expect(outcomes).toEqual([
+  expect(applyEntry(state, 1, [-1, 5])).toEqual([
     { kind: 'threw', error: new RangeError('only positive numbers') },
     { kind: 'applied', result: 5 },
   ]);
@@ -58,10 +63,8 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
     restore: () => undefined,
   };
   const state = new ReplicatedState(machine, jsonCodec<number>());
-  const command = { origin: 1, serial: 1, appliedIndex: 0, timeMs: 0, data: Buffer.from('1') };
-  const applied = state.apply({ index: 1, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) });
   const message = expect.stringMatching(/^apply\(\) of the state machine has returned a promise/);
-  expect(applied?.outcome).toMatchObject({ kind: 'threw', error: { code: 'INVALID_OPTION', message } });
+  expect(applyEntry(state, 1, [1])?.[0]).toMatchObject({ kind: 'threw', error: { code: 'INVALID_OPTION', message } });
   // Node.js reports unhandled rejections before the next turn of the event loop.
   await new Promise((resolve) => setImmediate(resolve));
   expect(unheard).toEqual([]);
@@ -70,14 +73,20 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
 test('a snapshot that a generator writes has the state of the moment when it was captured', () => {
   const machine = new Sum();
   const state = new ReplicatedState(machine, jsonCodec<number>());
-  const add = (index: number) => {
-    const command = { origin: 1, serial: index, appliedIndex: 0, timeMs: 0, data: Buffer.from(String(index)) };
-    state.apply({ index, term: 1, payload: Buffer.concat(encodeCommands([command], command.timeMs)) });
-  };
-  add(1);
+  applyEntry(state, 1, [1]);
   const captured = state.capture();
-  add(2);
+  applyEntry(state, 2, [2]);
   expect(machine.sum).toBe(3);
   state.restore(joinChunks([...captured]));
   expect(machine.sum).toBe(1);
+});
+
+test.each([
+  ['a codec gets each command in a buffer of its own', undefined, true],
+  ['one that reads in place gets a part of the entry', true, false],
+])('%s', (_claim, readsInPlace, isOwn) => {
+  const found: boolean[] = [];
+  const decode = ({ buffer, length }: Uint8Array) => found.push(buffer.byteLength === length);
+  applyEntry(new ReplicatedState(new Sum(), { ...jsonCodec<number>(), decode, readsInPlace }), 1, [1, 2]);
+  expect(found).toEqual([isOwn, isOwn]);
 });

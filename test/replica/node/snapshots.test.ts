@@ -23,7 +23,7 @@ test('a snapshot from a new leader is not written before the term of that leader
   const { clock, log } = await openLog();
   const snapshots = new Snapshots({
     ...{ id: B, clock, log, afterBytes: 1_000, resendAfterMs: 100 },
-    ...{ capture: nothing, post: nothing, send: nothing, report: nothing },
+    ...{ capture: async () => undefined, post: nothing, send: nothing, report: nothing },
     election: () => ({ term: 2, votedFor: undefined, leads: false }),
     commitIndex: () => 0,
     restore: async () => undefined,
@@ -70,7 +70,7 @@ test.each([
   const taker = new SnapshotTaker({
     ...{ log, afterBytes: 1_000, compact: nothing, failed: nothing },
     clock: { nowMs: () => spentMs, afterPendingInput },
-    capture: () => ({ term: 1, index: 7, chunks: chunks() }),
+    capture: async () => ({ term: 1, index: 7, chunks: chunks() }),
   });
   await Promise.all([taker.take(), clock.advance(1)]);
   expect(turnsMs).toEqual(Array.from({ length: 100 / longestMs }, (_, at) => (at + 1) * longestMs));

@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WireWriter } from '../../../src/drivers/wire/writer.js';
 import { isNodeId, type NodeId, parseNodeId } from '../../../src/protocol/names.js';
-import type { ProposedCommand, ReplicaMessage } from '../../../src/replica/core/messages.js';
+import type { CommandBatch, ReplicaMessage } from '../../../src/replica/core/messages.js';
 import { decodeWrite } from '../../../src/replica/log/records.js';
 import {
-  decodeCommand,
+  decodeCommandBatch,
   decodeReplicaMessage,
-  encodeCommands,
+  encodeCommandBatches,
   encodeReplicaMessage,
 } from '../../../src/replica/wire/messages.js';
 import { writeLogWrite, writeReplicaMessage } from '../../../src/replica/wire/replica.pb.js';
@@ -17,11 +17,11 @@ const number = fc.oneof(fc.constant(0), count);
 const id: fc.Arbitrary<NodeId> = fc.stringMatching(/^[A-Za-z0-9_-]{1,128}$/).filter(isNodeId);
 const bytes = fc.uint8Array({ maxLength: 300 });
 const requestId = { origin: count, serial: count };
-const command: fc.Arbitrary<ProposedCommand> = fc.record({
+const batch: fc.Arbitrary<CommandBatch> = fc.record({
   ...requestId,
   appliedIndex: number,
   timeMs: number,
-  data: bytes,
+  commands: fc.array(bytes, { minLength: 1, maxLength: 4 }),
 });
 
 type Messages = { readonly [Kind in ReplicaMessage['kind']]: fc.Arbitrary<ReplicaMessage & { readonly kind: Kind }> };
@@ -70,7 +70,7 @@ const messages: Messages = {
     lastIndex: number,
     storageId: number,
   }),
-  proposal: fc.record({ kind: fc.constant('proposal'), from: id, command }),
+  proposal: fc.record({ kind: fc.constant('proposal'), from: id, batch }),
   refusal: fc.record({
     kind: fc.constant('refusal'),
     ...requestId,
@@ -125,15 +125,17 @@ describe.each(Object.entries(messages))('%s', (_kind, message: fc.Arbitrary<Repl
 
 test('a command is in the log as it was proposed', () => {
   fc.assert(
-    fc.property(command, (proposed) => {
-      expect(decodeCommand(Buffer.concat(encodeCommands([proposed], proposed.timeMs)))).toEqual(proposed);
+    fc.property(batch, (proposed) => {
+      expect(decodeCommandBatch(encodeCommandBatches([proposed], proposed.timeMs)[0] ?? new Uint8Array())).toEqual(
+        proposed,
+      );
     }),
   );
 });
 
 test.each([
   ['message', decodeReplicaMessage],
-  ['command', decodeCommand],
+  ['command', decodeCommandBatch],
 ])('bytes that are no %s are malformed, and nothing else happens', (_what, decode) => {
   fc.assert(
     fc.property(bytes, (payload) => {
@@ -148,7 +150,7 @@ test.each([
 
 test('an entry of a version that this release does not know is refused, and not skipped', () => {
   const writer = new WireWriter();
-  const Entries = [{ Term: 1, Payload: Uint8Array.of(1), Version: 1 }];
+  const Entries = [{ Term: 1, Payload: Uint8Array.of(1), Version: 2 }];
   const request = {
     Term: 1,
     Leader: 'a',
@@ -159,10 +161,10 @@ test('an entry of a version that this release does not know is refused, and not 
     Entries,
   };
   writeReplicaMessage(writer, { AppendRequest: request });
-  expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 1; expected 0, the newest/);
+  expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
   const write = new WireWriter();
-  writeLogWrite(write, { StorageId: 1, Records: [{ Entry: { Index: 1, Term: 1, Payload: undefined, Version: 1 } }] });
-  expect(() => decodeWrite(write.payload())).toThrow(/version of an entry is 1; expected 0, the newest/);
+  writeLogWrite(write, { StorageId: 1, Records: [{ Entry: { Index: 1, Term: 1, Payload: undefined, Version: 2 } }] });
+  expect(() => decodeWrite(write.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
 });
 
 test('a message of a kind that this version does not know is malformed', () => {

@@ -22,7 +22,8 @@ test('the time, the remembered commands and the voters are in a snapshot', () =>
   const seats = [{ voter: parseNodeId('a'), storageId: 2 ** 40 }];
   const header = {
     timeMs: 1_700_000_000_000,
-    recentCommands: [{ origin: 2 ** 47, serial: 3, index: 12 }],
+    commandIndex: 40,
+    recentProposals: [{ origin: 2 ** 47, serial: 3, index: 12 }],
     voters: { version: 2, seats, isInForce: true },
   };
   expect(decodeStateHeader(encodeStateHeader(header))).toEqual(header);

@@ -21,12 +21,12 @@ async function start() {
   return { world, replica: leader.replica, follower, requests };
 }
 
-test('a hundred proposals that come together share one request, and keep their order', async () => {
+test('a hundred proposals that come together share one entry, and keep their order', async () => {
   const { world, replica, follower, requests } = await start();
   const counts = Array.from({ length: 100 }, (_, index) => 2 + index);
   expect(await world.settled(Promise.all(counts.map(() => replica.propose('x'))))).toEqual(counts);
   await world.until(() => follower.tally.commands === 101);
-  expect(requests).toEqual([100, 0]);
+  expect(requests).toEqual([1, 0]);
 });
 
 test('of proposals that follow each other, only the last one needs a request to say that it is committed', async () => {

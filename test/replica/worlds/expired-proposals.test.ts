@@ -1,6 +1,6 @@
 // Rule 26, exactly once: a command is refused if it comes too long after the entry that its replica knew of.
 import { afterEach, expect, test, vi } from 'vitest';
-import { RecentCommands } from '../../../src/replica/core/recent-commands.js';
+import { RecentProposals } from '../../../src/replica/core/recent-proposals.js';
 import { RequestRouter } from '../../../src/replica/node/requests/request-router.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
@@ -8,8 +8,8 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** Starts three replicas that remember the commands of 8 entries: each entry counts as 8192. */
 async function withShortMemory() {
-  const { take } = RecentCommands.prototype;
-  vi.spyOn(RecentCommands.prototype, 'take').mockImplementation(function (this: RecentCommands, command, index) {
+  const { take } = RecentProposals.prototype;
+  vi.spyOn(RecentProposals.prototype, 'take').mockImplementation(function (this: RecentProposals, command, index) {
     return take.call(this, { ...command, appliedIndex: command.appliedIndex * 8_192 }, index * 8_192);
   });
   const world = await SimulatedReplicas.start();

@@ -8,7 +8,7 @@ import type { SimulatedDisk } from '../../../src/testing/simulation/machine/simu
 /** Counts the commands that it is given, and their bytes. */
 export class Tally implements StateMachine<string, number> {
   commands = 0;
-  /** The place of the last command in the log. */
+  /** The index of the last command. */
   lastIndex = 0;
 
   apply(_command: string, { index }: Entry): number {

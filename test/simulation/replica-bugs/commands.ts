@@ -1,8 +1,8 @@
-import { type CommandFinding, RecentCommands } from '../../../src/replica/core/recent-commands.js';
+import { type ProposalFinding, RecentProposals } from '../../../src/replica/core/recent-proposals.js';
 
 /** Without rule 26 (exactly once): a command that is in the log twice is applied twice. */
-export class AppliesRepeatedCommands extends RecentCommands {
-  override take(): CommandFinding {
+export class AppliesRepeatedCommands extends RecentProposals {
+  override take(): ProposalFinding {
     return 'new';
   }
 }

@@ -8,7 +8,7 @@ const SENDER: ClassAt = { module: 'src/replica/core/entry-sender', className: 'E
 const RECEIVER: ClassAt = { module: 'src/replica/core/entry-receiver', className: 'EntryReceiver' };
 const FLUSHED: ClassAt = { module: 'src/replica/core/flushed-entries', className: 'FlushedEntries' };
 const SEATS: ClassAt = { module: 'src/replica/core/seats/seat-lists', className: 'SeatLists' };
-const COMMANDS: ClassAt = { module: 'src/replica/core/recent-commands', className: 'RecentCommands' };
+const COMMANDS: ClassAt = { module: 'src/replica/core/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/node/replica-log', className: 'ReplicaLog' };
 const ROUTER: ClassAt = { module: 'src/replica/node/requests/request-router', className: 'RequestRouter' };
 

@@ -17,6 +17,8 @@ export const KEYS = ['x', 'y'] as const;
 const CLIENTS = 2;
 /** The share of operations that set a key of their own. Nothing overwrites it, so it has to be there in the end. */
 const LASTING_SHARE = 0.15;
+/** The share of a client's turns in which it begins three operations at once. Their commands share an entry. */
+const BURST_SHARE = 0.1;
 /** The most milliseconds that a read of the log takes. */
 const LONGEST_READ_MS = 40;
 
@@ -197,7 +199,8 @@ export class ReplicaMachine {
 
   async #useMap({ clock }: Life, map: ReplicatedMap<string>): Promise<void> {
     while (!this.#areClientsDone) {
-      await this.#operate(map);
+      const length = this.#rng.next() < BURST_SHARE ? 3 : 1;
+      await Promise.all(Array.from({ length }, () => this.#operate(map)));
       await new Promise<void>((resolve) => clock.setTimer(this.#rng.next() * 300, resolve));
     }
   }

@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert';
-import type { SeatNotice } from '../../../src/replica/core/messages.js';
+import type { AppendRequest, SeatNotice } from '../../../src/replica/core/messages.js';
 import { has } from '../../../src/replica/core/seats/seat-lists.js';
-import { decodeReplicaMessage } from '../../../src/replica/wire/messages.js';
+import { decodeCommandBatch, decodeReplicaMessage } from '../../../src/replica/wire/messages.js';
 import { checkRegisters, MemoryNetwork, type RegisterOperation, SimulatedClock } from '../../../src/testing/index.js';
 import { seededRng } from '../../../src/testing/random.js';
 import type { Breach } from '../../../src/testing/simulation/watch/watch.js';
@@ -25,6 +25,7 @@ const SOMETIMES = [
   'a read returns',
   'a compareAndSet returns',
   'a follower installs a snapshot of the leader',
+  'commands share an entry',
   'a disk is lost',
   'a lost disk has its seat again',
   'a disk refuses a write',
@@ -221,6 +222,7 @@ export class ReplicaWorld {
     const message = decodeReplicaMessage(frame.subarray(start));
     if (message.kind === 'appendRequest') {
       this.#logs.onRequest(message);
+      this.#watchBatches(message);
       this.#uncounted.delete(message.leader);
     }
     if (message.kind === 'acknowledgement') {
@@ -230,6 +232,12 @@ export class ReplicaWorld {
     if (message.kind === 'seatNotice') this.#watchSeats(message);
     if (message.kind !== 'snapshotProgress' || message.offset === 0) return;
     this.#note('a follower installs a snapshot of the leader');
+  }
+
+  #watchBatches({ entries }: AppendRequest): void {
+    const name = 'commands share an entry';
+    if (this.happened.get(name) !== 0) return;
+    if (entries.some(({ payload }) => decodeCommandBatch(payload).commands.length > 1)) this.#note(name);
   }
 
   #watchSeats({ voter, storageId, voters }: SeatNotice): void {

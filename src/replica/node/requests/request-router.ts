@@ -13,18 +13,20 @@ import type {
   ReplicaMessage,
 } from '../../core/messages.js';
 import type { LogIndex } from '../../log/log-storage.js';
-import type { AppliedCommand, CommandOutcome } from '../replicated-state.js';
-import { CommandAppender, type CommandAppenderPorts } from './command-appender.js';
+import { bytesOf } from '../../wire/messages.js';
+import type { AppliedProposal, CommandOutcome, ProposalOutcome } from '../replicated-state.js';
+import { CommandBatcher } from './command-batcher.js';
 import { type Delivery, LeaderRequests } from './leader-requests.js';
+import { ProposalAppender, type ProposalAppenderPorts } from './proposal-appender.js';
 import { QuorumReads } from './quorum-reads.js';
 
-/** The most bytes of this node's proposals that may wait for their outcome (rule 29, bounds). */
+/** The most bytes of this node's commands that may wait for their outcome (rule 29, bounds). */
 const MOST_WAITING_BYTES = 32 * 1_048_576;
-/** The bytes that each of them counts beside its command. */
-const PROPOSAL_BYTES = 512;
+/** The bytes that each of them counts beside its own. */
+const WAITING_COMMAND_BYTES = 512;
 
 /** The functions that connect a {@link RequestRouter}. None of them may throw. */
-export interface RequestRouterPorts extends CommandAppenderPorts {
+export interface RequestRouterPorts extends ProposalAppenderPorts {
   readonly id: NodeId;
   readonly rng: Rng;
   /** The milliseconds after which a request is given up. */
@@ -53,9 +55,10 @@ export type RequestMessage = Proposal | Refusal | ReadRequest | ReadAnswer | Rea
  */
 export class RequestRouter<Result> {
   readonly #ports: RequestRouterPorts;
-  readonly #proposals: LeaderRequests<Proposal, CommandOutcome<Result>>;
+  readonly #proposals: LeaderRequests<Proposal, ProposalOutcome<Result>>;
+  readonly #batcher: CommandBatcher<Result>;
   readonly #reads: LeaderRequests<ReadRequest, LogIndex>;
-  readonly #appender: CommandAppender;
+  readonly #appender: ProposalAppender;
   readonly #quorumReads: QuorumReads;
   #canServe = false;
   #isClosed = false;
@@ -66,7 +69,11 @@ export class RequestRouter<Result> {
   constructor(ports: RequestRouterPorts) {
     const { clock, rng, timeoutMs } = ports;
     this.#ports = ports;
-    this.#appender = new CommandAppender(ports);
+    this.#batcher = new CommandBatcher({
+      longestCommand: ports.longestCommand,
+      propose: (commands, signal) => this.#proposeBatch(commands, signal),
+    });
+    this.#appender = new ProposalAppender(ports);
     this.#quorumReads = new QuorumReads(ports, (answer) => this.receive(answer));
     const shared = {
       origin: drawIncarnation(rng),
@@ -91,30 +98,42 @@ export class RequestRouter<Result> {
   }
 
   /**
-   * Has a command appended to the log. Resolves when this node has applied it.
-   * @throws GraftError as {@link LeaderRequests.ask}; `BUSY` when too many commands of this node wait already, or when this
-   *   one came too late to be applied.
+   * Has a command appended to the log. Resolves with its result when this node has applied it. Rejects with the error of
+   * `apply`; as {@link LeaderRequests.ask}; with `BUSY` when too many commands of this node wait already, or when this one
+   * came too late to be applied.
    */
-  async propose(data: Uint8Array, signal: AbortSignal | undefined): Promise<CommandOutcome<Result>> {
-    const { id: from, applied, restored, longestCommand } = this.#ports;
-    if (data.length > longestCommand()) throw tooLarge(`the command of ${data.length} bytes`, longestCommand());
-    if (this.#waitingBytes >= MOST_WAITING_BYTES) throw busy('too many proposals of this replica wait already');
-    const bytes = data.length + PROPOSAL_BYTES;
-    this.#waitingBytes += bytes;
+  propose(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
+    const longest = this.#ports.longestCommand();
+    if (command.length > longest) return Promise.reject(tooLarge(`the command of ${command.length} bytes`, longest));
+    if (this.#waitingBytes >= MOST_WAITING_BYTES) {
+      return Promise.reject(busy('too many proposals of this replica wait already'));
+    }
+    this.#waitingBytes += command.length + WAITING_COMMAND_BYTES;
+    return this.#batcher.add(command, signal);
+  }
+
+  async #proposeBatch(
+    commands: readonly Uint8Array[],
+    signal: AbortSignal | undefined,
+  ): Promise<readonly CommandOutcome<Result>[]> {
+    const { id: from, applied, restored } = this.#ports;
+    const bytes = commands.reduce((sum, { length }) => sum + length + WAITING_COMMAND_BYTES, 0);
     try {
+      if (this.#isClosed) throw closed();
       const appliedIndex = Math.max(this.#heardCommitted ?? (await this.#askCommitted(signal)), applied());
       if (this.#isClosed) throw closed();
       const outcome = await this.#proposals.ask(
         ({ origin, serial }) => ({
           kind: 'proposal',
           from,
-          command: { origin, serial, appliedIndex, data, timeMs: 0 },
+          batch: { origin, serial, appliedIndex, timeMs: 0, commands },
         }),
         signal,
       );
+      if (outcome !== 'unknown') return outcome;
       // An earlier copy would have ended the request, unless a snapshot hid it. Later copies are refused like this one.
-      if (outcome.kind === 'unknown' && restored() <= appliedIndex) throw busy('too many other commands came first');
-      return outcome;
+      if (restored() <= appliedIndex) throw busy('too many other commands came first');
+      throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
     } finally {
       this.#waitingBytes -= bytes;
     }
@@ -153,8 +172,8 @@ export class RequestRouter<Result> {
     return index !== undefined && index <= applied();
   }
 
-  /** Takes in that this node has applied a command, which may be one that it has proposed. */
-  applied({ id, outcome }: AppliedCommand<Result>): void {
+  /** Takes in that this node has applied a proposal, which may be one of its own. */
+  applied({ id, outcome }: AppliedProposal<Result>): void {
     this.#proposals.settle(id, outcome);
   }
 
@@ -217,7 +236,7 @@ export class RequestRouter<Result> {
     const delivery = this.#deliverProposal(proposal);
     if (!(delivery instanceof GraftError)) return;
     const { longestCommand, send } = this.#ports;
-    const { origin, serial } = proposal.command;
+    const { origin, serial } = proposal.batch;
     const isTooLarge = delivery.code === 'COMMAND_TOO_LARGE';
     send(proposal.from, { kind: 'refusal', origin, serial, longestCommand: isTooLarge ? longestCommand() : undefined });
   }
@@ -225,15 +244,15 @@ export class RequestRouter<Result> {
   /** The length is checked each time: this node may have another server than when the command was proposed. */
   #deliverProposal(proposal: Proposal): Delivery {
     const { election, longestCommand } = this.#ports;
-    const { length } = proposal.command.data;
+    const length = bytesOf(proposal.batch.commands);
     if (length > longestCommand()) return tooLarge(`the command of ${length} bytes`, longestCommand());
     const facts = election();
     if (!facts.leads) return this.#sendToLeader(proposal);
-    if (this.#appender.has(proposal.command, facts.term)) return 'sent';
+    if (this.#appender.has(proposal.batch, facts.term)) return 'sent';
     // The command waits for the next leader (rule 25, transfer).
     if (this.#ports.isHandingOver()) return 'noLeader';
     if (this.#appender.isFull(facts)) return busy();
-    this.#appender.take(proposal.command, facts.term);
+    this.#appender.take(proposal.batch, facts.term);
     return 'sent';
   }
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../node/loop/clock.js';
+import { GraftError } from '../../../protocol/errors.js';
 import type { Term } from '../../../protocol/messages.js';
 import type { LogIndex } from '../../log/log-storage.js';
 import { joinChunks } from '../../wire/state.js';
@@ -10,8 +11,8 @@ export interface SnapshotTakerPorts {
   readonly log: ReplicaLog;
   /** The bytes by which the log may grow before the next snapshot. */
   readonly afterBytes: number;
-  /** Captures the state as it is now, and says which entry was applied last. Undefined while there is none to capture. */
-  readonly capture: () => CapturedState | undefined;
+  /** Captures the state at the end of an entry, and says of which. Undefined while there is none to capture. */
+  readonly capture: () => Promise<CapturedState | undefined>;
   /** The entries up to here are going to be removed. */
   readonly compact: (upTo: LogIndex) => void;
   readonly failed: (error: unknown) => void;
@@ -35,7 +36,7 @@ const RETRY_MS = 10_000;
  */
 export class SnapshotTaker {
   readonly #ports: SnapshotTakerPorts;
-  #isBusy = false;
+  #taking: Promise<void> | undefined;
   /** The length of the log after the last snapshot. */
   #bytesBefore = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
@@ -47,32 +48,37 @@ export class SnapshotTaker {
   /** Takes a snapshot if the log has grown by enough: more than was asked for, and more than a snapshot takes. */
   look(): void {
     const { log, afterBytes, clock, failed } = this.#ports;
-    if (this.#isBusy || log.diskBytes - this.#bytesBefore < Math.max(afterBytes, log.snapshot?.bytes ?? 0)) return;
+    if (this.#taking !== undefined) return;
+    if (log.diskBytes - this.#bytesBefore < Math.max(afterBytes, log.snapshot?.bytes ?? 0)) return;
     if (clock.nowMs() < this.#notBeforeMs) return;
     this.take().catch((error) => {
       this.#notBeforeMs = clock.nowMs() + RETRY_MS;
-      failed(error);
+      // A replica that closes has no use for the snapshot.
+      if (!(error instanceof GraftError && error.code === 'NODE_CLOSED')) failed(error);
     });
   }
 
-  /** Takes a snapshot now. Does nothing while another one is written. Rejects when it could not be written. */
+  /** Takes a snapshot, after the one that may be under way. Rejects when it could not be written. */
   async take(): Promise<void> {
+    while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
+    this.#taking = this.#take().finally(() => {
+      this.#taking = undefined;
+    });
+    await this.#taking;
+  }
+
+  async #take(): Promise<void> {
     const { log, capture, compact } = this.#ports;
-    const captured = this.#isBusy ? undefined : capture();
+    const captured = await capture();
     const before = log.snapshot?.index ?? 0;
     if (captured === undefined || captured.index <= before) return;
-    this.#isBusy = true;
-    try {
-      const { term, index, chunks } = captured;
-      await log.saveSnapshot({ term, index, state: await this.#encode(chunks) });
-      if (before > 0) {
-        compact(before);
-        await log.dropPrefix(before);
-      }
-      this.#bytesBefore = log.diskBytes;
-    } finally {
-      this.#isBusy = false;
+    const { term, index, chunks } = captured;
+    await log.saveSnapshot({ term, index, state: await this.#encode(chunks) });
+    if (before > 0) {
+      compact(before);
+      await log.dropPrefix(before);
     }
+    this.#bytesBefore = log.diskBytes;
   }
 
   async #encode(chunks: Iterable<Uint8Array>): Promise<Uint8Array> {

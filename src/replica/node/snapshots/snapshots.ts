@@ -25,8 +25,8 @@ export interface SnapshotsPorts {
   readonly election: () => ElectionFacts;
   /** Returns the last entry that this node knows to be committed. */
   readonly commitIndex: () => LogIndex;
-  /** Captures the state as it is now, and says which entry was applied last. Undefined while there is none to capture. */
-  readonly capture: () => CapturedState | undefined;
+  /** Captures the state at the end of an entry, and says of which. Undefined while there is none to capture. */
+  readonly capture: () => Promise<CapturedState | undefined>;
   /** Replaces the state by that of a snapshot, when its turn comes. */
   readonly restore: (snapshot: LogSnapshot) => Promise<void>;
   readonly post: (input: SnapshotInput) => void;

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CommandQueue } from '../../../src/replica/core/command-queue.js';
 import type { RequestId } from '../../../src/replica/core/messages.js';
+import { ProposalQueue } from '../../../src/replica/core/proposal-queue.js';
 
 test('a queue of commands agrees with a plain list, also about serial numbers beyond 32 bits', () => {
   const serial = fc.tuple(fc.constantFrom(0, 2 ** 32, 2 ** 52), fc.nat(65)).map(([base, more]) => base + more);
   const step = fc.option(fc.record({ origin: fc.nat(1), serial }), { nil: undefined, freq: 3 });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
-      const [queue, list] = [new CommandQueue<RequestId>(), [] as RequestId[]];
+      const [queue, list] = [new ProposalQueue<RequestId>(), [] as RequestId[]];
       for (const id of steps) {
         if (id === undefined) {
           queue.dropOldest();

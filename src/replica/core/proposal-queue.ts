@@ -3,38 +3,38 @@ import type { RequestId } from './messages.js';
 
 const WORD_BITS = 30;
 
-/** Commands in the order in which they came. Each step takes the same time with any number of them. */
-export class CommandQueue<Command extends RequestId> {
+/** Proposals in the order in which they came. Each step takes the same time with any number of them. */
+export class ProposalQueue<Id extends RequestId> {
   /**
    * The serial numbers of each process, as bits in words. They follow each other, so thousands take little memory, and
    * each step finds the word of the last one in the processor's cache.
    */
   readonly #serials = new Map<Incarnation, Map<number, number>>();
-  readonly #commands: Command[] = [];
-  /** The number of commands at the beginning that were dropped. */
+  readonly #proposals: Id[] = [];
+  /** The number of proposals at the beginning that were dropped. */
   #dropped = 0;
 
   get size(): number {
-    return this.#commands.length - this.#dropped;
+    return this.#proposals.length - this.#dropped;
   }
 
-  get oldest(): Command | undefined {
-    return this.#commands[this.#dropped];
+  get oldest(): Id | undefined {
+    return this.#proposals[this.#dropped];
   }
 
-  /** Returns all commands, the oldest first. */
-  all(): readonly Command[] {
-    return this.#commands.slice(this.#dropped);
+  /** Returns all proposals, the oldest first. */
+  all(): readonly Id[] {
+    return this.#proposals.slice(this.#dropped);
   }
 
   has({ origin, serial }: RequestId): boolean {
     return ((this.#serials.get(origin)?.get(wordOf(serial)) ?? 0) & bitOf(serial)) !== 0;
   }
 
-  /** Adds a command that is not there yet. */
-  add(command: Command): void {
-    this.#flip(command);
-    this.#commands.push(command);
+  /** Adds a proposal that is not there yet. */
+  add(proposal: Id): void {
+    this.#flip(proposal);
+    this.#proposals.push(proposal);
   }
 
   dropOldest(): void {
@@ -43,12 +43,12 @@ export class CommandQueue<Command extends RequestId> {
     this.#flip(oldest);
     this.#dropped += 1;
     // Many leave the array at once. Otherwise each one would move all others.
-    if (this.#dropped * 4 < this.#commands.length) return;
-    this.#commands.splice(0, this.#dropped);
+    if (this.#dropped * 4 < this.#proposals.length) return;
+    this.#proposals.splice(0, this.#dropped);
     this.#dropped = 0;
   }
 
-  /** Sets the bit of a command that comes, or clears that of one that goes. */
+  /** Sets the bit of a proposal that comes, or clears that of one that goes. */
   #flip({ origin, serial }: RequestId): void {
     const words = this.#serials.get(origin) ?? new Map<number, number>();
     if (words.size === 0) this.#serials.set(origin, words);
