@@ -8,12 +8,15 @@ import { median } from './statistics.mjs';
 
 const NAMES = {
   ceiling: 'the ceiling',
+  floor: 'the floor',
   etcd: 'etcd',
   jetstream: 'JetStream KV',
   boltdb: 'hashicorp/raft with boltdb',
   wal: 'hashicorp/raft with raft-wal',
 };
-const IN_NODE = ['ours', 'ceiling'];
+/** The systems without an election. */
+const CRUDE = ['ceiling', 'floor'];
+const IN_NODE = ['ours', ...CRUDE];
 /** For each number of outstanding proposals, the least ratio of our commits to those of another system. */
 const AIMS = {
   1: { etcd: 1 },
@@ -41,6 +44,12 @@ export const replicas = {
       const commits = Object.entries(AIMS).flatMap(([key, aims]) => {
         return rowsOf(runs, { figure: `commits, ${key} outstanding`, key, unit: 'a second', bound: 'atLeast', aims });
       });
+      const early = rowsOf(runs, {
+        figure: 'commits, 1 outstanding, 4 s after the start',
+        key: 'early',
+        unit: 'a second',
+        aims: {},
+      });
       const figure = 'kill -9 of the leader to the next commit';
       const crashes = rowsOf(runs, { figure, key: 'crashMs', unit: 'ms', bound: 'atMost', aims: { etcd: 0.5 } });
       const [value, bare] = ['readNs', 'bareNs'].map((key) => median(runs.ours.map((run) => run[key])));
@@ -52,7 +61,7 @@ export const replicas = {
         beside,
         aim: { atMost: 2 * bare },
       };
-      return [...commits, ...crashes, read];
+      return [...early, ...commits, ...crashes, read];
     }),
 };
 
@@ -97,12 +106,13 @@ async function withSystems({ library, tiny }, measure) {
 
 async function measureRound(trio, { system, tiny }) {
   const load = (outstanding) => trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : 2_000, most: UNLIMITED });
-  // The first loads are not counted: code is compiled meanwhile.
+  // V8 compiles the code of a commit during the first thousands of them. One figure shows that time.
   await load(256);
   await load(16);
-  const run = {};
+  const run = { early: await load(1) };
+  for (let more = 0; more < 3; more++) await load(1);
   for (const outstanding of Object.keys(AIMS)) run[outstanding] = await load(Number(outstanding));
-  if (system === 'ceiling') return run;
+  if (CRUDE.includes(system)) return run;
   if (system === 'ours') Object.assign(run, await trio.askLeader({ kind: 'reads', rounds: tiny ? 1 : 50 }));
   // The followers catch up, and the kill comes at any instant between two heartbeats.
   if (!tiny) await sleep(1_000 + 1_000 * Math.random());

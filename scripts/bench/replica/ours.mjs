@@ -15,7 +15,7 @@ const replica = await Replica.start({
   rpc: new NatsRpcDriver({ servers: natsUrl }),
   directory,
   machine: { apply: () => undefined, snapshot: () => [], restore: () => undefined },
-  codec: { encode: (bytes) => bytes, decode: (bytes) => bytes },
+  codec: { encode: (bytes) => bytes, decode: (bytes) => bytes, readsInPlace: true },
   timeoutMs: 120_000,
   snapshotAfterBytes: keepsLog ? Number.MAX_SAFE_INTEGER : undefined,
   // Errors are ignored, since the parent prints nothing but figures.
