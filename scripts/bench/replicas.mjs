@@ -68,7 +68,7 @@ export const replicas = {
 /** Measures the start of three replicas that have a long log and no snapshot. */
 export const replicaRestart = {
   name: 'replica-restart',
-  about: '3 replicas with 1,000,000 entries of 256 bytes start again, beside hashicorp/raft: until the next commit',
+  about: '3 replicas with 1,000,000 commands of 256 bytes start again, beside hashicorp/raft: until the next commit',
   run: (options) =>
     withSystems(options, async (systems, during) => {
       const most = options.tiny ? 100 : 1_000_000;
@@ -80,7 +80,7 @@ export const replicaRestart = {
           return [{ ms: await trio.restart() }];
         });
       }
-      const figure = `restart with ${most.toLocaleString('en-US')} entries`;
+      const figure = `restart with ${most.toLocaleString('en-US')} commands`;
       return rowsOf(runs, { figure, key: 'ms', unit: 'ms', bound: 'atMost', aims: { boltdb: 0.2 } });
     }),
 };
