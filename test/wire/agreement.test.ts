@@ -81,6 +81,8 @@ function arbitraryFields(type: protobuf.Type): fc.Arbitrary<Fields> {
 }
 
 function arbitraryField({ type, resolvedType, repeated }: protobuf.Field): fc.Arbitrary<unknown> {
+  // In a list, bytes can be empty, and never absent.
+  if (repeated && type === 'bytes') return fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 4 });
   const one =
     resolvedType instanceof protobuf.Type
       ? arbitraryFields(resolvedType)
