@@ -378,7 +378,7 @@ test('replicas have three more columns, which fit every screen; twin: a plain el
     await vi.waitFor(() => expectSound(visit), LIMIT);
   }
 
-  await using plain = await browser.visit(urlOf(dashboard));
+  await using plain = await browser.visit(urlOf(watching));
   await leaderShown(plain.page);
   expect(await headings(plain.page)).toBe(0);
 });
