@@ -182,3 +182,12 @@ test('a later release can say in an acknowledgement which versions it knows: thi
     }),
   );
 });
+
+test('entries of version 0 are read as one command each, also one without bytes', () => {
+  // A build from before batches has written this.
+  const { records } = decodeWrite(
+    Buffer.from('080112111a0f080110011a090801100120052a0107120e1a0c080210011a06080110022005', 'hex'),
+  );
+  const commands = records.map((record) => record.kind === 'entry' && decodeCommandBatch(record.payload).commands);
+  expect(commands).toEqual([[Uint8Array.of(7)], [new Uint8Array()]]);
+});
