@@ -4,7 +4,7 @@ import { EventQueue, type QueuedEvent } from './event-queue.js';
 /** The timers of the event loop itself. */
 export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
 
-/** The least time between two wake-ups grows by one millisecond with each so many timers. */
+/** The number of waiting timers that add one millisecond to the rest between two wake-ups. */
 const TIMERS_PER_MS = 100;
 const LONGEST_REST_MS = 10;
 

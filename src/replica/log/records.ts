@@ -3,7 +3,7 @@ import { WireReader } from '../../drivers/wire/reader.js';
 import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
 import { isClusterName } from '../../protocol/names.js';
-import { ReusedMemory } from '../../storage/reused-memory.js';
+import type { ReusedMemory } from '../../storage/reused-memory.js';
 import type * as wire from '../wire/replica.pb.js';
 import { readLogWrite, writeLogWrite } from '../wire/replica.pb.js';
 import { fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from '../wire/voters.js';
@@ -31,7 +31,7 @@ export interface LogWrite {
 }
 
 /** Encodes a write. The result is valid until `memory` is used again. */
-export function encodeWrite({ storageId, header, records }: LogWrite, memory = new ReusedMemory()): Uint8Array {
+export function encodeWrite({ storageId, header, records }: LogWrite, memory: ReusedMemory): Uint8Array {
   const writer = new WireWriter();
   writer.buf = memory.zeros(roomFor(records.filter((record) => record.kind === 'entry')));
   const first = header === undefined ? [] : [{ Header: toWireHeader(header) }];

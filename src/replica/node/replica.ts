@@ -145,7 +145,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    *   `options.signal` when that aborts, after which the command may be applied, too.
    */
   propose(command: Command, options?: Waiting): Promise<Result> {
-    // An async function would make a second promise, and promises are most of what a small command costs.
+    // An async function would make a second promise for each command.
     try {
       if (options !== undefined) checkWaiting('propose', options);
       this.#node('propose');

@@ -36,6 +36,7 @@ export interface StateMachine<Command, Result> {
 
 /** Turns commands into bytes and back. */
 export interface CommandCodec<Command> {
+  /** Returns bytes that nothing changes afterwards. They are sent later, and may be sent again. */
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
   /**
