@@ -18,8 +18,11 @@ export interface VoteRequest {
   readonly candidate: NodeId;
   /** The application's position (rule 13); absent when the candidate has none. */
   readonly position: Uint8Array | undefined;
-  /** The outgoing leader asked for this campaign (rule 9), so voters need not keep what they promised to it. */
-  readonly leadershipTransfer: boolean;
+  /**
+   * The term of the outgoing leader that asked for this campaign (rule 9); `0` if none did. Voters need not keep what
+   * they promised up to that term.
+   */
+  readonly transferTerm: Term;
   /**
    * Asks the voter to make its vote a promise as well, as if it had heard the candidate's heartbeat (rule 8, lease).
    */

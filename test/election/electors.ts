@@ -230,18 +230,18 @@ export function voteRequest(fields: {
   readonly term: Term;
   readonly candidate?: string;
   readonly round?: number;
-  readonly transfer?: boolean;
+  readonly transferTerm?: Term;
   readonly standBy?: boolean;
   readonly incarnation?: number;
 }): VoteRequest {
-  const { term, candidate: asker = 'b', round = 7, transfer = false, standBy = false } = fields;
+  const { term, candidate: asker = 'b', round = 7, transferTerm = 0, standBy = false } = fields;
   const { incarnation = incarnationOf(asker) } = fields;
   return {
     kind: 'voteRequest',
     term,
     candidate: parseNodeId(asker),
     position: undefined,
-    leadershipTransfer: transfer,
+    transferTerm,
     standBy,
     incarnation,
     round,

@@ -45,7 +45,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     term,
     candidate: id,
     position,
-    leadershipTransfer: fc.boolean(),
+    transferTerm: fc.oneof(fc.constant(0), term),
     standBy: fc.boolean(),
     incarnation,
     round,

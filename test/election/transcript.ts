@@ -60,7 +60,7 @@ export class Transcript {
 function inWords(message: Message): string {
   switch (message.kind) {
     case 'voteRequest':
-      return `vote for me, term ${message.term}${message.leadershipTransfer ? ' (in the name of the leader)' : ''}${message.standBy ? ', and stand by me' : ''}`;
+      return `vote for me, term ${message.term}${message.transferTerm > 0 ? ' (in the name of the leader)' : ''}${message.standBy ? ', and stand by me' : ''}`;
     case 'preVoteRequest':
       return `would you vote for me, term ${message.term}?`;
     case 'voteResponse': {

@@ -15,7 +15,7 @@ export const MESSAGES: readonly Message[] = [
     term: 300,
     candidate: a,
     position: Uint8Array.of(1, 2, 3),
-    leadershipTransfer: true,
+    transferTerm: 1,
     standBy: false,
     incarnation: 11,
     round: 2,

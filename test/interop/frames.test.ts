@@ -85,7 +85,7 @@ interface Sample {
 const request = { term: MOST, candidate: a, position, incarnation: 2 ** 48 - 1, round: 3 };
 const requestFields = {
   ...{ Term: `${MOST}`, Candidate: 'a', CurrentState: 'AP8H', Incarnation: '281474976710655', Round: '3' },
-  ...{ PreVote: false, LeadershipTransfer: false, StandBy: false },
+  ...{ PreVote: false, TransferTerm: '0', StandBy: false },
 };
 const response = { term: 7, voter: b, incarnation: 5, round: 9 };
 const responseFields = {
@@ -102,8 +102,8 @@ const responseFields = {
 
 const SAMPLES: readonly Sample[] = [
   {
-    message: { kind: 'voteRequest', ...request, leadershipTransfer: true, standBy: false },
-    fields: { ...requestFields, LeadershipTransfer: true },
+    message: { kind: 'voteRequest', ...request, transferTerm: MOST - 1, standBy: false },
+    fields: { ...requestFields, TransferTerm: `${MOST - 1}` },
   },
   {
     message: { kind: 'preVoteRequest', ...request },

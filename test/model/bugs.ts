@@ -19,6 +19,7 @@ import {
   WithStickinessThatTakesTerms,
   WithTermsComparedLoosely,
   WithTransferFlagKept,
+  WithTransferPastLaterLeaders,
   WithVoteClearedByHeartbeat,
   WithVoteForgottenOnRestart,
   WithVotesFromMemory,
@@ -165,6 +166,12 @@ export const BUGS: readonly Bug[] = [
     rule: 9,
     make: (start) => new WithTransferFlagKept(start),
     configuration: 'after-transfer',
+  },
+  {
+    name: 'transfer that passes the promise to a later leader',
+    rule: 9,
+    make: (start) => new WithTransferPastLaterLeaders(start),
+    configuration: 'late-heir',
   },
   {
     name: 'news of a newer term counted as an answer',

@@ -15,6 +15,8 @@ export interface Configuration {
   readonly priorities?: readonly number[];
   /** The voters start with empty logs, so that they wait longer (rule 7). Default false. */
   readonly newLogs?: boolean;
+  /** The least term in which each voter votes or stands while its log is new (rule 7). Default: 1. */
+  readonly firstTerms?: readonly number[];
   /**
    * A timer that is due may fire at any later time, as in a process that is paused or slow. Otherwise time does not
    * pass until it has fired.

@@ -82,6 +82,23 @@ const C_MISSED_ITS_TURN: readonly PreludeStep[] = [
   ...[TICK, TICK, TICK, TICK, TICK],
   ...B_ELECTS_A,
 ];
+/** With new logs: a has asked c to take over, which c has yet to hear, and is elected in term 2 itself. */
+const C_HEARS_LATE: readonly PreludeStep[] = [
+  TICK,
+  TICK,
+  wake('b'),
+  ...B_ELECTS_A,
+  deliver('a', 'c', 'heartbeat'),
+  // c answers only the second heartbeat, once the wait of its new log is over.
+  wake('c'),
+  TICK,
+  wake('a'),
+  deliver('a', 'c', 'heartbeat'),
+  deliver('c', 'a', 'heartbeatResponse'),
+  { kind: 'transfer', voter: 'a', to: 'c' },
+  ...[TICK, TICK, TICK, TICK, TICK],
+  ...B_ELECTS_A,
+];
 /** a was elected in term 1, never got a lease, and is elected again in term 2, with its first heartbeat still on its way. */
 const A_IS_ELECTED_AGAIN: readonly PreludeStep[] = [
   TICK,
@@ -215,6 +232,17 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
     symmetric: false,
     prelude: C_MISSED_ITS_TURN,
     bounds: { ...LEAST, terms: 3, transfers: 1, steps: 14 },
+  },
+  {
+    ...WITNESS,
+    name: 'late-heir',
+    purpose:
+      'a leads again, and c, whose new log skips a term, hears only now that it should take over; a crash of anyone',
+    symmetric: false,
+    newLogs: true,
+    firstTerms: [1, 1, 3],
+    prelude: C_HEARS_LATE,
+    bounds: { ...LEAST, terms: 3, heartbeats: 2, transfers: 1, restarts: 1, steps: 9 },
   },
   {
     ...WITNESS,

@@ -75,7 +75,7 @@ describe('each deliberate bug is found, by a run that shows it again on the core
 describe('what the model takes for one state is one: random runs go the same way on electors as they ship', () => {
   const CONFIGURATIONS = [
     ...['votes', 'pre-votes', 'names-and-hints', 'leases', 'restarts', 'promises', 'transfers', 'after-transfer'],
-    ...['delays', 'terms-ahead', 'drift', 'four-voters', 'failed-writes', 'returns'],
+    ...['delays', 'terms-ahead', 'drift', 'four-voters', 'failed-writes', 'returns', 'late-heir'],
   ];
   test.each(CONFIGURATIONS)(`%s: ${RUNS} runs of 60 steps`, (name) => {
     const configuration = configurationNamed(name);

@@ -3,7 +3,7 @@ import { parseNodeId } from '../../src/protocol/names.js';
 import type { Configuration } from './configuration.js';
 
 /** The settings of every voter, called a, b, c and so on. */
-export function settingsOf({ voters, timings, preVote, priorities }: Configuration): readonly Settings[] {
+export function settingsOf({ voters, timings, preVote, priorities, firstTerms }: Configuration): readonly Settings[] {
   const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].slice(0, voters);
   return names.map((name, voter) =>
     settle(parseNodeId(name), {
@@ -11,6 +11,7 @@ export function settingsOf({ voters, timings, preVote, priorities }: Configurati
       timings,
       preVote: preVote ?? true,
       priority: priorities?.[voter] ?? 1,
+      firstTerm: firstTerms?.[voter] ?? 1,
     }),
   );
 }

@@ -60,7 +60,7 @@ function messageInWords(message: Message | undefined): string {
     case 'timeoutNow':
       return `timeoutNow (term ${message.term})`;
     case 'voteRequest': {
-      const transfer = `${message.leadershipTransfer ? ', transfer' : ''}${message.standBy ? ', stand by' : ''}`;
+      const transfer = `${message.transferTerm > 0 ? `, transfer from term ${message.transferTerm}` : ''}${message.standBy ? ', stand by' : ''}`;
       return `voteRequest (term ${message.term}, round ${message.round}${transfer})`;
     }
     default:

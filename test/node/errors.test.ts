@@ -80,7 +80,7 @@ describe('hostile input', () => {
       term,
       candidate: id,
       position,
-      leadershipTransfer: fc.boolean(),
+      transferTerm: fc.oneof(fc.constant(0), fc.maxSafeNat()),
       standBy: fc.boolean(),
       incarnation,
       round,

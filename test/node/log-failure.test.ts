@@ -121,7 +121,7 @@ describe('the disk of a voter hangs', () => {
         term: 9,
         candidate: parseNodeId(candidate),
         position: undefined,
-        leadershipTransfer: false,
+        transferTerm: 0,
         standBy: false,
         incarnation: 7,
         round: 1,

@@ -139,7 +139,7 @@ describe('a vote', () => {
       term: 9,
       candidate: leader.node.id,
       position: undefined,
-      leadershipTransfer: false,
+      transferTerm: 0,
       standBy: false,
       incarnation: leader.node.status().incarnation,
       round: 3,

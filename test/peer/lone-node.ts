@@ -112,7 +112,7 @@ export class LoneNode {
       term,
       candidate: PEER,
       position: undefined,
-      leadershipTransfer: false,
+      transferTerm: 0,
       standBy: false,
       incarnation: PEER_INCARNATION,
       round: 1,

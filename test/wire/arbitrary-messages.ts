@@ -37,7 +37,7 @@ export const arbitraryMessages = {
     term,
     candidate: id,
     position,
-    leadershipTransfer: fc.boolean(),
+    transferTerm: integer,
     standBy: fc.boolean(),
     incarnation: integer,
     round: integer,

@@ -19,7 +19,7 @@ function expectedMessage({ type, fields }: GoFrame): Partial<Message> {
   switch (type) {
     case 'VoteRequest': {
       const position = fields.CurrentState ? fromHex(fields.CurrentState) : undefined;
-      const ours = { leadershipTransfer: false, standBy: false, incarnation: 0, round: 0 };
+      const ours = { transferTerm: 0, standBy: false, incarnation: 0, round: 0 };
       return { kind: 'voteRequest', term, candidate: fields.Candidate, position, ...ours } as Message;
     }
     case 'VoteResponse': {

@@ -27,7 +27,7 @@ function toFields(message: Message): Record<string, unknown> {
         node_id: message.candidate,
         position: message.position && Buffer.from(message.position).toString('base64'),
         ...(message.kind === 'voteRequest' && {
-          leadership_transfer: message.leadershipTransfer,
+          transfer_term: message.transferTerm,
           stand_by: message.standBy,
         }),
         round: message.round,
@@ -90,7 +90,7 @@ export function decodeJson(kind: MessageKind, text: string): Message {
         term: fields.term(),
         candidate: fields.id('node_id'),
         position: fields.position(),
-        leadershipTransfer: fields.flag('leadership_transfer'),
+        transferTerm: fields.integer('transfer_term'),
         standBy: fields.flag('stand_by'),
         incarnation: fields.integer('incarnation'),
         round: fields.integer('round'),

@@ -119,7 +119,7 @@ function fromVoteRequest(fields: wire.VoteRequest): VoteRequest {
     term: readTerm(kind, fields.Term),
     candidate: readId(kind, 'Candidate', fields.Candidate),
     position: readPosition(fields.CurrentState),
-    leadershipTransfer: fields.LeadershipTransfer,
+    transferTerm: readInteger(kind, 'TransferTerm', fields.TransferTerm),
     standBy: fields.StandBy,
     incarnation: readInteger(kind, 'Incarnation', fields.Incarnation),
     round: readInteger(kind, 'Round', fields.Round),

@@ -81,7 +81,7 @@ function toVoteRequest(message: VoteRequest | PreVoteRequest): wire.VoteRequest 
     Candidate: message.candidate,
     CurrentState: message.position,
     PreVote: message.kind === 'preVoteRequest',
-    LeadershipTransfer: message.kind === 'voteRequest' && message.leadershipTransfer,
+    TransferTerm: message.kind === 'voteRequest' ? message.transferTerm : 0,
     StandBy: message.kind === 'voteRequest' && message.standBy,
     Incarnation: message.incarnation,
     Round: message.round,

@@ -7,14 +7,14 @@ export interface VoteRequest {
   Candidate: string;
   CurrentState: Uint8Array | undefined;
   PreVote: boolean;
-  LeadershipTransfer: boolean;
+  TransferTerm: WireInteger;
   Incarnation: WireInteger;
   Round: WireInteger;
   StandBy: boolean;
 }
 
 function noVoteRequest(): VoteRequest {
-  return { Term: 0, Candidate: '', CurrentState: undefined, PreVote: false, LeadershipTransfer: false, Incarnation: 0, Round: 0, StandBy: false };
+  return { Term: 0, Candidate: '', CurrentState: undefined, PreVote: false, TransferTerm: 0, Incarnation: 0, Round: 0, StandBy: false };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -35,7 +35,7 @@ export function readVoteRequest(reader: WireReader, fields = noVoteRequest()): V
         fields.PreVote = reader.bool();
         break;
       case 72:
-        fields.LeadershipTransfer = reader.bool();
+        fields.TransferTerm = reader.integer();
         break;
       case 80:
         fields.Incarnation = reader.integer();
@@ -66,8 +66,8 @@ export function writeVoteRequest(writer: WireWriter, fields: VoteRequest): void 
   if (fields.PreVote) {
     writer.tag(64).bool(fields.PreVote);
   }
-  if (fields.LeadershipTransfer) {
-    writer.tag(72).bool(fields.LeadershipTransfer);
+  if (fields.TransferTerm) {
+    writer.tag(72).integer(fields.TransferTerm);
   }
   if (fields.Incarnation) {
     writer.tag(80).integer(fields.Incarnation);

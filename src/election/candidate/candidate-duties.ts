@@ -65,6 +65,7 @@ export class CandidateDuties {
     // and needs no write later.
     if (voterState.isNew) voterState.settle();
     deadlines.clear(DUE.settle);
+    const transferTerm = transfer ? voterState.term : 0;
     state.enterTerm(voterState.nextTerm);
     voterState.cast(settings.id);
     state.role = 'candidate';
@@ -75,7 +76,7 @@ export class CandidateDuties {
       term: voterState.term,
       candidate: settings.id,
       position,
-      leadershipTransfer: transfer,
+      transferTerm,
       standBy: this.asksToStandBy(transfer),
       incarnation: state.incarnation,
       round: state.round,

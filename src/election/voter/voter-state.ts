@@ -228,11 +228,19 @@ export class VoterState {
    * granted is granted again, since the answer may have been lost.
    */
   refusedForMs(request: VoteRequest | PreVoteRequest, nowMs: number): number {
-    const transfer = request.kind === 'voteRequest' && request.leadershipTransfer && request.term > this.#term;
+    const transfer = request.kind === 'voteRequest' && this.isReleasedBy(request);
     const waitMs = transfer && !this.#isNew ? 0 : this.waitUntilMs - nowMs;
     const stickyMs = transfer || this.grantOf(request) !== undefined ? 0 : this.stickyUntilMs - nowMs;
     const twinMs = this.twinUntilMs === undefined ? 0 : this.twinUntilMs - nowMs;
     return Math.max(0, waitMs, stickyMs, twinMs);
+  }
+
+  /**
+   * Tells whether `request` shows that all leaders to which this voter can have promised have given up (rule 9,
+   * leadership transfer). In a later term than the outgoing leader's, this voter may stand by the next leader already.
+   */
+  protected isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
+    return transferTerm > 0 && transferTerm >= this.#term && term > this.#term;
   }
 
   /**

@@ -94,7 +94,7 @@ export class Tracer {
       // Without pre-vote, a candidacy that failed is followed by the next one at once.
       if (this.#standingIn !== undefined) this.#lost('electionTimeout');
       this.#standingIn = term;
-      CHANNELS.election.publish({ ...this.#origin, outcome: 'started', term, transfer: message.leadershipTransfer });
+      CHANNELS.election.publish({ ...this.#origin, outcome: 'started', term, transfer: message.transferTerm > 0 });
     } else if (message.kind === 'heartbeat' && term === this.#standingIn) {
       this.#standingIn = undefined;
       CHANNELS.election.publish({ ...this.#origin, outcome: 'won', term });
@@ -121,7 +121,7 @@ export class Tracer {
       candidate: to,
       term: request.term,
       preVote: message.preVote,
-      transfer: request.kind === 'voteRequest' && request.leadershipTransfer,
+      transfer: request.kind === 'voteRequest' && request.transferTerm > 0,
       granted: message.granted,
       // The refusal was not foreseen: this candidate is the very voter that makes one too many (rule 3, cluster).
       refusal: message.granted ? undefined : (refusal ?? 'inDoubt'),

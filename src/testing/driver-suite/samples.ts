@@ -38,7 +38,7 @@ export function voteRequest(position: Uint8Array | undefined): VoteRequest {
     term: 3,
     candidate: SENDER,
     position,
-    leadershipTransfer: false,
+    transferTerm: 0,
     standBy: false,
     incarnation: 99,
     round: 1,
@@ -51,14 +51,14 @@ export function voteRequest(position: Uint8Array | undefined): VoteRequest {
  */
 export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message, { kind: Kind }>[] } = {
   voteRequest: [
-    { ...voteRequest(Uint8Array.of(0, 1, 127, 128, 255)), leadershipTransfer: true, standBy: false, round: 5 },
+    { ...voteRequest(Uint8Array.of(0, 1, 127, 128, 255)), transferTerm: 2, standBy: false, round: 5 },
     voteRequest(undefined),
     {
       kind: 'voteRequest',
       term: Number.MAX_SAFE_INTEGER,
       candidate: LONGEST_ID,
       position: undefined,
-      leadershipTransfer: true,
+      transferTerm: Number.MAX_SAFE_INTEGER - 1,
       standBy: false,
       incarnation: GREATEST_INCARNATION,
       round: Number.MAX_SAFE_INTEGER,

@@ -94,7 +94,7 @@ export function describeCommonEvent(event: CommonEvent): string {
 function describeMessage(message: Message): string {
   switch (message.kind) {
     case 'voteRequest':
-      return `voteRequest term ${message.term} round ${message.round}${message.leadershipTransfer ? ' transfer' : ''}${message.standBy ? ' stand by' : ''}`;
+      return `voteRequest term ${message.term} round ${message.round}${message.transferTerm > 0 ? ` transfer from term ${message.transferTerm}` : ''}${message.standBy ? ' stand by' : ''}`;
     case 'preVoteRequest':
       return `preVoteRequest term ${message.term} round ${message.round}`;
     case 'voteResponse': {

@@ -63,7 +63,7 @@ export const ONE_OF_EACH: { readonly [Kind in MessageKind]: Extract<Message, { r
     term: 7,
     candidate: a,
     position: new Uint8Array([1, 2, 3]),
-    leadershipTransfer: false,
+    transferTerm: 0,
     standBy: false,
     incarnation: 11,
     round: 2,

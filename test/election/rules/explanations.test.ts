@@ -65,7 +65,7 @@ describe('why a request is refused', () => {
     ['a free voter', preCandidate, voteRequest({ term: 5 })],
     ['a free voter, asked first', preCandidate, preVoteRequest({ term: 5 })],
     ['who has voted for the same candidate', voted, voteRequest({ term: 5 })],
-    ['who follows, asked in the name of the outgoing leader', follower, voteRequest({ term: 6, transfer: true })],
+    ['who follows, asked in the name of the outgoing leader', follower, voteRequest({ term: 6, transferTerm: 5 })],
   ] as const)('nothing: %s grants', (_who, make, request) => {
     const voter = make();
     expect(voter.elector.refusalOf(request, true, voter.instant)).toBeUndefined();

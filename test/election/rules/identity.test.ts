@@ -156,7 +156,7 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
   test('so is a request in the name of the outgoing leader, and TimeoutNow', () => {
     const node = follower();
     node.hears(proof(5));
-    expect(node.hears(voteRequest({ term: 6, candidate: 'c', transfer: true }))).toEqual([
+    expect(node.hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a' })),
     ]);
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
@@ -189,7 +189,7 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     node.hears(proof(5));
     node.wakesUntil(1500);
     node.hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
-    expect(node.hears(voteRequest({ term: 6, candidate: 'c', transfer: true }))).toEqual([
+    expect(node.hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
     ]);
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);

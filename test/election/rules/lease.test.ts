@@ -256,9 +256,9 @@ describe('rule 8: a vote may be the promise that an answer to a heartbeat is', (
   test('an outgoing leader passes it, as it does any promise', () => {
     const voter = started().at(500);
     voter.hears(voteRequest({ term: 5, candidate: 'b', standBy: true }));
-    expect(voter.at(501).hears(voteRequest({ term: 6, candidate: 'c', transfer: true, standBy: true }))).toContainEqual(
-      send('c', voteGrant({ term: 6, voter: 'a', standsBy: true })),
-    );
+    expect(
+      voter.at(501).hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5, standBy: true })),
+    ).toContainEqual(send('c', voteGrant({ term: 6, voter: 'a', standsBy: true })));
   });
 });
 

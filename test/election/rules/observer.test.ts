@@ -49,7 +49,7 @@ describe('rule 12: an observer', () => {
 
   test.each([
     ['a vote', voteRequest({ term: 6 })],
-    ['a vote in the name of an outgoing leader', voteRequest({ term: 6, transfer: true })],
+    ['a vote in the name of an outgoing leader', voteRequest({ term: 6, transferTerm: 5 })],
     ['a pre-vote', preVoteRequest({ term: 6 })],
     ['TimeoutNow', timeoutNow({ term: 5, leader: 'b' })],
     ['an answer to a heartbeat', heartbeatResponse({ term: 6, voter: 'b' })],

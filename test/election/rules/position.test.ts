@@ -46,7 +46,7 @@ test('rule 13: the vote that the hook refused to one is free for another', () =>
 });
 
 test('rule 13: not even the outgoing leader can ask for a vote that the hook refuses', () => {
-  expect(follower().hears(voteRequest({ term: 6, candidate: 'c', transfer: true }), REFUSING)).toEqual([
+  expect(follower().hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }), REFUSING)).toEqual([
     persist(6),
     send('c', voteRefusal({ term: 6, voter: 'a' })),
     leaderKnown(undefined, 6),

@@ -258,7 +258,7 @@ describe('rule 7: a leader whose lease holds refuses too', () => {
   });
 
   test('votes in the name of an outgoing leader, which cannot be this one', () => {
-    expect(leader().hears(voteRequest({ term: 9, candidate: 'c', transfer: true }))).toEqual([
+    expect(leader().hears(voteRequest({ term: 9, candidate: 'c', transferTerm: 8 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a' })),
     ]);
   });

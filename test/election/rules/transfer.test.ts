@@ -90,7 +90,7 @@ describe('rule 9: TimeoutNow may get lost', () => {
   test('until a newer term is seen', () => {
     const former = leader();
     former.stepsDown();
-    former.at(505).hears(voteRequest({ term: 6, candidate: 'b', transfer: true }));
+    former.at(505).hears(voteRequest({ term: 6, candidate: 'b', transferTerm: 5 }));
     expect(former.wakesUntil(900)).toEqual([]);
   });
 });
@@ -99,7 +99,7 @@ describe('rule 9: the heir', () => {
   test('campaigns at once, without pre-vote, whatever it promised that leader; its request says so', () => {
     expect(follower({ heir: 'a' }).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([
       persist(6, 'a'),
-      broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transfer: true, standBy: true })),
+      broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transferTerm: 5, standBy: true })),
       change('FOLLOWER', 'CANDIDATE', 6, 'asked'),
       leaderKnown(undefined, 6),
     ]);
@@ -109,7 +109,7 @@ describe('rule 9: the heir', () => {
     const heir = follower({ heir: 'a' });
     heir.hears(timeoutNow({ term: 5, leader: 'b' }));
     expect(heir.wakesUntil(515)).toEqual([
-      broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transfer: true, standBy: true })),
+      broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transferTerm: 5, standBy: true })),
     ]);
   });
 
@@ -125,7 +125,7 @@ describe('rule 9: the heir', () => {
     heir.wakesUntil(999);
     expect(heir.at(1000).hears(preVoteGrant({ term: 7, voter: 'c', round: 2 }))).toEqual([
       persist(7, 'a'),
-      broadcast(voteRequest({ term: 7, candidate: 'a', round: 3, transfer: false, standBy: true })),
+      broadcast(voteRequest({ term: 7, candidate: 'a', round: 3, transferTerm: 0, standBy: true })),
       change('PRE_CANDIDATE', 'CANDIDATE', 7, 'won'),
     ]);
   });
@@ -182,7 +182,7 @@ describe('rule 9: the heir', () => {
 
 describe("rule 9: a request in the outgoing leader's name", () => {
   test('passes stickiness', () => {
-    expect(follower().hears(voteRequest({ term: 6, candidate: 'c', transfer: true }))).toEqual([
+    expect(follower().hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       persist(6, 'c'),
       send('c', voteGrant({ term: 6, voter: 'a' })),
       leaderKnown(undefined, 6),
@@ -191,10 +191,10 @@ describe("rule 9: a request in the outgoing leader's name", () => {
 
   test('is granted again when it is asked again: the answer may have been lost', () => {
     const voter = follower();
-    const request = voteRequest({ term: 6, candidate: 'c', transfer: true });
+    const request = voteRequest({ term: 6, candidate: 'c', transferTerm: 5 });
     voter.hears(request);
     expect(voter.at(530).hears(request)).toEqual([send('c', voteGrant({ term: 6, voter: 'a' }))]);
-    expect(voter.hears(voteRequest({ term: 6, candidate: 'b', transfer: true }))).toEqual([
+    expect(voter.hears(voteRequest({ term: 6, candidate: 'b', transferTerm: 5 }))).toEqual([
       send('b', voteRefusal({ term: 6, voter: 'a', retryAfterMs: 470 })),
     ]);
   });
@@ -203,26 +203,45 @@ describe("rule 9: a request in the outgoing leader's name", () => {
     expect(
       started()
         .at(1)
-        .hears(voteRequest({ term: 5, candidate: 'c', transfer: true })),
+        .hears(voteRequest({ term: 5, candidate: 'c', transferTerm: 4 })),
     ).toEqual([persist(5, 'c'), send('c', voteGrant({ term: 5, voter: 'a' }))]);
   });
 
   test('never the longer wait of a new log', () => {
     const voter = started({ isNew: true, term: 0 });
-    expect(voter.at(999).hears(voteRequest({ term: 5, candidate: 'c', transfer: true }))).toEqual([
+    expect(voter.at(999).hears(voteRequest({ term: 5, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 0, voter: 'a', retryAfterMs: 1 })),
     ]);
   });
 
   test('passes no promise that was made in the term that it asks for: that was to another leader', () => {
-    expect(follower().hears(voteRequest({ term: 5, candidate: 'c', transfer: true }))).toEqual([
+    expect(follower().hears(voteRequest({ term: 5, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
+    ]);
+  });
+
+  test('passes stickiness also when the heir skips terms', () => {
+    expect(follower().hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 5 }))).toContainEqual(
+      send('c', voteGrant({ term: 90, voter: 'a' })),
+    );
+  });
+
+  test('passes no promise to a later leader, however many terms the heir skips', () => {
+    expect(follower().hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 4 }))).toEqual([
+      send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
+    ]);
+  });
+
+  test('does not pass the wait of a voter that restarts in a later term: it may have stood by a later leader', () => {
+    const voter = started({ term: 5 }).at(1);
+    expect(voter.hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 4 }))).toEqual([
+      send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 499 })),
     ]);
   });
 
   test('does not pass a vote that was given', () => {
     const voter = started({ term: 6, votedFor: 'b' }).at(500);
-    expect(voter.hears(voteRequest({ term: 6, candidate: 'c', transfer: true }))).toEqual([
+    expect(voter.hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       send('c', voteRefusal({ term: 6, voter: 'a' })),
     ]);
   });
@@ -230,7 +249,7 @@ describe("rule 9: a request in the outgoing leader's name", () => {
   test('gets the vote of the outgoing leader itself', () => {
     const former = leader();
     former.stepsDown();
-    expect(former.at(502).hears(voteRequest({ term: 6, candidate: 'b', transfer: true }))).toEqual([
+    expect(former.at(502).hears(voteRequest({ term: 6, candidate: 'b', transferTerm: 5 }))).toEqual([
       persist(6, 'b'),
       send('b', voteGrant({ term: 6, voter: 'a' })),
     ]);

@@ -363,6 +363,18 @@ export const WithTransferFlagKept = electorWith({
     })(state, leader),
 });
 
+/** A voter state that does not ask which leader has given up. */
+class EasilyReleasedVoterState extends VoterState {
+  protected override isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
+    return transferTerm > 0 && term > this.term;
+  }
+}
+
+/** Rule 9: a transfer passes the promise to any leader, also to one that came after the outgoing one. */
+export const WithTransferPastLaterLeaders = electorWith({
+  voterState: (settings, recovered) => new EasilyReleasedVoterState(settings, recovered),
+});
+
 /** A tally that counts responses. */
 class CountingTally extends VoteTally {
   override grant(voter: string): void {

@@ -135,8 +135,8 @@ export class HandMadeWorld implements WorldView {
 
   // ---------------------------------------------------------------- what nodes say
 
-  asksForVote(candidate: string, to: string, term: number, { transfer = false } = {}): this {
-    return this.carries(candidate, to, voteRequest({ candidate, term, transfer }));
+  asksForVote(candidate: string, to: string, term: number, { transferTerm = 0 } = {}): this {
+    return this.carries(candidate, to, voteRequest({ candidate, term, transferTerm }));
   }
 
   votes(voter: string, candidate: string, term: number): this {

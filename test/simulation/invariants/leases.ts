@@ -101,7 +101,20 @@ export const LEASES: readonly HandMadeCase[] = [
     good: (world) => {
       world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1).happens('crashed', 'n1').at(1010);
       // In the outgoing leader's name it may.
-      world.happens('started', 'n1').asksForVote('n2', 'n1', 4, { transfer: true }).at(1400).votes('n1', 'n2', 4);
+      world.happens('started', 'n1').asksForVote('n2', 'n1', 4, { transferTerm: 3 }).at(1400).votes('n1', 'n2', 4);
+    },
+  },
+  {
+    invariant: 'promises are kept',
+    harm: 'the heir of an earlier leader passes the promise to the present one',
+    bad: (world) => {
+      world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1);
+      world.asksForVote('n2', 'n1', 9, { transferTerm: 2 }).at(1400).votes('n1', 'n2', 9);
+    },
+    says: /^n1 gives n2 a vote in term 9 at 1400\.0 ms, and has promised n0 none until 1500\.0 ms$/,
+    good: (world) => {
+      world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1);
+      world.asksForVote('n2', 'n1', 9, { transferTerm: 3 }).at(1400).votes('n1', 'n2', 9);
     },
   },
   {
@@ -116,7 +129,7 @@ export const LEASES: readonly HandMadeCase[] = [
     harm: 'a voter whose disk was replaced waits no longer than others, be it for an heir',
     bad: (world) => {
       world.happens('diskReplaced', 'n1').at(1000).happens('started', 'n1');
-      world.asksForVote('n2', 'n1', 4, { transfer: true }).at(1600).votes('n1', 'n2', 4);
+      world.asksForVote('n2', 'n1', 4, { transferTerm: 3 }).at(1600).votes('n1', 'n2', 4);
     },
     says: /^n1 gives n2 a vote in term 4 at 1600\.0 ms, with a new log that waits until 2000\.0 ms$/,
     good: (world) =>
@@ -164,20 +177,27 @@ export const LEASES: readonly HandMadeCase[] = [
   {
     invariant: 'transfers are asked for',
     harm: 'a candidate claims to be an heir whom nobody asked',
-    bad: (world) => world.at(9).asksForVote('n1', 'n2', 4, { transfer: true }),
+    bad: (world) => world.at(9).asksForVote('n1', 'n2', 4, { transferTerm: 3 }),
     says: /^n1 campaigns in term 4 at 9\.0 ms as an heir, and no leader asked it to$/,
-    good: (world) => world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transfer: true }),
+    good: (world) => world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transferTerm: 3 }),
+  },
+  {
+    invariant: 'transfers are asked for',
+    harm: 'an heir that skips terms names a later one than that of the leader that asked it',
+    bad: (world) => world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 9, { transferTerm: 8 }),
+    says: /^n1 campaigns in term 9 .* no leader asked it to$/,
+    good: (world) => world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 9, { transferTerm: 3 }),
   },
   {
     invariant: 'transfers are asked for',
     harm: 'the flag of a transfer is kept for the next campaign',
     bad: (world) => {
-      world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transfer: true });
-      world.asksForVote('n1', 'n2', 5, { transfer: true });
+      world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transferTerm: 3 });
+      world.asksForVote('n1', 'n2', 5, { transferTerm: 3 });
     },
     says: /^n1 campaigns in term 5 .* no leader asked it to$/,
     good: (world) => {
-      world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transfer: true }).asksForVote('n1', 'n2', 5);
+      world.timesOut('n0', 'n1', 3).asksForVote('n1', 'n2', 4, { transferTerm: 3 }).asksForVote('n1', 'n2', 5);
     },
   },
 ];

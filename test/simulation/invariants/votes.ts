@@ -151,7 +151,7 @@ export const VOTES: readonly HandMadeCase[] = [
       world.asksForPreVote('n0', 'n1', 3, { round: 2 }).asksForVote('n0', 'n1', 3);
     },
     says: /^n0 campaigns in term 3/,
-    good: (world) => world.asksForVote('n0', 'n1', 3, { transfer: true }),
+    good: (world) => world.asksForVote('n0', 'n1', 3, { transferTerm: 2 }),
   },
   {
     invariant: 'terms grow slowly',

@@ -34,7 +34,7 @@ function countsOf(story: Story): ReadonlyMap<string, number> {
 const STORIES: Readonly<Record<string, Story>> = {
   'the heir is elected': (world) =>
     world.sends('n0', 'n1', heartbeat({ leader: 'n0', term: 3, heir: 'n1' })).gains('n1', 4),
-  'leadership is handed over': (world) => world.asksForVote('n1', 'n2', 4, { transfer: true }).gains('n1', 4),
+  'leadership is handed over': (world) => world.asksForVote('n1', 'n2', 4, { transferTerm: 3 }).gains('n1', 4),
   'TimeoutNow is lost': (world) =>
     world.tells({ kind: 'lost', from: 'n0', to: 'n1', message: timeoutNow({ leader: 'n0', term: 3 }) }),
   'a hand-over turns to another heir': (world) =>

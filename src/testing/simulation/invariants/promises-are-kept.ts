@@ -24,6 +24,7 @@ interface PromiseRecord {
    */
   promisedUntilMs: number;
   promisedTo: string;
+  promisedInTerm: number;
   /** The request that it gave its last vote for. Giving the same vote again is no new vote. */
   vote: string;
   /** The end of the wait after a start. A former process may have promised something to a leader. */
@@ -45,7 +46,8 @@ interface PromiseRecord {
  *   that leader may count on it.
  * - After a start, a voter waits as long as a former process may have promised something. With a new log it waits
  *   longer.
- * - A request in the name of the outgoing leader overrides these two, but not the wait of a new log.
+ * - A request in the name of the outgoing leader overrides these two. It overrides neither a promise of a later term
+ *   than that leader's, nor the wait of a new log.
  * - A leader whose lease holds gives no vote at all.
  * - While its promise lasts, a voter does not take the term over from a candidate that asks for its vote.
  *
@@ -60,8 +62,8 @@ export class PromisesAreKept implements Invariant {
   readonly #sent = new HeartbeatTimes();
   readonly #campaigns = new CampaignTimes();
   readonly #records = new Map<string, PromiseRecord>();
-  /** Campaigns that an outgoing leader asked for, by candidate and term. */
-  readonly #transfers = new Set<string>();
+  /** The terms of outgoing leaders, by the candidate and term of the campaign that they asked for. */
+  readonly #transfers = new Map<string, number>();
   readonly #timings: Timings;
 
   constructor({ timings, voters }: GroundRules) {
@@ -103,7 +105,7 @@ export class PromisesAreKept implements Invariant {
    */
   #hear(message: Message, record: PromiseRecord | undefined): void {
     if (record === undefined || message.kind === 'preVoteRequest') return;
-    if (message.kind === 'voteRequest' && !message.leadershipTransfer) return;
+    if (message.kind === 'voteRequest' && message.transferTerm === 0) return;
     record.toldTerm = Math.max(record.toldTerm, message.term);
   }
 
@@ -131,12 +133,12 @@ export class PromisesAreKept implements Invariant {
       case 'heartbeatResponse': {
         const record = this.#records.get(from);
         if (record === undefined) return undefined;
-        this.#promise(record, to, this.#sent.sentAtMs(to, message.term, message.round));
+        this.#promise(record, to, message.term, this.#sent.sentAtMs(to, message.term, message.round));
         return undefined;
       }
       case 'voteRequest':
         this.#campaigns.note(message, world.nowMs);
-        if (message.leadershipTransfer) this.#transfers.add(`${from} ${message.term}`);
+        if (message.transferTerm > 0) this.#transfers.set(`${from} ${message.term}`, message.transferTerm);
         return this.#vote(
           { voter: from, candidate: from, term: message.term, preVote: false, round: message.round },
           world,
@@ -154,15 +156,16 @@ export class PromisesAreKept implements Invariant {
     const { term, preVote, round } = response;
     const breach = this.#vote({ voter: from, candidate: to, term, preVote, round }, world);
     const record = this.#records.get(from);
-    if (record !== undefined) this.#promise(record, to, this.#campaigns.sentAtMs(to, response));
+    if (record !== undefined) this.#promise(record, to, term, this.#campaigns.sentAtMs(to, response));
     return breach;
   }
 
-  #promise(record: PromiseRecord, to: string, askedAtMs: number): void {
+  #promise(record: PromiseRecord, to: string, term: number, askedAtMs: number): void {
     const untilMs = askedAtMs + this.#timings.electionTimeoutMinMs / record.rate;
     if (untilMs <= record.promisedUntilMs) return;
     record.promisedUntilMs = untilMs;
     record.promisedTo = to;
+    record.promisedInTerm = term;
   }
 
   #vote(vote: Vote, { nowMs, members }: WorldView): string | undefined {
@@ -177,15 +180,14 @@ export class PromisesAreKept implements Invariant {
     if (!isLeader && soon >= record.promisedUntilMs && soon >= record.waitsUntilMs && soon >= record.settlesAtMs) {
       return undefined;
     }
-    const asked = !preVote && this.#transfers.has(`${candidate} ${term}`);
+    const transferTerm = preVote ? 0 : (this.#transfers.get(`${candidate} ${term}`) ?? 0);
     const what = `${voter} gives ${candidate} a ${preVote ? 'pre-vote' : 'vote'} in term ${term} at ${instant(nowMs)}`;
     if (isLeader) return `${what}, and leads`;
     if (soon < record.settlesAtMs) return `${what}, with a new log that waits until ${instant(record.settlesAtMs)}`;
-    if (asked) return undefined;
-    if (soon < record.promisedUntilMs && !isGivenAgain) {
+    if (soon < record.promisedUntilMs && transferTerm < record.promisedInTerm && !isGivenAgain) {
       return `${what}, and has promised ${record.promisedTo} none until ${instant(record.promisedUntilMs)}`;
     }
-    if (soon >= record.waitsUntilMs) return undefined;
+    if (transferTerm > 0 || soon >= record.waitsUntilMs) return undefined;
     return `${what}, and has to wait until ${instant(record.waitsUntilMs)} after its start`;
   }
 }
@@ -196,6 +198,7 @@ function newRecord(rate: number, logTerm: number | undefined): PromiseRecord {
     rate,
     promisedUntilMs: Number.NEGATIVE_INFINITY,
     promisedTo: '',
+    promisedInTerm: 0,
     vote: '',
     waitsUntilMs: Number.NEGATIVE_INFINITY,
     settlesAtMs: logTerm === undefined ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY,

@@ -66,7 +66,7 @@ export class TermsGrowSlowly implements Invariant {
       case 'voteRequest': {
         const asker = this.#asker(from);
         if (asker.term === message.term) return undefined;
-        const breach = message.leadershipTransfer ? undefined : this.#campaign(asker, message.term, nowMs);
+        const breach = message.transferTerm > 0 ? undefined : this.#campaign(asker, message.term, nowMs);
         asker.term = message.term;
         return breach === undefined
           ? undefined

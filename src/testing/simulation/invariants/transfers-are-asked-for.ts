@@ -1,9 +1,10 @@
+import type { VoteRequest } from '../../../protocol/messages.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { instant } from './ground-rules.js';
 
 /**
- * Only a process that has received TimeoutNow may send a vote request that overrides promises, in a later term than
- * that of TimeoutNow. This right ends with that one campaign, and with the process.
+ * Only a process that has received TimeoutNow may send a vote request that overrides promises. The request names the
+ * term of TimeoutNow, and is for a later one. This right ends with that one campaign, and with the process.
  *
  * Source: rule 9; diss. 3.10.
  */
@@ -27,8 +28,8 @@ export class TransfersAreAskedFor implements Invariant {
         return undefined;
       case 'sent': {
         const { message, from } = event;
-        if (message.kind !== 'voteRequest' || !message.leadershipTransfer) return undefined;
-        if (this.#isAskedFor(from, message.term)) return undefined;
+        if (message.kind !== 'voteRequest' || message.transferTerm === 0) return undefined;
+        if (this.#isAskedFor(from, message)) return undefined;
         return `${from} campaigns in term ${message.term} at ${instant(nowMs)} as an heir, and no leader asked it to`;
       }
       default:
@@ -41,13 +42,10 @@ export class TransfersAreAskedFor implements Invariant {
     this.#asked.set(id, asked.set(term, asked.get(term)));
   }
 
-  #isAskedFor(id: string, campaignTerm: number): boolean {
-    const asked = this.#asked.get(id) ?? new Map<number, number | undefined>();
-    for (const [term, campaign] of asked) {
-      if (term >= campaignTerm || (campaign ?? campaignTerm) !== campaignTerm) continue;
-      asked.set(term, campaignTerm);
-      return true;
-    }
-    return false;
+  #isAskedFor(id: string, { term, transferTerm }: VoteRequest): boolean {
+    const asked = this.#asked.get(id);
+    if (!asked?.has(transferTerm) || transferTerm >= term || (asked.get(transferTerm) ?? term) !== term) return false;
+    asked.set(transferTerm, term);
+    return true;
   }
 }

@@ -20,7 +20,7 @@ export class ElectionByHeir extends Sometimes {
     }
     if (event.kind !== 'sent') return false;
     const { message, from } = event;
-    if (message.kind === 'voteRequest' && message.leadershipTransfer) this.#asked.add(`${from} ${message.term}`);
+    if (message.kind === 'voteRequest' && message.transferTerm > 0) this.#asked.add(`${from} ${message.term}`);
     if (message.kind === 'heartbeat' && message.heir !== undefined && message.term >= this.#term) {
       this.#heir = message.heir;
       this.#term = message.term;

@@ -12,7 +12,7 @@ export class ElectionByTransfer extends Sometimes {
   protected happensIn(event: WorldEvent): boolean {
     if (event.kind === 'stateChange') return event.to === 'LEADER' && this.#asked.has(`${event.by} ${event.term}`);
     if (event.kind !== 'sent' || event.message.kind !== 'voteRequest') return false;
-    if (event.message.leadershipTransfer) this.#asked.add(`${event.from} ${event.message.term}`);
+    if (event.message.transferTerm > 0) this.#asked.add(`${event.from} ${event.message.term}`);
     return false;
   }
 }
