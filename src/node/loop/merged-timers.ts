@@ -7,6 +7,8 @@ export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput
 /** The number of waiting timers that add one millisecond to the rest between two wake-ups. */
 const TIMERS_PER_MS = 100;
 const LONGEST_REST_MS = 10;
+/** A shorter timer rings on time. Its node has short timings or is in an election, and a rest would be long for it. */
+const SHORT_TIMER_MS = 50;
 
 /**
  * Serves any number of timers with one timer of the event loop, and runs everything that waits for pending input in one
@@ -22,6 +24,8 @@ export class MergedTimers {
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #restEndsAtMs = Number.NEGATIVE_INFINITY;
+  /** The instant of the last short timer. There is no rest before it. */
+  #punctualUntilMs = Number.NEGATIVE_INFINITY;
   #calls: PendingCall[] = [];
 
   constructor(native: NativeTimers) {
@@ -31,6 +35,7 @@ export class MergedTimers {
   /** {@inheritDoc Clock.setTimer} */
   setTimer(delayMs: number, callback: () => void): Timer {
     const event = this.#queue.push(this.#native.nowMs() + delayMs, callback);
+    if (delayMs < SHORT_TIMER_MS) this.#punctualUntilMs = Math.max(this.#punctualUntilMs, event.atMs);
     this.#arm();
     return { cancel: () => this.#cancel(event) };
   }
@@ -51,14 +56,16 @@ export class MergedTimers {
 
   /** Sets the timer for the next event. One that fires earlier is left as it is, since it is cheaper to wake up once more. */
   #arm(): void {
-    const next = this.#queue.peek();
-    if (next !== undefined && this.#timerAtMs <= next.atMs) return;
+    const dueAtMs = this.#queue.peek()?.atMs ?? Number.POSITIVE_INFINITY;
+    const atMs = dueAtMs <= this.#punctualUntilMs ? dueAtMs : Math.max(dueAtMs, this.#restEndsAtMs);
+    const isNeeded = this.#queue.size > 0;
+    if (isNeeded && this.#timerAtMs <= atMs) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#timerAtMs = next?.atMs ?? Number.POSITIVE_INFINITY;
-    if (next === undefined) return;
+    this.#timerAtMs = atMs;
+    if (!isNeeded) return;
     // Event loops count whole milliseconds, and would wake up too early for a fraction.
-    const delayMs = Math.max(0, Math.ceil(Math.max(next.atMs, this.#restEndsAtMs) - this.#native.nowMs()));
+    const delayMs = Math.max(0, Math.ceil(atMs - this.#native.nowMs()));
     this.#timer = this.#native.setTimer(delayMs, this.#onTimer);
   }
 
