@@ -14,7 +14,15 @@ const MESSAGES = {
     plain: { Term: 7, Leader: 'node-a', Round: 1234, Heir: 'node-b', Incarnation: 2 ** 45 + 1 },
   },
   heartbeatResponse: {
-    ours: { kind: 'heartbeatResponse', term: 7, voter: 'node-b', round: 1234, incarnation: 2 ** 45 + 1, priority: 1 },
+    ours: {
+      kind: 'heartbeatResponse',
+      term: 7,
+      voter: 'node-b',
+      round: 1234,
+      incarnation: 2 ** 45 + 1,
+      priority: 1,
+      newLog: false,
+    },
     type: 'HeartbeatResponse',
     plain: { Term: 7, Voter: 'node-b', Round: 1234, Incarnation: 2 ** 45 + 1, Priority: 1 },
   },

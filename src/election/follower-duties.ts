@@ -114,6 +114,7 @@ export class FollowerDuties {
       round,
       incarnation,
       priority,
+      newLog: voterState.leastTerm > 0,
     });
   }
 }

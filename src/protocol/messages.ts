@@ -115,6 +115,8 @@ export interface HeartbeatResponse {
   readonly incarnation: Incarnation;
   /** The voter's priority as an heir, 0 to 255 (rule 10). */
   readonly priority: number;
+  /** The voter may have lost a log with a later term. Its promise prolongs a lease, and begins none (rule 7). */
+  readonly newLog: boolean;
 }
 
 /** The leader of `term` has given up its lease and asks the receiver to campaign at once (rule 9, diss. 3.10). */

@@ -336,9 +336,10 @@ export function heartbeatResponse(fields: {
   readonly round?: number;
   readonly priority?: number;
   readonly incarnation?: number;
+  readonly newLog?: boolean;
 }): HeartbeatResponse {
-  const { term, voter = 'a', round = 1, priority = 1, incarnation = incarnationOf(voter) } = fields;
-  return { kind: 'heartbeatResponse', term, voter: parseNodeId(voter), round, incarnation, priority };
+  const { term, voter = 'a', round = 1, priority = 1, newLog = false, incarnation = incarnationOf(voter) } = fields;
+  return { kind: 'heartbeatResponse', term, voter: parseNodeId(voter), round, incarnation, priority, newLog };
 }
 
 export function timeoutNow(fields: { readonly term: Term; readonly leader?: string }): TimeoutNow {

@@ -78,6 +78,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     round,
     incarnation,
     priority: fc.constantFrom(0, 1, 255),
+    newLog: fc.boolean(),
   }),
   fc.record({ kind: fc.constant('timeoutNow' as const), term, leader: id }),
 );
@@ -174,7 +175,15 @@ class Books {
     const from = parseNodeId(voter);
     const incarnation = voter === 'b' ? 1002 : 1003;
     if (asked?.kind === 'heartbeat') {
-      return { kind: 'heartbeatResponse', term: asked.term, voter: from, round: asked.round, incarnation, priority: 1 };
+      return {
+        kind: 'heartbeatResponse',
+        term: asked.term,
+        voter: from,
+        round: asked.round,
+        incarnation,
+        priority: 1,
+        newLog: false,
+      };
     }
     if (asked?.kind !== 'voteRequest' && asked?.kind !== 'preVoteRequest') return undefined;
     const { term: of, round: in_ } = asked;

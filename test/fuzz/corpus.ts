@@ -45,7 +45,7 @@ export const MESSAGES: readonly Message[] = [
     retryAfterMs: 0,
     leastTerm: 0,
   },
-  { kind: 'heartbeatResponse', term: 7, voter: a, round: 4, incarnation: 11, priority: 255 },
+  { kind: 'heartbeatResponse', term: 7, voter: a, round: 4, incarnation: 11, priority: 255, newLog: true },
   { kind: 'timeoutNow', term: Number.MAX_SAFE_INTEGER, leader: a },
 ];
 

@@ -142,8 +142,8 @@ const SAMPLES: readonly Sample[] = [
     fields: { Term: '7', Leader: 'a', Round: '9', Heir: 'b', Incarnation: '5' },
   },
   {
-    message: { kind: 'heartbeatResponse', term: 7, voter: b, round: 9, incarnation: 5, priority: 255 },
-    fields: { Term: '7', Voter: 'b', Round: '9', Incarnation: '5', Priority: 255 },
+    message: { kind: 'heartbeatResponse', term: 7, voter: b, round: 9, incarnation: 5, priority: 255, newLog: true },
+    fields: { Term: '7', Voter: 'b', Round: '9', Incarnation: '5', Priority: 255, NewLog: true },
   },
   {
     message: { kind: 'timeoutNow', term: 7, leader: a },

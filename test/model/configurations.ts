@@ -88,6 +88,8 @@ const C_HEARS_LATE: readonly PreludeStep[] = [
   TICK,
   wake('b'),
   ...B_ELECTS_A,
+  deliver('a', 'b', 'heartbeat'),
+  deliver('b', 'a', 'heartbeatResponse'),
   deliver('a', 'c', 'heartbeat'),
   // c answers only the second heartbeat, once the wait of its new log is over.
   wake('c'),

@@ -120,6 +120,7 @@ describe('hostile input', () => {
       round,
       incarnation,
       priority: fc.nat(255),
+      newLog: fc.boolean(),
     }),
     fc.record<Message & { kind: 'timeoutNow' }>({ kind: fc.constant('timeoutNow'), term, leader: id }),
   );

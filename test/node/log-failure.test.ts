@@ -210,6 +210,7 @@ async function newerTerm(sim: Sim, leader: Member): Promise<void> {
     round: 1,
     incarnation: sim.member('b').node.status().incarnation,
     priority: 0,
+    newLog: false,
   });
   await sim.clock.advanceUntil(() => leader.told.changes.length > before, 10);
 }

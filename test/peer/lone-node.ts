@@ -164,6 +164,7 @@ function agreement(message: Message): Message | undefined {
         round: message.round,
         incarnation: PEER_INCARNATION,
         priority: 1,
+        newLog: false,
       };
     default:
       return undefined;

@@ -33,7 +33,7 @@ const FOREIGN: readonly Message[] = [
     retryAfterMs: 0,
     leastTerm: 0,
   },
-  { kind: 'heartbeatResponse', term, voter: stranger, round: 1, incarnation: 7, priority: 255 },
+  { kind: 'heartbeatResponse', term, voter: stranger, round: 1, incarnation: 7, priority: 255, newLog: true },
   { kind: 'timeoutNow', term, leader: stranger },
 ];
 

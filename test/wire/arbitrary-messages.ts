@@ -100,6 +100,7 @@ export const arbitraryMessages = {
     round: integer,
     incarnation: integer,
     priority: fc.nat({ max: 255 }),
+    newLog: fc.boolean(),
   }),
   timeoutNow: record({
     kind: fc.constant('timeoutNow' as const),

@@ -70,6 +70,7 @@ function toFields(message: Message): Record<string, unknown> {
         round: message.round,
         incarnation: message.incarnation,
         priority: message.priority,
+        new_log: message.newLog,
       };
     case 'timeoutNow':
       return { term, leader_id: message.leader };
@@ -140,6 +141,7 @@ export function decodeJson(kind: MessageKind, text: string): Message {
         round: fields.integer('round'),
         incarnation: fields.integer('incarnation'),
         priority: readPriority(kind, fields.integer('priority')),
+        newLog: fields.flag('new_log'),
       };
     case 'timeoutNow':
       return {

@@ -195,6 +195,7 @@ function fromHeartbeatResponse(fields: wire.HeartbeatResponse): HeartbeatRespons
     round: readInteger(kind, 'Round', fields.Round),
     incarnation: readInteger(kind, 'Incarnation', fields.Incarnation),
     priority: readPriority(kind, fields.Priority),
+    newLog: fields.NewLog,
   };
 }
 

@@ -140,6 +140,7 @@ function toHeartbeatResponse(message: HeartbeatResponse): wire.HeartbeatResponse
     Round: message.round,
     Incarnation: message.incarnation,
     Priority: message.priority,
+    NewLog: message.newLog,
   };
 }
 

@@ -7,14 +7,14 @@ export interface VoteRequest {
   Candidate: string;
   CurrentState: Uint8Array | undefined;
   PreVote: boolean;
-  TransferTerm: WireInteger;
   Incarnation: WireInteger;
   Round: WireInteger;
   StandBy: boolean;
+  TransferTerm: WireInteger;
 }
 
 function noVoteRequest(): VoteRequest {
-  return { Term: 0, Candidate: '', CurrentState: undefined, PreVote: false, TransferTerm: 0, Incarnation: 0, Round: 0, StandBy: false };
+  return { Term: 0, Candidate: '', CurrentState: undefined, PreVote: false, Incarnation: 0, Round: 0, StandBy: false, TransferTerm: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -34,9 +34,6 @@ export function readVoteRequest(reader: WireReader, fields = noVoteRequest()): V
       case 64:
         fields.PreVote = reader.bool();
         break;
-      case 72:
-        fields.TransferTerm = reader.integer();
-        break;
       case 80:
         fields.Incarnation = reader.integer();
         break;
@@ -45,6 +42,9 @@ export function readVoteRequest(reader: WireReader, fields = noVoteRequest()): V
         break;
       case 96:
         fields.StandBy = reader.bool();
+        break;
+      case 104:
+        fields.TransferTerm = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -66,9 +66,6 @@ export function writeVoteRequest(writer: WireWriter, fields: VoteRequest): void 
   if (fields.PreVote) {
     writer.tag(64).bool(fields.PreVote);
   }
-  if (fields.TransferTerm) {
-    writer.tag(72).integer(fields.TransferTerm);
-  }
   if (fields.Incarnation) {
     writer.tag(80).integer(fields.Incarnation);
   }
@@ -77,6 +74,9 @@ export function writeVoteRequest(writer: WireWriter, fields: VoteRequest): void 
   }
   if (fields.StandBy) {
     writer.tag(96).bool(fields.StandBy);
+  }
+  if (fields.TransferTerm) {
+    writer.tag(104).integer(fields.TransferTerm);
   }
 }
 
@@ -249,10 +249,11 @@ export interface HeartbeatResponse {
   Round: WireInteger;
   Incarnation: WireInteger;
   Priority: number;
+  NewLog: boolean;
 }
 
 function noHeartbeatResponse(): HeartbeatResponse {
-  return { Term: 0, Voter: '', Round: 0, Incarnation: 0, Priority: 0 };
+  return { Term: 0, Voter: '', Round: 0, Incarnation: 0, Priority: 0, NewLog: false };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -274,6 +275,9 @@ export function readHeartbeatResponse(reader: WireReader, fields = noHeartbeatRe
         break;
       case 40:
         fields.Priority = reader.uint32();
+        break;
+      case 48:
+        fields.NewLog = reader.bool();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -297,6 +301,9 @@ export function writeHeartbeatResponse(writer: WireWriter, fields: HeartbeatResp
   }
   if (fields.Priority) {
     writer.tag(40).uint32(fields.Priority);
+  }
+  if (fields.NewLog) {
+    writer.tag(48).bool(fields.NewLog);
   }
 }
 

@@ -60,6 +60,8 @@ export class LeaderDuties {
         state.adoptTerm(response.term, at);
       return;
     }
+    // A lost log may have elected a later leader since this node won. Only an unbroken lease rules that out (rule 7).
+    if (response.newLog && !state.leading) return;
     const finding = leaderState.answer(response, at);
     if (finding === 'counts') this.#showLease(at);
     else if (finding === 'twins') this.#tellTwins(response.voter);

@@ -135,8 +135,8 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     },
   ],
   heartbeatResponse: [
-    { kind: 'heartbeatResponse', term: 9, voter: SENDER, round: 3, incarnation: 21, priority: 5 },
-    { kind: 'heartbeatResponse', term: 1, voter: SENDER, round: 1, incarnation: 1, priority: 0 },
+    { kind: 'heartbeatResponse', term: 9, voter: SENDER, round: 3, incarnation: 21, priority: 5, newLog: false },
+    { kind: 'heartbeatResponse', term: 1, voter: SENDER, round: 1, incarnation: 1, priority: 0, newLog: false },
     {
       kind: 'heartbeatResponse',
       term: Number.MAX_SAFE_INTEGER,
@@ -144,6 +144,7 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
       round: Number.MAX_SAFE_INTEGER,
       incarnation: GREATEST_INCARNATION,
       priority: 255,
+      newLog: true,
     },
   ],
   timeoutNow: [

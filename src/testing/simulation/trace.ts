@@ -107,7 +107,7 @@ function describeMessage(message: Message): string {
     case 'heartbeat':
       return `heartbeat term ${message.term} round ${message.round} heir ${message.heir ?? 'none'}`;
     case 'heartbeatResponse':
-      return `heartbeatResponse term ${message.term} round ${message.round}`;
+      return `heartbeatResponse term ${message.term} round ${message.round}${message.newLog ? ' new log' : ''}`;
     case 'timeoutNow':
       return `timeoutNow term ${message.term}`;
     default:

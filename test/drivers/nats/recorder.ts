@@ -71,6 +71,14 @@ export const ONE_OF_EACH: { readonly [Kind in MessageKind]: Extract<Message, { r
   preVoteRequest: { kind: 'preVoteRequest', term: 8, candidate: a, position: undefined, incarnation: 11, round: 3 },
   voteResponse: { ...grant, voter: a },
   presence: { kind: 'presence', term: 7, voter: a, incarnation: 11, heard: 12, host: 'db-1', pid: 4711 },
-  heartbeatResponse: { kind: 'heartbeatResponse', term: 7, voter: a, round: 4, incarnation: 11, priority: 1 },
+  heartbeatResponse: {
+    kind: 'heartbeatResponse',
+    term: 7,
+    voter: a,
+    round: 4,
+    incarnation: 11,
+    priority: 1,
+    newLog: false,
+  },
   timeoutNow: { kind: 'timeoutNow', term: 7, leader: a },
 };

@@ -207,7 +207,7 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
     voter.wakesUntil(1000);
     expect(voter.hears(heartbeat({ term: 5, leader: 'b' }))).toEqual([
       persist(5, undefined, { isNew: true }),
-      send('b', heartbeatResponse({ term: 5, voter: 'a' })),
+      send('b', heartbeatResponse({ term: 5, voter: 'a', newLog: true })),
       change('PRE_CANDIDATE', 'FOLLOWER', 5, 'newerTerm'),
       leaderKnown('b', 5),
     ]);

@@ -9,6 +9,7 @@ import {
   elected,
   heartbeat,
   heartbeatResponse,
+  leader,
   type MakeElector,
   preCandidate,
   preVoteGrant,
@@ -18,7 +19,7 @@ import {
   voteGrant,
   voteRequest,
 } from '../electors.js';
-import { electorWith, WithVotesForALedTerm } from './without.js';
+import { electorWith, WithLeaseBegunByNewLogs, WithVotesForALedTerm } from './without.js';
 
 const real: MakeElector = (start) => new Elector(start);
 
@@ -184,5 +185,37 @@ describe('a candidacy, and the wait of a voter that has lost its vote for anothe
     const candidate = preCandidate();
     candidate.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
     expect(candidate.suspended(60_000).hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+  });
+});
+
+describe('an answer to a heartbeat in a term of a lost log, after the wait (rule 7)', () => {
+  /** The answer of b to a heartbeat of a in term 5. b has lost a log, which may have had any term below 90. */
+  function answerTo(round: number): Message {
+    const b = started({ id: 'b', isNew: true, term: 0, firstTerm: 90 });
+    b.wakesUntil(1000);
+    return only(said(b.hears(heartbeat({ term: 5, leader: 'a', round })), 'heartbeatResponse'));
+  }
+
+  /** a wins term 5, and its machine sleeps before it has a lease. Meanwhile b and c can lead any number of terms. */
+  function leadsAfterSleep(make: MakeElector): boolean {
+    const a = elected({ make }).suspended(60_000);
+    a.hears(answerTo(only(said(a.wakesUntil(600), 'heartbeat')).round));
+    return a.isLeader;
+  }
+
+  test('that begins a lease lets a node lead with a token that is a minute old', () => {
+    expect(leadsAfterSleep((start) => new WithLeaseBegunByNewLogs(start))).toBe(true);
+  });
+
+  test('begins no lease', () => {
+    expect(leadsAfterSleep(real)).toBe(false);
+  });
+
+  test('prolongs one', () => {
+    const a = leader();
+    a.wakesUntil(600);
+    a.hears(answerTo(2));
+    a.wakesUntil(1050);
+    expect(a.isLeader).toBe(true);
   });
 });

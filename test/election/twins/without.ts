@@ -375,6 +375,16 @@ export const WithTransferPastLaterLeaders = electorWith({
   voterState: (settings, recovered) => new EasilyReleasedVoterState(settings, recovered),
 });
 
+/** Rule 7: the answer of a voter that may have lost its log begins a lease, like any other. */
+export const WithLeaseBegunByNewLogs = electorWith({
+  leader: (state) =>
+    new (class extends LeaderDuties {
+      override onHeartbeatResponse(response: HeartbeatResponse, at: Instant): void {
+        super.onHeartbeatResponse({ ...response, newLog: false }, at);
+      }
+    })(state),
+});
+
 /** A tally that counts responses. */
 class CountingTally extends VoteTally {
   override grant(voter: string): void {
