@@ -79,7 +79,7 @@ async function leadInTurn(changed: Readonly<Record<string, string>>): Promise<vo
   const [leader, other] = leads(one) ? [one, two] : [two, one];
   expect(leads(other)).toBe(false);
   expect(await leader.end('SIGTERM'), leader.output).toBe(0);
-  await vi.waitUntil(() => leads(other), 30_000);
+  await vi.waitFor(() => expect(leads(other), `${leader.output}\nThe other copy:\n${other.output}`).toBe(true), 30_000);
 }
 
 test('two copies of the Deployment lead in turn on JetStream, as the manifest has it, with nothing else to run', async () => {
