@@ -182,13 +182,19 @@ export class EntrySender {
   /** Returns the newest entry that a quorum has. */
   protected quorumIndex(): LogIndex {
     const own = this.ownIndex();
-    const counting = this.#followers.filter((follower) => this.counts(follower));
-    const isOnQuorum = (index: LogIndex) => {
-      const ids = counting.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
-      return this.state.electorate.isQuorum(own >= index ? [...ids, this.state.id] : ids);
-    };
-    const copies = [own, ...counting.map(({ matchIndex }) => matchIndex)];
-    return Math.max(0, ...copies.filter(isOnQuorum));
+    let newest = this.#isOnQuorum(own) ? own : 0;
+    for (const { matchIndex } of this.#followers) {
+      if (matchIndex > newest && this.#isOnQuorum(matchIndex)) newest = matchIndex;
+    }
+    return newest;
+  }
+
+  #isOnQuorum(index: LogIndex): boolean {
+    const ids = this.ownIndex() >= index ? [this.state.id] : [];
+    for (const follower of this.#followers) {
+      if (follower.matchIndex >= index && this.counts(follower)) ids.push(follower.id);
+    }
+    return this.state.electorate.isQuorum(ids);
   }
 
   /** Tells whether the copy of this follower counts: its directory is in the list, and it knows so (rule 22, lost disk). */

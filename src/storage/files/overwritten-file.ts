@@ -40,10 +40,10 @@ export class OverwrittenFile {
       // Both run side by side, and the write begins first, since it takes longer. If somebody removes the file in
       // between, that is no worse than right after the write. Both have to end before an error is thrown, so that
       // nothing is written after the write was reported as failed.
-      const acts = [this.#handle.overwrite(bytes, position), this.#present()] as const;
-      await Promise.allSettled(acts);
-      const [, present] = await Promise.all(acts);
-      return present !== undefined && isSame(present, this.#identity);
+      const [written, found] = await Promise.allSettled([this.#handle.overwrite(bytes, position), this.#present()]);
+      if (written.status === 'rejected') throw written.reason;
+      if (found.status === 'rejected') throw found.reason;
+      return found.value !== undefined && isSame(found.value, this.#identity);
     } catch (error) {
       await this.#handle.close().catch(() => undefined);
       throw error;
