@@ -9,13 +9,14 @@ import { median } from './statistics.mjs';
 const NAMES = {
   ceiling: 'the ceiling',
   floor: 'the floor',
+  'loaded-floor': 'the floor with the library loaded',
   etcd: 'etcd',
   jetstream: 'JetStream KV',
   boltdb: 'hashicorp/raft with boltdb',
   wal: 'hashicorp/raft with raft-wal',
 };
 /** The systems without an election. */
-const CRUDE = ['ceiling', 'floor'];
+const CRUDE = ['ceiling', 'floor', 'loaded-floor'];
 const IN_NODE = ['ours', ...CRUDE];
 /** For each number of outstanding proposals, the least ratio of our commits to those of another system. */
 const AIMS = {
