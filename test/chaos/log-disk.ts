@@ -26,8 +26,7 @@ export class LogDisk {
 const WRITES_OF_A_START = 2;
 
 /** The file system of the member whose {@link LogDisk} has that flag. */
-export function fullWhile(flag: string): SegmentFileSystem {
-  const real = nodeFileSystem(process.platform);
+export function fullWhile(flag: string, real = nodeFileSystem(process.platform)): SegmentFileSystem {
   const open: SegmentFileSystem['open'] = async (path, flags, mode) => {
     const file = await real.open(path, flags, mode);
     // What a start reads it writes again, over what is there: no full file system refuses that, and no process may end of it.

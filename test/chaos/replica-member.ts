@@ -3,6 +3,7 @@ import { NatsRpcDriver } from '../../src/drivers/nats/index.js';
 import { parseClusterName, parseNodeId } from '../../src/protocol/names.js';
 import { ReplicatedMap } from '../../src/replica/index.js';
 import { DirectoryLogStorage } from '../../src/replica/log/directory-log-storage.js';
+import { directFileSystem } from '../../src/storage/files/direct-file-system.js';
 import { LeaderDuties } from './leader-duties.js';
 import { fullWhile } from './log-disk.js';
 import { MapClients } from './map-clients.js';
@@ -22,7 +23,7 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   const leads = () => (trustsEvents ? toldTerm : election?.fencingToken);
   const duties = await LeaderDuties.begin(settings, { history, leads });
   const owner = { cluster: parseClusterName('chaos'), id: parseNodeId(id) };
-  const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag);
+  const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, directFileSystem(process.platform));
   const map = await ReplicatedMap.start<string>({
     cluster: { name: 'chaos', voters },
     id,

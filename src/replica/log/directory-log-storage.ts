@@ -2,9 +2,9 @@ import { realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { GraftError } from '../../protocol/errors.js';
 import { describe } from '../../protocol/names.js';
+import { directFileSystem } from '../../storage/files/direct-file-system.js';
 import type { SegmentFileSystem } from '../../storage/files/log-file-system.js';
 import { makeDirectory } from '../../storage/files/make-directory.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
 import { FileLock } from '../../storage/lock/lock.js';
 import { logFailure } from '../../storage/log-failure.js';
 import type { LogOwner, LogPorts, LogStorage, StoredLog } from './log-storage.js';
@@ -56,7 +56,7 @@ export class DirectoryLogStorage implements LogStorage {
     await makeDirectory(this.#directory);
     const directory = await realpath(this.#directory);
     const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
-    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = nodeFileSystem(process.platform) } = this.#options;
+    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = directFileSystem(process.platform) } = this.#options;
     try {
       const release = () => lock.release();
       return await SegmentedLog.open({ fs, directory, owner, segmentBytes, release }, ports);
