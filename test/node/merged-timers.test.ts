@@ -70,6 +70,18 @@ describe('merged timers', () => {
     expect(rungAtMs).toEqual([64, 66, 81, 83]);
   });
 
+  test('go on resting while a short timer waits: one election does not cost all other nodes their shared packets', async () => {
+    const { clock, timers } = merged();
+    const wokenAtMs = new Set<number>();
+    const ring = () => wokenAtMs.add(clock.nowMs());
+    for (let count = 0; count < 2_000; count++) timers.setTimer(count < 30 ? 60 + count : 1_000, ring);
+    await clock.advance(55);
+    timers.setTimer(40, ring);
+    timers.setTimer(10, ring).cancel();
+    await clock.advance(100);
+    expect([...wokenAtMs]).toEqual([60, 70, 80, 90, 95]);
+  });
+
   test('leave nothing behind when all are cancelled, so that the process can end', () => {
     const { clock, timers } = merged();
     const set = [30, 10, 20].map((delayMs) => timers.setTimer(delayMs, () => expect.unreachable()));

@@ -21,11 +21,11 @@ const SHORT_TIMER_MS = 50;
 export class MergedTimers {
   readonly #native: NativeTimers;
   readonly #queue = new EventQueue();
+  /** The instants of the short timers in the queue. Each of them ends a rest. */
+  readonly #punctual = new EventQueue();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #restEndsAtMs = Number.NEGATIVE_INFINITY;
-  /** The instant of the last short timer. There is no rest before it. */
-  #punctualUntilMs = Number.NEGATIVE_INFINITY;
   #calls: PendingCall[] = [];
 
   constructor(native: NativeTimers) {
@@ -35,9 +35,9 @@ export class MergedTimers {
   /** {@inheritDoc Clock.setTimer} */
   setTimer(delayMs: number, callback: () => void): Timer {
     const event = this.#queue.push(this.#native.nowMs() + delayMs, callback);
-    if (delayMs < SHORT_TIMER_MS) this.#punctualUntilMs = Math.max(this.#punctualUntilMs, event.atMs);
+    const instant = delayMs < SHORT_TIMER_MS ? this.#punctual.push(event.atMs, () => undefined) : undefined;
     this.#arm();
-    return { cancel: () => this.#cancel(event) };
+    return { cancel: () => this.#cancel(event, instant) };
   }
 
   /** {@inheritDoc Clock.afterPendingInput} */
@@ -48,7 +48,8 @@ export class MergedTimers {
     return call;
   }
 
-  #cancel(event: QueuedEvent): void {
+  #cancel(event: QueuedEvent, instant: QueuedEvent | undefined): void {
+    if (instant !== undefined) this.#punctual.remove(instant);
     this.#queue.remove(event);
     // A timer that nobody needs would keep the process alive.
     if (this.#queue.size === 0) this.#arm();
@@ -57,7 +58,8 @@ export class MergedTimers {
   /** Sets the timer for the next event. One that fires earlier is left as it is, since it is cheaper to wake up once more. */
   #arm(): void {
     const dueAtMs = this.#queue.peek()?.atMs ?? Number.POSITIVE_INFINITY;
-    const atMs = dueAtMs <= this.#punctualUntilMs ? dueAtMs : Math.max(dueAtMs, this.#restEndsAtMs);
+    const latestAtMs = this.#punctual.peek()?.atMs ?? Number.POSITIVE_INFINITY;
+    const atMs = Math.min(latestAtMs, Math.max(dueAtMs, this.#restEndsAtMs));
     const isNeeded = this.#queue.size > 0;
     if (isNeeded && this.#timerAtMs <= atMs) return;
     this.#timer?.cancel();
@@ -76,6 +78,7 @@ export class MergedTimers {
     this.#restEndsAtMs = nowMs + Math.min(LONGEST_REST_MS, Math.floor(this.#queue.size / TIMERS_PER_MS));
     try {
       this.#queue.runUntil(nowMs);
+      this.#punctual.runUntil(nowMs);
     } finally {
       // One callback that throws must not cost the others their timers.
       this.#arm();
