@@ -81,6 +81,8 @@ export class ElectionState {
   transfer: TransferRequest | undefined;
   /** False while the application cannot do a leader's work (rule 10, heir). */
   canLead = true;
+  /** True while the owner of the log says that it may replace a lost one (rule 7, stickiness). */
+  hasNewLog = false;
   /** Number of the last question for votes. */
   round: number;
   /** The leader that was heard in this term. It stays known when it falls silent. */

@@ -231,6 +231,9 @@ export class Elector {
       case 'canLead':
         this.#onCanLead(input.canLead, input);
         break;
+      case 'newLog':
+        this.#election.hasNewLog = input.isNew;
+        break;
       case 'close':
         this.#onClose(input);
         break;

@@ -106,7 +106,7 @@ export class FollowerDuties {
   }
 
   #answer(leader: NodeId, round: number): void {
-    const { voterState, incarnation, outbox, priority, settings } = this.state;
+    const { voterState, hasNewLog, incarnation, outbox, priority, settings } = this.state;
     outbox.send(leader, {
       kind: 'heartbeatResponse',
       term: voterState.term,
@@ -114,7 +114,7 @@ export class FollowerDuties {
       round,
       incarnation,
       priority,
-      newLog: voterState.leastTerm > 0,
+      newLog: hasNewLog || voterState.leastTerm > 0,
     });
   }
 }

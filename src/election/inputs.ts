@@ -42,5 +42,10 @@ export type Input = InputContext &
      * not stand for election, and a leader transfers leadership (rule 10, heir).
      */
     | { readonly kind: 'canLead'; readonly canLead: boolean }
+    /**
+     * The log may replace a lost one, or no longer does. A replica knows this by its seat, where other nodes go by
+     * `firstTerm` (rule 7, stickiness).
+     */
+    | { readonly kind: 'newLog'; readonly isNew: boolean }
     | { readonly kind: 'close' }
   );

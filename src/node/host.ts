@@ -31,6 +31,8 @@ export interface HostedNode {
    * have to learn from it first. When it no longer may, it hands over.
    */
   readonly setNeeded: (isNeeded: boolean) => void;
+  /** Notes whether the log may replace a lost one. If so, this node helps nobody to a first lease (rule 7, stickiness). */
+  readonly setNewLog: (isNew: boolean) => void;
   /** Lists the voters that could take over from this leader, the best first. */
   readonly heirs: () => readonly NodeId[];
   /** Has each planned handover wait until the host has made an heir ready. */

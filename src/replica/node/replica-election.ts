@@ -47,6 +47,8 @@ export class ReplicaElection {
   readonly #early = new Map<string, GraftError>();
   /** True after a candidate was refused since its log lacks entries that this one has. */
   #isNeeded = false;
+  /** What the node was told last about its log. */
+  #hasNewLog = false;
   /** The time at which this node last began to lead. */
   #leadsSinceMs = 0;
 
@@ -78,6 +80,7 @@ export class ReplicaElection {
   /** Joins the election. The log has to be open. Rejects as `Node.start` does. */
   async start(): Promise<void> {
     this.#hosted = await Node.startInside(this.#options);
+    this.#noteSeat();
     this.#hosted.showReplica(() => this.#status());
     this.#hosted.node.on('leaderChange', () => this.#ports.leaderChanged());
     const heirWait = new HeirWait({
@@ -122,6 +125,7 @@ export class ReplicaElection {
   update(): void {
     const replicator = this.#ports.replicator();
     this.#hosted?.setHostAlive(replicator?.mayLead === true);
+    this.#noteSeat();
     this.#heirWait?.look();
     if (!this.#isNeeded) return;
     const { node } = this;
@@ -139,6 +143,14 @@ export class ReplicaElection {
     const knownAtMs = this.#leadsSinceMs + HEARTBEATS_TO_KNOW_HEIRS * hosted.settings.timings.heartbeatIntervalMs;
     const [heir] = this.#clock.nowMs() < knownAtMs ? [] : hosted.heirs();
     return heir !== undefined && this.#ports.replicator()?.isCopiedTo(heir) === true;
+  }
+
+  /** Tells the node when its directory has no seat. A lost one may have had a later term (rule 22, lost disk). */
+  #noteSeat(): void {
+    const isNew = this.#ports.replicator()?.isSeated !== true;
+    if (this.#hosted === undefined || this.#hasNewLog === isNew) return;
+    this.#hasNewLog = isNew;
+    this.#hosted.setNewLog(isNew);
   }
 
   #setNeeded(isNeeded: boolean): void {

@@ -7,7 +7,7 @@ import type { DurableState, TermLog } from '../../storage/term-log.js';
 import type { LogViewStart } from '../core/log-view.js';
 import { openLog } from '../core/opened-log.js';
 import type { LogPosition } from '../core/position.js';
-import type { PlacedSeatList } from '../core/seats/seat-lists.js';
+import { has, type PlacedSeatList } from '../core/seats/seat-lists.js';
 import type {
   HardState,
   LogEntry,
@@ -200,8 +200,11 @@ export class ReplicaLog implements TermLog {
 
   /** Returns term and vote. {@link start} has opened the log before. */
   async open(): Promise<DurableState> {
-    const { term, votedFor } = this.#log?.hardState ?? { term: 0, votedFor: undefined };
-    return { term, votedFor, nodeId: this.#ports.id, isNew: term === 0 };
+    const [log, id] = [this.#log, this.#ports.id];
+    const { term, votedFor } = log?.hardState ?? { term: 0, votedFor: undefined };
+    // A directory without a seat may have taken a term from a heartbeat before the wait of a new log was over.
+    const hasSeat = log?.voters?.isInForce === true && has(log.voters, { voter: id, storageId: log.storageId });
+    return { term, votedFor, nodeId: id, isNew: term === 0 || !hasSeat };
   }
 
   /** Saves term and vote. */

@@ -33,6 +33,20 @@ test('a log refuses voters that are others than its own', async () => {
   await replicaLog(storage).start();
 });
 
+test('a log is new for the election until its directory has a seat, also after a restart with a term', async () => {
+  const storage = newStorage();
+  const log = replicaLog(storage);
+  await log.start();
+  log.write(1, [
+    { kind: 'hardState', term: 5, votedFor: undefined },
+    { kind: 'voters', version: 1, seats: [{ voter: id, storageId: 1 }], isInForce: true },
+  ]);
+  await log.end();
+  const restarted = replicaLog(storage);
+  await restarted.start();
+  expect(await restarted.open()).toMatchObject({ term: 5, isNew: true });
+});
+
 test('a snapshot from the leader that comes while a replica writes one of its own spoils neither', async () => {
   const log = replicaLog(newStorage());
   await log.start();
