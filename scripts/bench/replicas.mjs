@@ -42,9 +42,7 @@ export const replicas = {
           runs[system].push(await during({ system }, (trio) => measureRound(trio, { system, tiny })));
         }
       }
-      const commits = Object.entries(AIMS).flatMap(([key, aims]) => {
-        return rowsOf(runs, { figure: `commits, ${key} outstanding`, key, unit: 'a second', bound: 'atLeast', aims });
-      });
+      const commits = Object.keys(AIMS).flatMap((outstanding) => commitRows(runs, outstanding));
       const early = rowsOf(runs, {
         figure: 'commits, 1 outstanding, 4 s after the start',
         key: 'early',
@@ -64,6 +62,23 @@ export const replicas = {
       };
       return [...early, ...commits, ...crashes, read];
     }),
+};
+
+/**
+ * Measures ours and etcd in short turns, while both are running. The two are close, and a machine's speed changes by more
+ * than their difference within a minute.
+ */
+export const replicaPairs = {
+  name: 'replica-pairs',
+  about: '3 replicas and 3 members of etcd, warmed up for 20 s each, in 40 turns of 250 ms: commits',
+  run: (options) =>
+    withSystems(options, (systems, during) =>
+      during({ system: 'ours' }, (ours) =>
+        systems.includes('etcd')
+          ? during({ system: 'etcd' }, (etcd) => measureInTurns({ ours, etcd }, options))
+          : measureInTurns({ ours }, options),
+      ),
+    ),
 };
 
 /** Measures the start of three replicas that have a long log and no snapshot. */
@@ -118,6 +133,29 @@ async function measureRound(trio, { system, tiny }) {
   // The followers catch up, and the kill comes at any instant between two heartbeats.
   if (!tiny) await sleep(1_000 + 1_000 * Math.random());
   return { ...run, crashMs: await trio.crash() };
+}
+
+async function measureInTurns(trios, { tiny }) {
+  const load = (trio, outstanding, ms) =>
+    trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : ms, most: UNLIMITED });
+  for (const trio of Object.values(trios)) {
+    await load(trio, 256, 4_000);
+    await load(trio, 1, 16_000);
+  }
+  const rows = [];
+  for (const key of [1, 256]) {
+    const runs = Object.fromEntries(Object.keys(trios).map((system) => [system, []]));
+    for (let turn = 0; turn < (tiny ? 1 : 40); turn++) {
+      for (const [system, trio] of Object.entries(trios)) runs[system].push({ [key]: await load(trio, key, 250) });
+    }
+    rows.push(...commitRows(runs, key));
+  }
+  return rows;
+}
+
+function commitRows(runs, outstanding) {
+  const figure = `commits, ${outstanding} outstanding`;
+  return rowsOf(runs, { figure, key: outstanding, unit: 'a second', bound: 'atLeast', aims: AIMS[outstanding] });
 }
 
 /** Returns our median of `key`, alone and beside that of each other system. `aims` are ratios to those. */

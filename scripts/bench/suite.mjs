@@ -9,7 +9,7 @@ import { model } from './model.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
-import { replicaRestart, replicas } from './replicas.mjs';
+import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { shards } from './shards.mjs';
 import { simulation } from './simulation.mjs';
 import { steady } from './steady.mjs';
@@ -33,6 +33,7 @@ export const BENCHMARKS = [
   jetstream,
   shards,
   replicas,
+  replicaPairs,
   replicaRestart,
   core,
   idle,
