@@ -26,6 +26,7 @@ import { TimingsWatch } from './health/timings-watch.js';
 import type { HostedNode, NodeHost } from './host.js';
 import { drawIncarnation, ownId, ownLocation } from './identity.js';
 import { Loop } from './loop/loop.js';
+import { SharedClock } from './loop/shared-clock.js';
 import { type NodeOptions, type NodeSettings, parseNodeOptions } from './options.js';
 import { attempt, releaseResources } from './release-resources.js';
 import { checkWaiting, TRANSFER_GROUPS } from './waiting/check-waiting.js';
@@ -125,6 +126,7 @@ export class Node implements ElectionNode {
     this.#node = node;
     this.id = ownId(node, recovered);
     this.#settings = settle(this.id, { ...node.election, firstTerm: firstTermOf(node.election, clock) });
+    node.rpc.shared?.get(SharedClock).serve(this.#settings.timings.heartbeatIntervalMs);
     this.#location = ownLocation(clock);
     this.#elector = new Elector({
       settings: this.#settings,

@@ -44,42 +44,19 @@ describe('merged timers', () => {
     { count: 99, wakeUps: 99, latestMs: 0 },
     { count: 1_100, wakeUps: 11, latestMs: 9 },
     { count: 5_000, wakeUps: 11, latestMs: 9 },
+    { count: 5_000, limitsMs: [2, 50], wakeUps: 50, latestMs: 1 },
   ])('$count timers wake the process $wakeUps times in 99 ms, at most $latestMs ms late', async (expected) => {
     const { clock, timers } = merged();
+    for (const ms of expected.limitsMs ?? []) timers.limitRest(ms);
     const rung: { readonly atMs: number; readonly lateMs: number }[] = [];
-    for (let dueMs = 51; dueMs <= 50 + expected.count; dueMs++) {
+    for (let dueMs = 1; dueMs <= expected.count; dueMs++) {
       const ring = () => rung.push({ atMs: clock.nowMs(), lateMs: clock.nowMs() - dueMs });
-      timers.setTimer(dueMs < 150 ? dueMs : 1_000, ring);
+      timers.setTimer(dueMs <= 99 ? dueMs : 1_000, ring);
     }
     await clock.advance(200);
     expect(rung).toHaveLength(99);
     expect(new Set(rung.map(({ atMs }) => atMs)).size).toBe(expected.wakeUps);
     expect(Math.max(...rung.map(({ lateMs }) => lateMs))).toBe(expected.latestMs);
-  });
-
-  test('ring a short timer on time however many wait: a node with short timings has no 10 ms to spare', async () => {
-    const { clock, timers } = merged();
-    const rungAtMs: number[] = [];
-    const ring = () => rungAtMs.push(clock.nowMs());
-    for (let count = 0; count < 2_000; count++) timers.setTimer(1_000, ring);
-    for (const delayMs of [60, 62]) timers.setTimer(delayMs, () => undefined);
-    // The rest after the first of these has begun.
-    await clock.advance(61);
-    for (const delayMs of [3, 5, 20, 22]) timers.setTimer(delayMs, ring);
-    await clock.advance(100);
-    expect(rungAtMs).toEqual([64, 66, 81, 83]);
-  });
-
-  test('go on resting while a short timer waits: one election does not cost all other nodes their shared packets', async () => {
-    const { clock, timers } = merged();
-    const wokenAtMs = new Set<number>();
-    const ring = () => wokenAtMs.add(clock.nowMs());
-    for (let count = 0; count < 2_000; count++) timers.setTimer(count < 30 ? 60 + count : 1_000, ring);
-    await clock.advance(55);
-    timers.setTimer(40, ring);
-    timers.setTimer(10, ring).cancel();
-    await clock.advance(100);
-    expect([...wokenAtMs]).toEqual([60, 70, 80, 90, 95]);
   });
 
   test('leave nothing behind when all are cancelled, so that the process can end', () => {

@@ -1,8 +1,11 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SharedParts } from '../../src/drivers/shared-parts.js';
+import { MemoryLog, Node } from '../../src/index.js';
+import { MergedTimers } from '../../src/node/loop/merged-timers.js';
 import { SharedClock } from '../../src/node/loop/shared-clock.js';
 import { LastWarmUp } from '../../src/node/warm-up/warm-up-schedule.js';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 
 test('each part is made once, for all that have the same shared parts', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];
@@ -21,4 +24,16 @@ test('the timers of a shared clock ring, and a cancelled one does not', async ()
     clock.setTimer(20, resolve);
   });
   expect(rung).toEqual(['turn', 'first']);
+});
+
+test('a node with short timings shortens the rest of its link: 10 ms would be more than the margin of its lease', async () => {
+  using limitRest = vi.spyOn(MergedTimers.prototype, 'limitRest');
+  const node = await Node.start({
+    cluster: { name: 'quick', size: 1 },
+    rpc: Object.assign(new MockRpcDriver(new MemoryNetwork()), { shared: new SharedParts() }),
+    log: new MemoryLog(),
+    timings: { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 },
+  });
+  await node.close();
+  expect(limitRest).toHaveBeenCalledWith(1);
 });

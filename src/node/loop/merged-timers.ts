@@ -7,8 +7,6 @@ export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput
 /** The number of waiting timers that add one millisecond to the rest between two wake-ups. */
 const TIMERS_PER_MS = 100;
 const LONGEST_REST_MS = 10;
-/** A shorter timer rings on time. Its node has short timings or is in an election, and a rest would be long for it. */
-const SHORT_TIMER_MS = 50;
 
 /**
  * Serves any number of timers with one timer of the event loop, and runs everything that waits for pending input in one
@@ -21,23 +19,26 @@ const SHORT_TIMER_MS = 50;
 export class MergedTimers {
   readonly #native: NativeTimers;
   readonly #queue = new EventQueue();
-  /** The instants of the short timers in the queue. Each of them ends a rest. */
-  readonly #punctual = new EventQueue();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #restEndsAtMs = Number.NEGATIVE_INFINITY;
+  #longestRestMs = LONGEST_REST_MS;
   #calls: PendingCall[] = [];
 
   constructor(native: NativeTimers) {
     this.#native = native;
   }
 
+  /** Rests for no longer than `ms` from now on. The shortest limit that was ever given holds. */
+  limitRest(ms: number): void {
+    this.#longestRestMs = Math.min(this.#longestRestMs, ms);
+  }
+
   /** {@inheritDoc Clock.setTimer} */
   setTimer(delayMs: number, callback: () => void): Timer {
     const event = this.#queue.push(this.#native.nowMs() + delayMs, callback);
-    const instant = delayMs < SHORT_TIMER_MS ? this.#punctual.push(event.atMs, () => undefined) : undefined;
     this.#arm();
-    return { cancel: () => this.#cancel(event, instant) };
+    return { cancel: () => this.#cancel(event) };
   }
 
   /** {@inheritDoc Clock.afterPendingInput} */
@@ -48,8 +49,7 @@ export class MergedTimers {
     return call;
   }
 
-  #cancel(event: QueuedEvent, instant: QueuedEvent | undefined): void {
-    if (instant !== undefined) this.#punctual.remove(instant);
+  #cancel(event: QueuedEvent): void {
     this.#queue.remove(event);
     // A timer that nobody needs would keep the process alive.
     if (this.#queue.size === 0) this.#arm();
@@ -57,17 +57,14 @@ export class MergedTimers {
 
   /** Sets the timer for the next event. One that fires earlier is left as it is, since it is cheaper to wake up once more. */
   #arm(): void {
-    const dueAtMs = this.#queue.peek()?.atMs ?? Number.POSITIVE_INFINITY;
-    const latestAtMs = this.#punctual.peek()?.atMs ?? Number.POSITIVE_INFINITY;
-    const atMs = Math.min(latestAtMs, Math.max(dueAtMs, this.#restEndsAtMs));
-    const isNeeded = this.#queue.size > 0;
-    if (isNeeded && this.#timerAtMs <= atMs) return;
+    const next = this.#queue.peek();
+    if (next !== undefined && this.#timerAtMs <= next.atMs) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#timerAtMs = atMs;
-    if (!isNeeded) return;
+    this.#timerAtMs = next?.atMs ?? Number.POSITIVE_INFINITY;
+    if (next === undefined) return;
     // Event loops count whole milliseconds, and would wake up too early for a fraction.
-    const delayMs = Math.max(0, Math.ceil(atMs - this.#native.nowMs()));
+    const delayMs = Math.max(0, Math.ceil(Math.max(next.atMs, this.#restEndsAtMs) - this.#native.nowMs()));
     this.#timer = this.#native.setTimer(delayMs, this.#onTimer);
   }
 
@@ -75,10 +72,9 @@ export class MergedTimers {
     this.#timer = undefined;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#native.nowMs();
-    this.#restEndsAtMs = nowMs + Math.min(LONGEST_REST_MS, Math.floor(this.#queue.size / TIMERS_PER_MS));
+    this.#restEndsAtMs = nowMs + Math.min(this.#longestRestMs, Math.floor(this.#queue.size / TIMERS_PER_MS));
     try {
       this.#queue.runUntil(nowMs);
-      this.#punctual.runUntil(nowMs);
     } finally {
       // One callback that throws must not cost the others their timers.
       this.#arm();
