@@ -47,7 +47,7 @@ export class ReplicaElection {
   readonly #early = new Map<string, GraftError>();
   /** True after a candidate was refused since its log lacks entries that this one has. */
   #isNeeded = false;
-  /** What the node was told last about its log. */
+  /** True if the node was last told that its log is new. */
   #hasNewLog = false;
   /** The time at which this node last began to lead. */
   #leadsSinceMs = 0;

@@ -1,3 +1,4 @@
+/// <reference lib="es2024.arraybuffer" />
 import { constants } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { KEPT_BY_THE_KERNEL } from '../lock/volume.js';
