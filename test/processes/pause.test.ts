@@ -1,5 +1,5 @@
 // Rule 8 in real processes over a real nats-server: a leader that stands still does not know it, and answers by the clock.
-import { describe, expect } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { rounds } from '../support/rounds.js';
 import { CLIENTS } from './clients.js';
 import { nowUs } from './clock.js';
@@ -49,6 +49,13 @@ describe.each(CLIENTS.slice(0, rounds({ quick: 1, all: 2 })))(
     );
 
     scenario('in a follower of three: makes no election, each time', { client }, async ({ cluster }) => {
+      // The lease will rest on the other follower, which promises nothing during the wait of its new log (rule 7).
+      for (const member of cluster.members) {
+        await vi.waitUntil(async () => {
+          const { uptimeMs, timings } = await member.ask('status', {});
+          return uptimeMs > 2 * timings.electionTimeoutMaxMs;
+        }, 20_000);
+      }
       const leader = await cluster.untilLed();
       const [follower] = cluster.others(leader);
       if (follower === undefined) throw new Error('the leader is alone');
