@@ -45,6 +45,15 @@ test('a log is new for the election until its directory has a seat, also after a
   const restarted = replicaLog(storage);
   await restarted.start();
   expect(await restarted.open()).toMatchObject({ term: 5, isNew: true });
+  await restarted.end();
+
+  const stored = await storage.open({ createStorageId: () => 1, written: vi.fn(), failed: vi.fn() });
+  const seats = [{ voter: id, storageId: stored.storageId }];
+  stored.write(1, [{ kind: 'voters', version: 2, seats, isInForce: true }]);
+  await stored.close();
+  const seated = replicaLog(storage);
+  await seated.start();
+  expect(await seated.open()).toMatchObject({ term: 5, isNew: false });
 });
 
 test('a snapshot from the leader that comes while a replica writes one of its own spoils neither', async () => {
