@@ -126,7 +126,7 @@ export class Node implements ElectionNode {
     this.#node = node;
     this.id = ownId(node, recovered);
     this.#settings = settle(this.id, { ...node.election, firstTerm: firstTermOf(node.election, clock) });
-    node.rpc.shared?.get(SharedClock).serve(this.#settings.timings.heartbeatIntervalMs);
+    node.rpc.shared?.get(SharedClock).keepPaceWith(this.#settings.timings.heartbeatIntervalMs);
     this.#location = ownLocation(clock);
     this.#elector = new Elector({
       settings: this.#settings,

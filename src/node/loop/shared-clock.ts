@@ -18,7 +18,7 @@ export class SharedClock {
   }
 
   /** Keeps timers punctual enough for a node: they are gathered for a tenth of its heartbeat interval at most. */
-  serve(heartbeatIntervalMs: number): void {
+  keepPaceWith(heartbeatIntervalMs: number): void {
     this.#timers.limitRest(heartbeatIntervalMs / 10);
   }
 }
