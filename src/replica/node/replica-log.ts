@@ -77,6 +77,8 @@ export class ReplicaLog implements TermLog {
   #isClosed = false;
   /** The snapshot that is written now, or the removal of old entries. Never rejects. */
   #tidying: Promise<void> = Promise.resolve();
+  /** The one of those that works on the open log; `tidying` also has those that wait. Never rejects. */
+  #tidyingNow: Promise<void> = Promise.resolve();
   #reopening: Promise<void> | undefined;
   #endPause: () => void = () => undefined;
 
@@ -173,8 +175,10 @@ export class ReplicaLog implements TermLog {
     const inTurn = async (): Promise<void> => {
       await before;
       const log = await this.#opened();
-      if (this.#isClosed) throw this.#closedError();
-      await task(log);
+      if (this.#isClosed || log !== this.#log) throw this.#closedError();
+      const running = task(log);
+      this.#tidyingNow = running.catch(() => undefined);
+      await running;
     };
     const done = inTurn();
     this.#tidying = done.catch(() => undefined);
@@ -263,6 +267,8 @@ export class ReplicaLog implements TermLog {
   }
 
   async #reopen(log: StoredLog | undefined): Promise<void> {
+    // A file that is removed while the directory is read would look like damage.
+    await this.#tidyingNow;
     await log?.close().catch(() => undefined);
     while (!this.#isClosed) {
       try {

@@ -91,3 +91,32 @@ test('a log that closes keeps its directory until a snapshot that is being writt
   rename?.();
   await Promise.all([saved, ended]);
 });
+
+test('after a failed write, a log is not read anew while an old segment is being removed', async () => {
+  let remove: (() => void) | undefined;
+  let [isHeld, isFull] = [false, false];
+  const storage = newStorage({
+    passage: async (step, land) => {
+      if (isFull && step === 'overwrite') throw new Error('no space left');
+      if (isHeld && remove === undefined) await new Promise<void>((resolve) => (remove = resolve));
+      land();
+    },
+  });
+  const log = replicaLog(storage);
+  await log.start();
+  for (let term = 1; term <= 5; term++) await log.save({ term, votedFor: undefined, nodeId: id, isNew: false });
+  const open = vi.spyOn(storage, 'open');
+  isHeld = true;
+  const dropped = log.dropPrefix(0);
+  await vi.waitUntil(() => remove !== undefined, { timeout: 30_000 });
+  isFull = true;
+  await expect(log.save({ term: 6, votedFor: undefined, nodeId: id, isNew: false })).rejects.toThrow('no space left');
+  isFull = false;
+  await new Promise((resolve) => setImmediate(resolve));
+  // A segment that goes between the list of the files and its reading would look like damage.
+  expect(open).not.toHaveBeenCalled();
+  remove?.();
+  await dropped;
+  await vi.waitUntil(() => log.durableTerm === 5, { timeout: 30_000 });
+  await log.end();
+});
