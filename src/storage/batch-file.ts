@@ -27,6 +27,14 @@ export interface NewBatchFile {
   readonly memory?: ReusedMemory;
 }
 
+/** The arguments of {@link BatchFile.reuse}. */
+export interface ReusedBatchFile extends Required<Pick<NewBatchFile, 'fs' | 'path' | 'directory' | 'memory'>> {
+  /** A file that nobody needs any more. It must have the length that `first` names, and no batch with the seed of `first`. */
+  readonly spareFile: string;
+  /** The result of `encodeFirstBatch`. */
+  readonly first: BatchFileImage;
+}
+
 /** An open file of batches (see `batches.ts`), and the place of the next batch in it. Writes must not overlap. */
 export class BatchFile {
   readonly #file: OverwrittenFile;
@@ -56,6 +64,22 @@ export class BatchFile {
       return new BatchFile(await OverwrittenFile.of(fs, path, handle), image, memory ?? new ReusedMemory());
     } catch (error) {
       await handle.close();
+      throw error;
+    }
+  }
+
+  /** Does the same as {@link create}, with a file that is there already. Only the first batch has to be written then. */
+  static async reuse(start: ReusedBatchFile): Promise<BatchFile> {
+    const { fs, path, spareFile, directory, first, memory } = start;
+    const handle = await fs.open(spareFile, 'r+');
+    try {
+      // The write comes first. Otherwise a crash could leave the new name with the former batches.
+      await handle.overwrite(first.bytes, 0);
+      await fs.rename(spareFile, path);
+      await directory.sync();
+      return new BatchFile(await OverwrittenFile.of(fs, path, handle), first, memory);
+    } catch (error) {
+      await handle.close().catch(() => undefined);
       throw error;
     }
   }

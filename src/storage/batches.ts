@@ -76,8 +76,8 @@ export function encodeBatch(
   { number, fileBlocks, seed }: BatchPosition,
   payload: Uint8Array,
   memory = new ReusedMemory(),
-): Uint8Array {
-  const bytes = memory.zeros(blocksOf(payload.length) * BATCH_BLOCK_BYTES);
+): Buffer {
+  const bytes = memory.take(blocksOf(payload.length) * BATCH_BLOCK_BYTES).fill(0, HEADER_BYTES + payload.length);
   bytes.writeUInt32BE(MAGIC, 0);
   bytes.writeUInt32BE(number, 4);
   bytes.writeUInt32BE(payload.length, 8);
@@ -87,7 +87,7 @@ export function encodeBatch(
   return bytes;
 }
 
-/** The bytes of a new file of batches. */
+/** The bytes with which a file of batches begins. */
 export interface BatchFileImage {
   readonly bytes: Uint8Array;
   readonly fileBlocks: number;
@@ -99,11 +99,19 @@ export interface BatchFileImage {
 
 /** Makes a file that begins with `payload`, and has room for at least `roomBytes` of further batches. */
 export function encodeBatchFile(payload: Uint8Array, roomBytes: number, memory = new ReusedMemory()): BatchFileImage {
-  const firstBlocks = blocksOf(payload.length);
-  const fileBlocks = firstBlocks + Math.ceil(roomBytes / BATCH_BLOCK_BYTES);
-  const bytes = memory.zeros(fileBlocks * BATCH_BLOCK_BYTES);
-  bytes.set(encodeBatch({ number: 0, fileBlocks, seed: 0 }, payload));
-  return { bytes, fileBlocks, firstBlocks, seed: bytes.readUInt32BE(CHECKSUM_AT) };
+  const first = encodeFirstBatch(payload, blocksOf(payload.length) + Math.ceil(roomBytes / BATCH_BLOCK_BYTES));
+  const bytes = memory.take(first.fileBlocks * BATCH_BLOCK_BYTES).fill(0, first.bytes.length);
+  bytes.set(first.bytes);
+  return { ...first, bytes };
+}
+
+/**
+ * Makes the first batch of a file, without the room after it. Batches with another seed may stand there in
+ * place of zeros: they count as nothing.
+ */
+export function encodeFirstBatch(payload: Uint8Array, fileBlocks: number): BatchFileImage {
+  const bytes = encodeBatch({ number: 0, fileBlocks, seed: 0 }, payload);
+  return { bytes, fileBlocks, firstBlocks: blocksOf(payload.length), seed: bytes.readUInt32BE(CHECKSUM_AT) };
 }
 
 /**

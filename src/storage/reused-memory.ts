@@ -8,9 +8,9 @@ const MOST_BYTES = 4 * 1_048_576;
 export class ReusedMemory {
   #kept = Buffer.alloc(0);
 
-  /** Returns `length` zeros. They belong to the caller until the next call. */
-  zeros(length: number): Buffer {
-    if (length <= this.#kept.length) return this.#kept.subarray(0, length).fill(0);
+  /** Returns `length` bytes, which may still hold an earlier write. They belong to the caller until the next call. */
+  take(length: number): Buffer {
+    if (length <= this.#kept.length) return this.#kept.subarray(0, length);
     const bytes = Buffer.alloc(length);
     if (length <= MOST_BYTES) this.#kept = bytes;
     return bytes;

@@ -71,6 +71,15 @@ describe.runIf(process.platform === 'linux')('direct writes', () => {
     expect(await nodeFs.readFile(path)).toEqual(Buffer.concat([block(1), block(2)]));
   });
 
+  test('are used for a file that is opened again', async () => {
+    const { fs, path, file, direct } = await newFile({ type: EXT4 });
+    await file.writeFile(Buffer.alloc(2 * BLOCK));
+    const again = await fs.open(path, 'r+');
+    await again.overwrite(block(2), BLOCK);
+    await again.close();
+    expect(direct).toEqual([2 * BLOCK, BLOCK]);
+  });
+
   test('are left out for parts of blocks, and for more than 4 MiB', async () => {
     const { path, file, direct } = await newFile({ type: EXT4 });
     const bytes = Buffer.alloc(1025 * BLOCK, 1);

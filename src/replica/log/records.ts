@@ -33,7 +33,7 @@ export interface LogWrite {
 /** Encodes a write. The result is valid until `memory` is used again. */
 export function encodeWrite({ storageId, header, records }: LogWrite, memory: ReusedMemory): Uint8Array {
   const writer = new WireWriter();
-  writer.buf = memory.zeros(roomFor(records.filter((record) => record.kind === 'entry')));
+  writer.buf = memory.take(roomFor(records.filter((record) => record.kind === 'entry')));
   const first = header === undefined ? [] : [{ Header: toWireHeader(header) }];
   writeLogWrite(writer, { StorageId: storageId, Records: [...first, ...records.map(toWire)] });
   return writer.payload();

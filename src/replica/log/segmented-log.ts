@@ -1,8 +1,6 @@
-import { join } from 'node:path';
 import { GraftError } from '../../protocol/errors.js';
-import { BatchFile } from '../../storage/batch-file.js';
+import type { BatchFile } from '../../storage/batch-file.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../../storage/batches.js';
-import { errnoOf } from '../../storage/files/errno.js';
 import type { LogFileHandle } from '../../storage/files/log-file-system.js';
 import { GroupCommit } from '../../storage/group-commit.js';
 import { logFailure } from '../../storage/log-failure.js';
@@ -21,23 +19,12 @@ import type {
   StoredLog,
 } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
-import {
-  damaged,
-  type LogDirectory,
-  readSegments,
-  type Segment,
-  type StoredSegments,
-  segmentPath,
-} from './segments.js';
+import { type SegmentDirectory, SegmentFiles } from './segment-files.js';
+import { damaged, readSegments, type Segment, type StoredSegments, segmentPath } from './segments.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
 /** The arguments of {@link SegmentedLog.open}. */
-export interface SegmentedLogStart extends LogDirectory {
-  /**
-   * The length of a new segment, in bytes. It is longer if its first write needs that. Short segments are removed
-   * sooner, long ones are made more rarely.
-   */
-  readonly segmentBytes: number;
+export interface SegmentedLogStart extends SegmentDirectory {
   /** Gives the directory back to others. Called once, when an open log has been closed. */
   readonly release: () => Promise<void>;
 }
@@ -60,16 +47,16 @@ export class SegmentedLog implements StoredLog {
   readonly #places: EntryPlaces;
   readonly #segments: Segment[];
   readonly #snapshots: SnapshotFiles;
+  readonly #files: SegmentFiles;
   readonly #commits: GroupCommit<LogRecord>;
   readonly #payloadMemory = new ReusedMemory();
-  readonly #fileMemory = new ReusedMemory();
   #file: BatchFile | undefined;
   /** The number of the next write on the disk. Several calls of `write` can become one of them. */
   #nextWrite: number;
   /** The index that follows after everything that `write` was given. */
   #nextGiven: LogIndex;
-  /** The last entry that {@link dropPrefix} may have removed. */
-  #droppedUpTo: LogIndex = 0;
+  /** The path of the newest segment that {@link dropPrefix} has begun to remove. */
+  #leaving: string | undefined;
   /** True if the last write on the disk is an empty one. */
   #isSealed = false;
 
@@ -81,6 +68,7 @@ export class SegmentedLog implements StoredLog {
     this.#places = places;
     this.#segments = [...segments];
     this.#snapshots = snapshots;
+    this.#files = new SegmentFiles(start, directory);
     this.#nextWrite = lastWrite.number;
     this.#nextGiven = indexAfter(lastWrite.records, places.nextIndex) ?? places.nextIndex;
     this.#commits = new GroupCommit<LogRecord>({
@@ -105,6 +93,7 @@ export class SegmentedLog implements StoredLog {
       const stored = (await readSegments(start)) ?? newLog(start.owner, ports.createStorageId());
       const snapshots = await SnapshotFiles.open(start, directory);
       const log = new SegmentedLog(start, { directory, stored, snapshots }, ports);
+      await log.#files.removeSpares();
       // The last write may be in the system's cache alone. So a new segment begins with it. It is not written over the
       // old place: a power cut in the middle of that could destroy a write that others rely on.
       await log.#beginSegment(stored.lastWrite.records);
@@ -186,13 +175,11 @@ export class SegmentedLog implements StoredLog {
 
   /** {@inheritDoc StoredLog.dropPrefix} */
   async dropPrefix(upTo: LogIndex): Promise<void> {
-    this.#droppedUpTo = Math.max(this.#droppedUpTo, upTo);
     try {
       for (let [oldest, next] = this.#segments; oldest && next; [oldest, next] = this.#segments) {
         if (this.#places.hasEntryAfter(upTo, oldest.path)) return;
-        await this.#start.fs.rm(oldest.path, { force: true });
-        // Without this, a power cut could bring this segment back and not the next one: a gap, which looks like damage.
-        await this.#directory.sync();
+        this.#leaving = oldest.path;
+        await this.#files.retire(oldest.path);
         this.#places.forget(oldest.path);
         this.#segments.shift();
       }
@@ -207,8 +194,9 @@ export class SegmentedLog implements StoredLog {
    */
   async close(): Promise<void> {
     await this.#commits.settled();
-    // An error is ignored: everything that matters is on the disk already.
+    // Errors are ignored: everything that matters is on the disk already.
     if (this.#file !== undefined && !this.#isSealed) await this.#append([]).catch(() => undefined);
+    await this.#files.removeSpares().catch(() => undefined);
     try {
       await this.#file?.close();
       await this.#directory.close();
@@ -244,21 +232,13 @@ export class SegmentedLog implements StoredLog {
 
   /** Writes `records` as the first write of a new segment. */
   async #beginSegment(records: readonly LogRecord[]): Promise<void> {
-    const { fs, directory, owner, segmentBytes } = this.#start;
+    const { directory, owner } = this.#start;
     const firstWrite = this.#nextWrite;
     const { nextIndex, hardState, voters } = this.#places;
     const header = { owner, firstWrite, nextIndex, hardState, voters };
     const payload = encodeWrite({ storageId: this.storageId, header, records }, this.#payloadMemory);
     const path = segmentPath(directory, firstWrite);
-    const file = await BatchFile.create({
-      fs,
-      path,
-      temporaryFile: join(directory, 'segment.tmp'),
-      directory: this.#directory,
-      payload,
-      memory: this.#fileMemory,
-      roomBytes: Math.max(0, segmentBytes - blocksOf(payload.length) * BATCH_BLOCK_BYTES),
-    });
+    const file = await this.#files.create(path, payload);
     // A start replaces the last segment by an equal one, if that had a single write.
     if (this.#segments.at(-1)?.firstWrite === firstWrite) this.#segments.pop();
     this.#segments.push({ path, firstWrite, bytes: file.length });
@@ -284,7 +264,8 @@ export class SegmentedLog implements StoredLog {
       // `flatMap` would copy the entries one by one.
       return oldest.concat(...later);
     } catch (error) {
-      if (errnoOf(error) === 'ENOENT' && last.last <= this.#droppedUpTo) return undefined;
+      // The file of a segment that has left the log may be gone, or be a later segment by now.
+      if (segment === this.#leaving || !this.#segments.some(({ path }) => path === segment)) return undefined;
       throw logFailure('LOG_READ_FAILED', `log segment ${segment} could not be read`, error);
     }
   }

@@ -15,7 +15,7 @@ const COHERENT: ReadonlySet<string | undefined> = new Set(['ext', 'xfs']);
 
 /**
  * The file system of this machine, for files that are written much and seldom read. On Linux with ext4 or XFS, whole
- * blocks of a new file go past the page cache (O_DIRECT; docs/replica-design.md, section 4). They are as durable as with
+ * blocks go past the page cache (O_DIRECT; docs/replica-design.md, section 4). They are as durable as with
  * {@link nodeFileSystem}, which does everything else.
  */
 export function directFileSystem(platform: NodeJS.Platform, calls: NodeCalls = nodeFs): SegmentFileSystem {
@@ -27,7 +27,7 @@ export function directFileSystem(platform: NodeJS.Platform, calls: NodeCalls = n
     async open(path, flags, mode) {
       const file = await fs.open(path, flags, mode);
       // An error is ignored, since the file can be written without a second handle.
-      const direct = flags === 'w' ? await openDirect(path, calls).catch(() => undefined) : undefined;
+      const direct = flags === 'r' ? undefined : await openDirect(path, calls).catch(() => undefined);
       return direct === undefined ? file : withDirectWrites(file, direct, memory);
     },
   };

@@ -1,4 +1,4 @@
-import { errnoOf } from './errno.js';
+import { unlessMissing } from './errno.js';
 import type { FileIdentity, LogFileHandle, LogFileSystem } from './log-file-system.js';
 
 /** Bytes, and their place in a file. */
@@ -40,7 +40,10 @@ export class OverwrittenFile {
       // Both run side by side, and the write begins first, since it takes longer. If somebody removes the file in
       // between, that is no worse than right after the write. Both have to end before an error is thrown, so that
       // nothing is written after the write was reported as failed.
-      const [written, found] = await Promise.allSettled([this.#handle.overwrite(bytes, position), this.#present()]);
+      const [written, found] = await Promise.allSettled([
+        this.#handle.overwrite(bytes, position),
+        unlessMissing(this.#fs.stat(this.#path, { bigint: true })),
+      ]);
       if (written.status === 'rejected') throw written.reason;
       if (found.status === 'rejected') throw found.reason;
       return found.value !== undefined && isSame(found.value, this.#identity);
@@ -52,15 +55,6 @@ export class OverwrittenFile {
 
   async close(): Promise<void> {
     await this.#handle.close();
-  }
-
-  async #present(): Promise<FileIdentity | undefined> {
-    try {
-      return await this.#fs.stat(this.#path, { bigint: true });
-    } catch (error) {
-      if (errnoOf(error) === 'ENOENT') return undefined;
-      throw error;
-    }
   }
 }
 

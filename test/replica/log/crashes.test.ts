@@ -20,20 +20,23 @@ interface Crash {
   readonly before: WriteStep | undefined;
 }
 
-type Skips = (step: WriteStep, before: WriteStep | undefined) => boolean;
+/** Tells whether a step is skipped and reported as done, for the twins. `isDropping` is true while old segments go. */
+type Skips = (step: WriteStep, during: { readonly isDropping: boolean }) => boolean;
 
 interface CrashAt {
   /** The number of the step, from 0, at which the process stops for good. */
   readonly stopAt: number;
   readonly seed: number;
-  /** Tells which steps are skipped and reported as done, for the twins. */
   readonly skips?: Skips | undefined;
 }
 
-/** Writes entries 1 to 6, then removes the first ones. There is room for three writes in a segment. */
+/**
+ * Writes entries 1 to 6, removes the first ones, and writes 7 to 10, the last ones into an old file. There is room for three writes in a
+ * segment.
+ */
 async function writeUntil({ stopAt, seed, skips = () => false }: CrashAt): Promise<Crash> {
   let steps = 0;
-  let previous: WriteStep | undefined;
+  let isDropping = false;
   let told = 0;
   return await new Promise((resolve, reject) => {
     const storage: SimulatedLogStorage = new SimulatedLogStorage({
@@ -46,17 +49,18 @@ async function writeUntil({ stopAt, seed, skips = () => false }: CrashAt): Promi
           resolve({ storage, told, before: step });
         }
         steps += 1;
-        if (!skips(step, previous)) land();
-        previous = step;
+        if (!skips(step, { isDropping })) land();
       },
     });
     const writeAll = async (): Promise<void> => {
       const user = await LogUser.open(storage);
-      for (let index = 1; index <= 6; index++) {
+      for (let index = 1; index <= 10; index++) {
         await user.write(hardState(index), entry(index, index));
         told = index;
+        isDropping = index === 6;
+        if (isDropping) await user.log.dropPrefix(5);
+        isDropping = false;
       }
-      await user.log.dropPrefix(5);
       await user.log.close();
       storage.kill();
       // The next process must not stop at the step that this one has not reached.
@@ -143,7 +147,7 @@ test('twin: a start is refused if old segments are removed without a sync after 
       crash.storage.cutPower();
       await found(crash).catch(() => (refused += 1));
     },
-    (step, before) => step === 'syncDirectory' && before === 'cleanUp',
+    (step, { isDropping }) => step === 'syncDirectory' && isDropping,
   );
   expect(refused).toBeGreaterThan(0);
 });
