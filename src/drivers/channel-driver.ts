@@ -12,7 +12,7 @@ export interface ChannelContext {
   readonly subjects: readonly string[];
   /**
    * Takes a message that was published to `subject`. Call it once per arrival, in the order of arrival, from the event
-   * loop. It never throws, and keeps no part of `payload`.
+   * loop. It never throws, and keeps no part of `payload` unless {@link Channel.payloadsMayBeKept} allows that.
    */
   readonly receive: (subject: string, payload: Uint8Array) => void;
   /**
@@ -35,6 +35,11 @@ export interface Channel {
    * no limit.
    */
   readonly longestPayload?: number | undefined;
+  /**
+   * True if the driver never changes the memory of a payload that has arrived. That saves replicas a copy of each entry.
+   * Default false.
+   */
+  readonly payloadsMayBeKept?: boolean | undefined;
   /**
    * Sends `payload` to everybody who listens to `subject`, which has no `*`. Never throws: what cannot be sent is lost.
    */

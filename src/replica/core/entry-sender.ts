@@ -49,6 +49,11 @@ export class EntrySender {
     return follower !== undefined && this.counts(follower) && follower.matchIndex === this.state.log.last.index;
   }
 
+  /** The last entry that all followers have; `Infinity` if there is no follower. */
+  get copiedToAll(): LogIndex {
+    return this.#followers.reduce((least, { matchIndex }) => Math.min(least, matchIndex), Infinity);
+  }
+
   /** The earliest time at which a follower has to be asked again. */
   get nextDeadlineMs(): number {
     return this.#followers.reduce((earliest, { askAgainAtMs }) => Math.min(earliest, askAgainAtMs), Infinity);

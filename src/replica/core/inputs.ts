@@ -22,8 +22,8 @@ export type ReplicatorInput = {
   | { readonly kind: 'message'; readonly message: LogMessage }
   /** Commands for the log. Ask {@link Replicator.refusalOf} first. */
   | { readonly kind: 'propose'; readonly payloads: readonly Uint8Array[] }
-  /** All writes up to this one are durable. */
-  | { readonly kind: 'written'; readonly write: WriteNumber }
+  /** All writes up to this one are durable. The state machine has the entries up to `applied`; default 0. */
+  | { readonly kind: 'written'; readonly write: WriteNumber; readonly applied?: LogIndex }
   /** Entries from the disk, in answer to `load`. There are none if they could not be read. */
   | { readonly kind: 'loaded'; readonly to: NodeId; readonly entries: readonly LogEntry[] }
   /** A snapshot from the leader is durable on this node. `last` is its last entry, and `voters` the list that it has. */

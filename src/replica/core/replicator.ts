@@ -180,6 +180,7 @@ export class Replicator {
         break;
       case 'written':
         this.#state.written(input.write);
+        this.#forgetUsedEntries(input.applied ?? 0);
         this.#receiver.acknowledge();
         break;
       case 'loaded':
@@ -216,6 +217,15 @@ export class Replicator {
     const sender = message.term === this.#sender?.term ? this.#sender : undefined;
     if (message.kind === 'acknowledgement') sender?.onAcknowledgement(message, nowMs);
     else sender?.onMismatch(message);
+  }
+
+  /**
+   * Drops the entries from memory that are applied, and that all followers have. V8 frees a buffer that has lived for long
+   * only in a full garbage collection.
+   */
+  #forgetUsedEntries(applied: LogIndex): void {
+    const copied = this.#sender?.copiedToAll ?? Number.POSITIVE_INFINITY;
+    this.#state.log.forget(Math.min(applied, copied, this.#state.flushed.last), 0);
   }
 
   /** An entry is applied once it is also on this disk. So a restart never has less than what was applied. */

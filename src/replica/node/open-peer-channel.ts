@@ -8,9 +8,10 @@ import type { ReplicaChannelStart } from './replica-channel.js';
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
 export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<PeerChannel> {
   const { driver, cluster, id, report, ended, signal } = start;
+  let payloadsMayBeKept = false;
   const take = (from: NodeId | undefined, payload: Uint8Array): void => {
     try {
-      const message = decodeReplicaMessage(payload);
+      const message = decodeReplicaMessage(payloadsMayBeKept ? keep(payload) : new Uint8Array(payload));
       if (from !== undefined) checkSender(message, from);
       start.receive(message);
     } catch (cause) {
@@ -23,6 +24,7 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
   const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
   const receive = (_subject: string, payload: Uint8Array): void => take(undefined, payload);
   const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
+  payloadsMayBeKept = channel.payloadsMayBeKept === true;
   return {
     get longestPayload() {
       return channel.longestPayload;
@@ -30,6 +32,20 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
     send: (to, payload) => channel.publish(subjectOf(cluster, to), payload),
     close: () => channel.close(),
   };
+}
+
+/** The greatest ratio of a buffer to the payload in it that is kept. */
+const MOST_BUFFER_RATIO = 4;
+
+/**
+ * Returns the bytes of a payload, for entries that stay in memory. A small part of a large buffer is copied. Otherwise it
+ * would hold all of that buffer, and the bounds of rule 29 would not know.
+ */
+function keep(payload: Uint8Array): Uint8Array {
+  const { buffer, byteOffset, length } = payload;
+  if (buffer.byteLength > MOST_BUFFER_RATIO * length) return new Uint8Array(payload);
+  // A part of a Buffer costs far more than one of a plain array, and each command needs one.
+  return new Uint8Array(buffer, byteOffset, length);
 }
 
 /** Refuses a message in the name of another replica. Otherwise one certificate could acknowledge for a majority. */

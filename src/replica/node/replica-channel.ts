@@ -6,6 +6,7 @@ import type { ClusterName, NodeId } from '../../protocol/names.js';
 import type { AppendRequest, ReplicaMessage } from '../core/messages.js';
 import type { LogIndex } from '../log/log-storage.js';
 import { encodeReplicaMessage } from '../wire/messages.js';
+import { roomFor } from '../wire/voters.js';
 import { openPeerChannel } from './open-peer-channel.js';
 
 /** The arguments of {@link ReplicaChannel.open}. */
@@ -20,6 +21,18 @@ export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report
 
 /** The room that a message needs beside its data: two ids, some numbers, and the names of the fields. */
 const ENVELOPE_BYTES = 1_024;
+/**
+ * The most bytes of entries that share a message. Node reads 64 KiB from a socket at a time. The NATS client puts a longer
+ * message together in buffers of several times its length, and V8 answers those with full garbage collections.
+ */
+const MESSAGE_BYTES = 40 * 1_024;
+
+/** The messages that carry a request, where one may have `longest` bytes. */
+interface EncodedRequest {
+  readonly request: AppendRequest;
+  readonly longest: number;
+  readonly payloads: readonly Uint8Array[];
+}
 
 /** Carries the messages between replicas. They go beside those of the election, each to one node. */
 export class ReplicaChannel {
@@ -28,7 +41,7 @@ export class ReplicaChannel {
   /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
   readonly #held = new Map<NodeId, AppendRequest>();
   /** The request that was encoded last. */
-  #encoded: { readonly request: AppendRequest; readonly payload: Uint8Array } | undefined;
+  #encoded: EncodedRequest | undefined;
   #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
@@ -53,13 +66,15 @@ export class ReplicaChannel {
    * by the next proposal at once, and the request with that entry says the same.
    */
   send(to: NodeId, message: ReplicaMessage): void {
-    if (message.kind === 'appendRequest' && message.entries.length === 0) {
+    if (message.kind !== 'appendRequest') {
+      this.#channel.send(to, encodeReplicaMessage(message));
+    } else if (message.entries.length === 0) {
       this.#held.set(to, message);
       this.#turn ??= this.#start.clock.afterPendingInput(() => this.#sendHeld());
-      return;
+    } else {
+      this.#held.delete(to);
+      this.#sendNow(to, message);
     }
-    if (message.kind === 'appendRequest') this.#held.delete(to);
-    this.#sendNow(to, message);
   }
 
   close(): Promise<void> {
@@ -74,37 +89,33 @@ export class ReplicaChannel {
     this.#held.clear();
   }
 
-  #sendNow(to: NodeId, message: ReplicaMessage): void {
-    const payload = this.#encode(message);
-    const isTooLong = payload.length > (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY);
-    if (isTooLong && message.kind === 'appendRequest') this.#sendHalves(to, message);
-    else this.#channel.send(to, payload);
-  }
-
-  /** Encodes a request once for all followers that keep up. */
-  #encode(message: ReplicaMessage): Uint8Array {
-    if (message.kind !== 'appendRequest') return encodeReplicaMessage(message);
-    if (this.#encoded === undefined || !isSameRequest(this.#encoded.request, message)) {
-      this.#encoded = { request: message, payload: encodeReplicaMessage(message) };
+  #sendNow(to: NodeId, request: AppendRequest): void {
+    const longest = this.#channel.longestPayload ?? Number.POSITIVE_INFINITY;
+    // A request is encoded once for all followers that keep up.
+    if (this.#encoded?.longest !== longest || !isSameRequest(this.#encoded.request, request)) {
+      this.#encoded = { request, longest, payloads: this.#encode(request, longest) };
     }
-    return this.#encoded.payload;
+    for (const payload of this.#encoded.payloads) this.#channel.send(to, payload);
   }
 
-  /** Sends entries in two requests, since they do not fit into one message together. */
-  #sendHalves(to: NodeId, request: AppendRequest): void {
+  /** Encodes a request as one message, or as several with a part of its entries each. */
+  #encode(request: AppendRequest, longest: number): readonly Uint8Array[] {
     const { entries } = request;
-    const middle = Math.floor(entries.length / 2);
-    const previous = entries[middle - 1];
-    if (previous === undefined) {
-      this.#reportTooLong(entries[0]?.index);
-      return;
+    if (entries.length <= 1 || roomFor(entries) <= MESSAGE_BYTES) {
+      const payload = encodeReplicaMessage(request);
+      if (payload.length <= longest) return [payload];
     }
-    this.send(to, { ...request, entries: entries.slice(0, middle) });
-    this.send(to, {
-      ...request,
-      previous: { term: previous.term, index: previous.index },
-      entries: entries.slice(middle),
-    });
+    const middle = Math.floor(entries.length / 2);
+    const last = entries[middle - 1];
+    if (last === undefined) {
+      this.#reportTooLong(entries[0]?.index);
+      return [];
+    }
+    const previous = { term: last.term, index: last.index };
+    return [
+      ...this.#encode({ ...request, entries: entries.slice(0, middle) }, longest),
+      ...this.#encode({ ...request, previous, entries: entries.slice(middle) }, longest),
+    ];
   }
 
   /** A command has to fit before it becomes an entry. So this server takes less than that of the leader back then. */

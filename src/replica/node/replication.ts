@@ -70,7 +70,7 @@ export class Replication<Command, Result> {
       voters: this.#electorate.voters ?? [],
       rng,
       timers: clock,
-      written: (write) => this.#loop.post({ kind: 'written', write }),
+      written: (write) => this.#loop.post({ kind: 'written', write, applied: this.applied }),
       opened: (content) => this.#onOpened(content),
       failed: (error) => this.#onLogFailed(error),
       damaged: failed,

@@ -20,12 +20,11 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
 }
 
 /**
- * Decodes the result of {@link encodeReplicaMessage}. The result shares no memory with `payload`.
+ * Decodes the result of {@link encodeReplicaMessage}. The result shares its memory with `payload`.
  * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for any other bytes.
  */
 export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
-  // The transport may use the memory of a message again.
-  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(new Uint8Array(payload)))));
+  return guarded('replica message', () => fromWire(readReplicaMessage(new WireReader(payload))));
 }
 
 /** Counts the bytes that commands take in a message, beyond the envelope of a single one. */

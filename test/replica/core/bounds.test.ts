@@ -111,3 +111,18 @@ test('a follower with a slow disk holds 4 MiB that are not written, however far 
   }
   expect([leader.commitIndex, slow.position.index]).toEqual([199, written + 16]);
 });
+
+test.each([
+  ['all that are applied, written and copied', { applied: 4, write: 4, copied: 4 }, 0],
+  ['none that is not applied', { applied: 3, write: 4, copied: 4 }, 1],
+  ['none that is not written', { applied: 4, write: 2, copied: 4 }, 2],
+  ['none that a follower lacks', { applied: 4, write: 4, copied: 1 }, 3],
+])('of its entries in memory, a leader drops %s', (_which, { applied, write, copied }, kept) => {
+  const leader = replicatorOf(A, EMPTY_LOG);
+  leader.handle({ ...context, kind: 'look' });
+  for (let index = 2; index <= 4; index++) leader.handle({ ...context, kind: 'propose', payloads: [PAYLOAD] });
+  leader.handle(acknowledged(B, 4));
+  leader.handle(acknowledged(C, copied));
+  leader.handle({ ...context, kind: 'written', write, applied });
+  expect(bytesInMemory(leader)).toBe(kept * PAYLOAD.length);
+});

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../../src/protocol/names.js';
-import type { AppendRequest } from '../../../src/replica/core/messages.js';
-import { ReplicaChannel } from '../../../src/replica/node/replica-channel.js';
-import { decodeReplicaMessage } from '../../../src/replica/wire/messages.js';
+import type { AppendRequest, ReplicaMessage } from '../../../src/replica/core/messages.js';
+import { ReplicaChannel, type ReplicaChannelStart } from '../../../src/replica/node/replica-channel.js';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
 import { SimulatedClock } from '../../../src/testing/index.js';
 import { A, B, C } from '../core/one-replicator.js';
 
@@ -15,19 +15,34 @@ const REQUEST: AppendRequest = {
   commitIndex: 3,
 };
 
-/** Sends `first` to one follower, and {@link REQUEST} to the other. Returns the bytes that have left. */
-async function sendBoth(first: AppendRequest): Promise<readonly Uint8Array[]> {
+const nothing = () => undefined;
+const close = async () => undefined;
+
+function openChannel(driver: ReplicaChannelStart['driver'], receive: ReplicaChannelStart['receive'] = nothing) {
+  const start = { id: A, cluster: parseClusterName('log'), clock: new SimulatedClock(), signal: undefined };
+  return ReplicaChannel.open({ ...start, driver, receive, report: nothing, ended: nothing });
+}
+
+/** Opens a channel that notes the bytes that leave. */
+async function openSender() {
   const sent: Uint8Array[] = [];
-  const nothing = () => undefined;
-  const channel = await ReplicaChannel.open({
-    ...{ id: A, cluster: parseClusterName('log'), clock: new SimulatedClock(), signal: undefined },
-    ...{ receive: nothing, report: nothing, ended: nothing },
-    driver: {
-      openPeerChannel: () => ({ send: (_to, payload) => void sent.push(payload), close: async () => undefined }),
-    },
-  });
+  const peers = { longestPayload: 1_048_576, send: (_to: string, bytes: Uint8Array) => void sent.push(bytes), close };
+  return { sent, peers, channel: await openChannel({ openPeerChannel: () => peers }) };
+}
+
+/** Makes a request with entries of these lengths. */
+function requestWith(...lengths: readonly number[]): AppendRequest {
+  const entries = lengths.map((length, at) => ({ term: 2, index: 5 + at, payload: new Uint8Array(length).fill(7) }));
+  return { ...REQUEST, entries };
+}
+
+const decode = (payload: Uint8Array) => decodeReplicaMessage(new Uint8Array(payload));
+
+/** Sends `first` to one follower, and `second` to the other. Returns the bytes that have left. */
+async function sendBoth(first: AppendRequest, second = REQUEST): Promise<readonly Uint8Array[]> {
+  const { sent, channel } = await openSender();
   channel.send(B, first);
-  channel.send(C, REQUEST);
+  channel.send(C, second);
   await channel.close();
   return sent;
 }
@@ -45,5 +60,48 @@ test.each<Partial<AppendRequest>>([
   { acknowledgedBy: 7 },
 ])('a follower does not get the bytes of another request, which differs by %j', async (difference) => {
   const first = { ...REQUEST, ...difference };
-  expect((await sendBoth(first)).map(decodeReplicaMessage)).toEqual([first, REQUEST]);
+  expect((await sendBoth(first)).map(decode)).toEqual([first, REQUEST]);
+});
+
+test('entries beyond 40 KiB travel in several requests, which are encoded once for both followers', async () => {
+  const request = requestWith(50_000, 1_000, 20_000, 20_000);
+  const { entries } = request;
+  const parts = [
+    { ...request, entries: entries.slice(0, 1) },
+    { ...request, previous: { term: 2, index: 5 }, entries: entries.slice(1, 2) },
+    { ...request, previous: { term: 2, index: 6 }, entries: entries.slice(2) },
+  ];
+  const sent = await sendBoth(request, { ...request });
+  const asText = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64');
+  expect(sent.map(asText)).toEqual([...parts, ...parts].map(encodeReplicaMessage).map(asText));
+  expect(new Set(sent).size).toBe(3);
+});
+
+test('a request is encoded anew for a server that takes less', async () => {
+  const { sent, peers, channel } = await openSender();
+  channel.send(B, requestWith(5_000, 5_000));
+  peers.longestPayload = 8_192;
+  channel.send(B, requestWith(5_000, 5_000));
+  expect(sent.map(({ length }) => length <= 8_192)).toEqual([false, true, true]);
+});
+
+test.each([
+  ['are copied where the driver may use its memory again', undefined, 2_000, 7],
+  ['stay in a payload that may be kept', true, 2_000, 0],
+  ['are copied out of a far larger buffer, which they would hold', true, 65_536, 7],
+])('entries that arrive %s', async (_claim, payloadsMayBeKept, bufferBytes, found) => {
+  const received: ReplicaMessage[] = [];
+  let arrive: (subject: string, payload: Uint8Array) => void = nothing;
+  const driver: ReplicaChannelStart['driver'] = {
+    async openChannel({ receive }) {
+      arrive = receive;
+      return { payloadsMayBeKept, publish: nothing, close };
+    },
+  };
+  await openChannel(driver, (message) => void received.push(message));
+  const [buffer, payload] = [Buffer.alloc(bufferBytes), encodeReplicaMessage(requestWith(1_000))];
+  buffer.set(payload, 100);
+  arrive('graft.log.a.replica', buffer.subarray(100, 100 + payload.length));
+  buffer.fill(0);
+  expect(received).toMatchObject([{ entries: [{ payload: new Uint8Array(1_000).fill(found) }] }]);
 });

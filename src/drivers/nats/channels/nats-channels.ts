@@ -48,6 +48,8 @@ export class NatsChannels {
       get longestPayload() {
         return channel.longestPayload;
       },
+      // The clients hand messages to iterators that read them later, so they cannot use their memory again.
+      payloadsMayBeKept: true,
       publish: (subject, payload) => {
         published.note(subject);
         channel.publish(subject, payload, { what: `${payload.length} bytes` });
