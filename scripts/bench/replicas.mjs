@@ -9,14 +9,13 @@ import { median } from './statistics.mjs';
 const NAMES = {
   ceiling: 'the ceiling',
   floor: 'the floor',
-  'loaded-floor': 'the floor with the library loaded',
   etcd: 'etcd',
   jetstream: 'JetStream KV',
   boltdb: 'hashicorp/raft with boltdb',
   wal: 'hashicorp/raft with raft-wal',
 };
 /** The systems without an election. */
-const CRUDE = ['ceiling', 'floor', 'loaded-floor'];
+const CRUDE = ['ceiling', 'floor'];
 const IN_NODE = ['ours', ...CRUDE];
 /** For each number of outstanding proposals, the least ratio of our commits to those of another system. */
 const AIMS = {
@@ -65,20 +64,21 @@ export const replicas = {
 };
 
 /**
- * Measures ours and etcd in short turns, while both are running. The two are close, and a machine's speed changes by more
- * than their difference within a minute.
+ * Measures ours and those that are close to an aim in short turns, while all are running. A machine's speed changes by more
+ * than these differences within a minute.
  */
 export const replicaPairs = {
   name: 'replica-pairs',
-  about: '3 replicas and 3 members of etcd, warmed up for 20 s each, in 40 turns of 250 ms: commits',
+  about: '3 replicas beside etcd, the ceiling and the floor, warmed up for 24 s each, in 40 turns of 250 ms: commits',
   run: (options) =>
-    withSystems(options, (systems, during) =>
-      during({ system: 'ours' }, (ours) =>
-        systems.includes('etcd')
-          ? during({ system: 'etcd' }, (etcd) => measureInTurns({ ours, etcd }, options))
-          : measureInTurns({ ours }, options),
-      ),
-    ),
+    withSystems(options, (systems, during) => {
+      const close = systems.filter((system) => [...IN_NODE, 'etcd'].includes(system));
+      const startAll = ([system, ...others], trios) =>
+        system === undefined
+          ? measureInTurns(trios, options)
+          : during({ system }, (trio) => startAll(others, { ...trios, [system]: trio }));
+      return startAll(close, {});
+    }),
 };
 
 /** Measures the start of three replicas that have a long log and no snapshot. */
@@ -139,11 +139,11 @@ async function measureInTurns(trios, { tiny }) {
   const load = (trio, outstanding, ms) =>
     trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : ms, most: UNLIMITED });
   for (const trio of Object.values(trios)) {
-    await load(trio, 256, 4_000);
+    await load(trio, 256, 8_000);
     await load(trio, 1, 16_000);
   }
   const rows = [];
-  for (const key of [1, 256]) {
+  for (const key of [1, 256, 2_048]) {
     const runs = Object.fromEntries(Object.keys(trios).map((system) => [system, []]));
     for (let turn = 0; turn < (tiny ? 1 : 40); turn++) {
       for (const [system, trio] of Object.entries(trios)) runs[system].push({ [key]: await load(trio, key, 250) });

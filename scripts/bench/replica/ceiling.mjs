@@ -10,8 +10,8 @@ const file = await createFile(join(config.directory, 'log'), Buffer.alloc(FILE_B
 let position = 0;
 
 await runCrudeLeader(config, {
-  subjectOf: () => 'crude.batch',
-  keep: (bytes) => bytes,
+  batchCommands: Number.POSITIVE_INFINITY,
+  subjectOf: () => 'ceiling.batch',
   async store(batches) {
     const { bytesWritten } = await file.writev(batches, position);
     position = (position + bytesWritten) % FILE_BYTES;

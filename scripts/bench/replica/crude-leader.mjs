@@ -11,13 +11,13 @@ export async function createFile(path, zeros) {
 }
 
 /**
- * Runs one of three processes, of which the first leads for ever. It publishes the payloads of one turn as one batch, and
+ * Runs one of three processes, of which the first leads for ever. It publishes the payloads of one turn in batches, and
  * counts its own write and one acknowledgement. There are no entries, terms, repetitions or snapshots.
  *
- * @param work `subjectOf(place)` names where a follower listens, `keep(bytes)` takes a batch from the client,
+ * @param work `batchCommands` is the most payloads in a batch, `subjectOf(place)` names where a follower listens,
  *   `store(batches)` makes batches durable, and `apply(batch)` is called on each process after that.
  */
-export async function runCrudeLeader({ place, natsUrl, payloadBytes }, work) {
+export async function runCrudeLeader({ system, place, natsUrl, payloadBytes }, work) {
   const leads = place === 0;
   const connection = await connect({ servers: natsUrl });
   const subjects = new Set([1, 2].map(work.subjectOf));
@@ -29,14 +29,14 @@ export async function runCrudeLeader({ place, natsUrl, payloadBytes }, work) {
   const payload = new Uint8Array(payloadBytes);
   let gathered = [];
 
-  async function write(batch) {
-    if (unwritten.push(batch) > 1) return;
+  async function write(...more) {
+    if (unwritten.push(...more) > more.length) return;
     while (unwritten.length > 0) {
       const count = unwritten.length;
       await work.store(unwritten.slice());
       batches.written += count;
       if (leads) resolveCommitted();
-      else connection.publish('crude.written', String(batches.written));
+      else connection.publish(`${system}.written`, String(batches.written));
       for (const written of unwritten.splice(0, count)) work.apply(written);
     }
   }
@@ -48,11 +48,16 @@ export async function runCrudeLeader({ place, natsUrl, payloadBytes }, work) {
   }
 
   function send() {
-    const batch = Buffer.concat(gathered.map(() => payload));
-    uncommitted.push(gathered);
+    const cut = [];
+    for (let at = 0; at < gathered.length; at += work.batchCommands) {
+      const waiting = gathered.slice(at, at + work.batchCommands);
+      const batch = Buffer.concat(waiting.map(() => payload));
+      uncommitted.push(waiting);
+      for (const subject of subjects) connection.publish(subject, batch);
+      cut.push(batch);
+    }
     gathered = [];
-    for (const subject of subjects) connection.publish(subject, batch);
-    void write(batch);
+    void write(...cut);
   }
 
   function hearAcknowledgement(_, message) {
@@ -60,8 +65,8 @@ export async function runCrudeLeader({ place, natsUrl, payloadBytes }, work) {
     resolveCommitted();
   }
 
-  if (leads) connection.subscribe('crude.written', { callback: hearAcknowledgement });
-  else connection.subscribe(work.subjectOf(place), { callback: (_, { data }) => void write(work.keep(data)) });
+  if (leads) connection.subscribe(`${system}.written`, { callback: hearAcknowledgement });
+  else connection.subscribe(work.subjectOf(place), { callback: (_, { data }) => void write(data) });
   await connection.flush();
 
   const commit = () => new Promise((resolve) => gathered.push(resolve) === 1 && setImmediate(send));

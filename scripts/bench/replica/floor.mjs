@@ -1,46 +1,53 @@
-// The least that a commit can cost with our design: node floor.mjs <JSON>. This is the ceiling, with the work on bytes that
-// docs/replica-design.md asks for. It has no code of the library, and still knows nothing of Raft.
+// The least that a commit can cost with our design: node floor.mjs <JSON>. This is the ceiling, with the work on bytes and
+// commands that docs/replica-design.md asks for. It calls no code of the library, and still knows nothing of Raft.
+import { statSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { crc32 } from 'node:zlib';
 import { createFile, runCrudeLeader } from './crude-leader.mjs';
 
-const config = JSON.parse(process.argv[2]);
-const { directory, payloadBytes } = config;
-const zeros = Buffer.alloc(4 * 1_048_576);
-const folder = await open(directory);
-const machine = { lastCommand: undefined };
-let segments = 0;
-let file = await beginSegment();
-let position = 0;
+const SEGMENT_BYTES = 4 * 1_048_576;
 
-/** A log keeps what it has written, in segments that have their full length from the beginning (section 4). */
+const config = JSON.parse(process.argv[2]);
+const { library, directory, payloadBytes } = config;
+// V8 collects garbage in another way once a process has so much code, and no replica can do without its code.
+await import(pathToFileURL(join(library, 'replica/index.js')).href);
+await import(pathToFileURL(join(library, 'drivers/nats/index.js')).href);
+
+const folder = await open(directory);
+const machine = { index: 0, lastCommand: undefined, lastMs: 0 };
+const segment = { number: 0, path: join(directory, '0.log'), position: 0 };
+const file = await createFile(segment.path, Buffer.alloc(SEGMENT_BYTES));
+
+/** A full segment is followed by a spare one, which gets a new name (section 4). Here the same file serves again. */
 async function beginSegment() {
-  const temporary = join(directory, 'segment.tmp');
-  const created = await createFile(temporary, zeros);
-  await rename(temporary, join(directory, `${segments++}.log`));
+  const path = join(directory, `${segment.number + 1}.log`);
+  await rename(segment.path, path);
   await folder.sync();
-  return created;
+  Object.assign(segment, { number: segment.number + 1, path, position: 0 });
 }
 
 await runCrudeLeader(config, {
+  // Rule 32, batches.
+  batchCommands: 128,
   // Each follower gets what it lacks, at its own pace (rule 29, bounds).
-  subjectOf: (place) => `crude.batch.${place}`,
-  // A driver may use the memory of a message again.
-  keep: (bytes) => new Uint8Array(bytes),
+  subjectOf: (place) => `floor.batch.${place}`,
   async store(batches) {
-    if (batches.reduce((end, { length }) => end + length, position) > zeros.length) {
-      await file.close();
-      file = await beginSegment();
-      position = 0;
-    }
+    if (batches.reduce((end, { length }) => end + length, segment.position) > SEGMENT_BYTES) await beginSegment();
     // Rule 30, damage.
     for (const batch of batches) crc32(batch);
-    position += (await file.writev(batches, position)).bytesWritten;
+    const written = file.writev(batches, segment.position);
+    // Each write makes sure that the file still has its name.
+    statSync(segment.path);
+    segment.position += (await written).bytesWritten;
   },
-  // Each replica hands each command to its state machine.
-  apply(batch) {
-    const bytes = new Uint8Array(batch.buffer, batch.byteOffset, batch.length);
-    for (let at = 0; at < bytes.length; at += payloadBytes) machine.lastCommand = bytes.subarray(at, at + payloadBytes);
+  // Each replica hands each command to its state machine, and looks whether messages need a turn (rule 29).
+  apply({ buffer, byteOffset, length }) {
+    for (let at = 0; at < length; at += payloadBytes) {
+      machine.index += 1;
+      machine.lastCommand = new Uint8Array(buffer, byteOffset + at, payloadBytes);
+      machine.lastMs = performance.now();
+    }
   },
 });
