@@ -72,7 +72,9 @@ async function open(): Promise<OpenTarget> {
       deepStrictEqual(status, from !== a ? 403 : frames === undefined ? 400 : 202);
       if (status === 202) deepStrictEqual(taken.length + reported, frames);
       else deepStrictEqual(taken, []);
-      for (const message of taken) deepStrictEqual(decodeReplicaMessage(encodeReplicaMessage(message)), message);
+      for (const message of taken) {
+        deepStrictEqual(decodeReplicaMessage(new Uint8Array(encodeReplicaMessage(message))), message);
+      }
       if (status !== 202) return String(status);
       return reported > 0 ? 'MALFORMED_MESSAGE' : 'taken';
     },
