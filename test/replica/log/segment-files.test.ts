@@ -166,13 +166,22 @@ test('a read that finds a later segment in the file of its own reports no damage
     // The file is open already, when it gets another name and other bytes.
     async readAt(path, { position, length }) {
       const file = await directory.fs.open(path, 'r');
-      await user.log.dropPrefix(2);
+      await user.log.dropPrefix(5);
       await write(user, 4);
       return (await file.readFile()).subarray(position, position + length);
     },
   });
-  await write(user, 4);
+  await write(user, 7);
   expect(shown(await user.log.read({ from: 1, maxBytes: 1 }))).toEqual([]);
+});
+
+test('a read finds no entry, and no error, in a segment whose removal has not ended', async () => {
+  const directory = new Directory();
+  const user = await directory.user();
+  await write(user, 4);
+  directory.failsAt = 'syncDirectory';
+  await expect(user.log.dropPrefix(2)).rejects.toMatchObject({ code: 'LOG_WRITE_FAILED' });
+  expect(await user.log.read({ from: 1, maxBytes: 1 })).toEqual([]);
 });
 
 test('damage in a segment that has stayed is reported, also to an entry that might have gone', async () => {
