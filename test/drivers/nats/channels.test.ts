@@ -9,6 +9,7 @@ import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { recordWarnings } from '../../support/warnings.js';
+import { CLIENTS } from './clients.js';
 
 const LIMIT = { timeout: 30_000 };
 const BASICS = { id: parseNodeId('a'), subjects: ['x'], permissions: 'see there' };
@@ -173,4 +174,22 @@ test('a process with dozens of pools over one driver gets no warning of a leak',
   const driver = new NatsRpcDriver({ servers: server.url, user: 'any', pass: 'x' });
   await Promise.all(Array.from({ length: 24 }, (_, index) => open(driver, `x.${index}`)));
   expect(await warnings()).toEqual([]);
+});
+
+// Replicas keep entries in these payloads. A client that used its memory again would change their logs.
+test.each(CLIENTS)('$name never changes a payload that has arrived, so it may be kept', async (client) => {
+  const connection = await client.connect({ servers: server.url, user: 'any', pass: 'x' });
+  onTestFinished(() => connection.close());
+  const kept: Uint8Array[] = [];
+  const channel = await new NatsRpcDriver(connection).openChannel({
+    ...{ ...BASICS, subjects: ['x.kept'], report: vi.fn(), ended: vi.fn() },
+    receive: (_subject, payload) => void kept.push(payload),
+  });
+  onTestFinished(() => channel.close());
+  // Short messages share a read of the socket, and long ones are put together from several.
+  const sent = Array.from({ length: 90 }, (_, at) => Buffer.alloc([300, 33_000, 150_000][at % 3] ?? 0, at + 1));
+  for (const payload of sent) channel.publish('x.kept', payload);
+  await vi.waitUntil(() => kept.length === sent.length, LIMIT);
+  expect(channel.payloadsMayBeKept).toBe(true);
+  expect(sent.findIndex((payload, at) => !payload.equals(kept[at] ?? Buffer.of()))).toBe(-1);
 });

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WireWriter } from '../../../src/drivers/wire/writer.js';
-import { isNodeId, type NodeId, parseNodeId } from '../../../src/protocol/names.js';
+import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
 import type { CommandBatch, ReplicaMessage } from '../../../src/replica/core/messages.js';
 import { decodeWrite } from '../../../src/replica/log/records.js';
+import { openPeerChannel } from '../../../src/replica/node/open-peer-channel.js';
 import {
   decodeCommandBatch,
   decodeReplicaMessage,
@@ -110,11 +111,37 @@ const messages: Messages = {
   }),
 };
 
+/** Returns a function that lets a payload arrive at a replica's channel, and returns what the replica is given. */
+async function openReceiver(): Promise<(payload: Uint8Array) => ReplicaMessage | undefined> {
+  const nothing = () => undefined;
+  const received: ReplicaMessage[] = [];
+  let arrive: (subject: string, payload: Uint8Array) => void = nothing;
+  await openPeerChannel({
+    ...{ id: parseNodeId('a'), cluster: parseClusterName('log'), signal: undefined, report: nothing, ended: nothing },
+    receive: (message) => void received.push(message),
+    driver: {
+      async openChannel({ receive }) {
+        arrive = receive;
+        return { publish: nothing, close: async () => undefined };
+      },
+    },
+  });
+  return (payload) => {
+    arrive('graft.log.a.replica', payload);
+    return received.pop();
+  };
+}
+
 describe.each(Object.entries(messages))('%s', (_kind, message: fc.Arbitrary<ReplicaMessage>) => {
-  test('arrives as it was sent', () => {
+  test('arrives as it was sent, and shares no memory with the payload of an ordinary driver', async () => {
+    const receive = await openReceiver();
     fc.assert(
       fc.property(message, (sent) => {
-        expect(decodeReplicaMessage(new Uint8Array(encodeReplicaMessage(sent)))).toEqual(sent);
+        // A part of a larger buffer would be copied with any driver.
+        const payload = new Uint8Array(encodeReplicaMessage(sent));
+        const received = receive(payload);
+        payload.fill(0);
+        expect(received).toEqual(sent);
       }),
     );
   });
