@@ -77,7 +77,7 @@ export class ReplicaLog implements TermLog {
   #isClosed = false;
   /** The snapshot that is written now, or the removal of old entries. Never rejects. */
   #tidying: Promise<void> = Promise.resolve();
-  /** The one of those that works on the open log; `tidying` also has those that wait. Never rejects. */
+  /** The task that works on the open log now. Unlike `tidying`, it never waits for a reopening. Never rejects. */
   #tidyingNow: Promise<void> = Promise.resolve();
   #reopening: Promise<void> | undefined;
   #endPause: () => void = () => undefined;

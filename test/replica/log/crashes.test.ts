@@ -31,8 +31,8 @@ interface CrashAt {
 }
 
 /**
- * Writes entries 1 to 6, removes the first ones, and writes 7 to 10, the last ones into an old file. There is room for three writes in a
- * segment.
+ * Writes entries 1 to 6, removes the first ones, and writes 7 to 10, the last ones into an old file. There is room for
+ * three writes in a segment.
  */
 async function writeUntil({ stopAt, seed, skips = () => false }: CrashAt): Promise<Crash> {
   let steps = 0;
