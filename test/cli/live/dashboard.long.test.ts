@@ -90,6 +90,14 @@ async function leaderShown(page: Page, former = ''): Promise<string> {
   return headline.replace(' leads', '');
 }
 
+/** Waits until the ring has so many links of each kind. A follower may answer just before it hears of a new leader. */
+async function draws(page: Page, links: { readonly heard: number; readonly missing: number }): Promise<void> {
+  const count = (kind: string) => page.locator(`.link-${kind}`).count();
+  await vi.waitFor(async () => {
+    expect({ heard: await count('heard'), missing: await count('missing') }).toEqual(links);
+  }, LIMIT);
+}
+
 /** Checks that the whole page is visible, and that there was no error. */
 async function expectSound(visit: Visit): Promise<void> {
   expect(await visit.faintTexts()).toEqual([]);
@@ -106,7 +114,7 @@ describe('a page of graft dashboard', () => {
     await shows(page, '.node-leader .node-id', new RegExp(`^${leader}$`));
     await shows(page, '.row-leader th', new RegExp(`^${leader}$`));
     await shows(page, '.middle-lease', /^lease \d+ ms$/);
-    await vi.waitUntil(async () => (await page.locator('.link-heard').count()) === 2, LIMIT);
+    await draws(page, { heard: 2, missing: 0 });
     expect(await page.getByRole('row').count()).toBe(1 + VOTERS.length);
     expect(await page.getAttribute('#ring', 'aria-label')).toContain(`${leader}: leads`);
     expect(await page.title()).toBe(`${leader} leads · graft`);
@@ -129,8 +137,7 @@ describe('a page of graft dashboard', () => {
     const leader = await leaderShown(page, former);
     await shows(page, '#counts', /^2 of 3 voters answer/);
     await shows(page, '.row-missing', new RegExp(`^${former}no answer`));
-    expect(await page.locator('.link-missing').count()).toBe(1);
-    expect(await page.locator('.link-heard').count()).toBe(1);
+    await draws(page, { heard: 1, missing: 1 });
     expect((await page.locator('#periods span').allTextContents()).slice(0, 3)).toEqual([
       expect.stringMatching(new RegExp(`^${leader}, term \\d+, for .+ so far$`)),
       expect.stringMatching(/^nobody leads, for /),
