@@ -1,10 +1,11 @@
 /** Writes that go past the page cache (docs/replica-design.md, section 4). */
-import { constants } from 'node:fs';
+import { constants, write as writeToDescriptor } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { directFileSystem } from '../../src/storage/files/direct-file-system.js';
-import type { NodeCalls } from '../../src/storage/files/node-file-system.js';
+import { type DirectCalls, directFileSystem } from '../../src/storage/files/direct-file-system.js';
 import { scratchDirectory } from './scratch.js';
 
 const BLOCK = 4096;
@@ -19,29 +20,37 @@ interface Machine {
   readonly type?: number;
   readonly refusesToOpen?: boolean;
   /** Takes the place of each direct write. */
-  readonly write?: () => Promise<{ readonly bytesWritten: number }>;
+  readonly write?: (real: Write) => ReturnType<Write>;
 }
+
+type Write = () => Promise<{ readonly bytesWritten: number }>;
 
 /** Opens a new file, and notes the lengths of the direct writes that succeed. */
 async function newFile({ type, refusesToOpen, write }: Machine) {
   const direct: number[] = [];
   const handles: nodeFs.FileHandle[] = [];
-  const calls: NodeCalls = {
+  const durable = new Set<number>();
+  const calls: DirectCalls = {
     statfs: type === undefined ? nodeFs.statfs : async () => ({ type }),
     async open(path, flags, mode) {
       const isDirect = typeof flags === 'number' && (flags & O_DIRECT) !== 0;
       if (isDirect && refusesToOpen) throw failure('EINVAL');
       const handle = await nodeFs.open(path, isDirect && type !== undefined ? flags & ~O_DIRECT : flags, mode);
       handles.push(handle);
-      if (!isDirect) return handle;
-      const real = handle.write.bind(handle);
-      const noted = async (bytes: Uint8Array, from: number, length: number, position: number) => {
-        expect(flags & O_DSYNC).toBe(O_DSYNC);
-        const result = await real(bytes, from, length, position);
+      if (isDirect && (flags & O_DSYNC) !== 0) durable.add(handle.fd);
+      return handle;
+    },
+    write(fd, bytes, from, length, position, done) {
+      const real = async () => {
+        expect(durable).toContain(fd);
+        const result = await promisify(writeToDescriptor)(fd, bytes, from, length, position);
         direct.push(length);
         return result;
       };
-      return Object.assign(handle, { write: write ?? noted });
+      (write?.(real) ?? real()).then(
+        ({ bytesWritten }) => done(null, bytesWritten),
+        (error) => done(error, 0),
+      );
     },
   };
   const fs = directFileSystem('linux', calls);
@@ -93,6 +102,13 @@ describe.runIf(process.platform === 'linux')('direct writes', () => {
   test('hide no error of the disk', async () => {
     const { file } = await newFile({ type: EXT4, write: () => Promise.reject(failure('EIO')) });
     await expect(file.overwrite(block(1), 0)).rejects.toMatchObject({ code: 'EIO' });
+  });
+
+  test('keep their descriptor open until they have ended, since another file could get it', async () => {
+    // The write waits for a thread, for far longer than it takes to close a file.
+    const { path, file } = await newFile({ type: EXT4, write: (real) => sleep(100).then(real) });
+    await Promise.all([file.overwrite(block(1), 0), file.close(), file.close()]);
+    expect(await nodeFs.readFile(path)).toEqual(block(1));
   });
 
   test('share no memory while they are under way', async () => {

@@ -29,6 +29,7 @@ function noting(calls: string[], instead: (file: NodeFile) => Partial<NodeFile> 
     const handle = await nodeFs.open(path, flags, mode);
     const isSynchronous = typeof flags === 'number' && (flags & constants.O_DSYNC) !== 0;
     const file: NodeFile = {
+      fd: handle.fd,
       chmod: (to) => handle.chmod(to),
       readFile: () => handle.readFile(),
       writeFile: (bytes) => handle.writeFile(bytes),

@@ -6,6 +6,7 @@ import type { LogFileHandle, SegmentFileSystem } from './log-file-system.js';
 
 /** The part of Node's `FileHandle` that is used. */
 export interface NodeFile extends Omit<LogFileHandle, 'overwrite'> {
+  readonly fd: number;
   /** Can write less than it is given, and then says so. */
   write(bytes: Uint8Array, from: number, length: number, position: number): Promise<{ readonly bytesWritten: number }>;
   datasync(): Promise<void>;
