@@ -14,6 +14,8 @@ const LONGEST_SHORT_STRING = 127;
  * each, and short ASCII strings. Everything else is left to protobufjs.
  */
 export class WireReader extends protobuf.Reader {
+  #memory: ArrayBufferLike | undefined;
+
   constructor(payload: Uint8Array) {
     // An ArrayBuffer has no `length`, and would be read as an empty message. Jest runs tests in a context with a
     // `Uint8Array` of its own, and there only `Buffer.isBuffer` recognises a Buffer.
@@ -28,6 +30,12 @@ export class WireReader extends protobuf.Reader {
     if (byte > 0x7f) return super.tag();
     this.pos = pos + 1;
     return byte;
+  }
+
+  /** Returns a part of the payload, as a plain array. That takes less time than `subarray`. */
+  override raw(start: number, end: number): Uint8Array {
+    this.#memory ??= this.buf.buffer;
+    return new Uint8Array(this.#memory, this.buf.byteOffset + start, end - start);
   }
 
   /** Reads a uint64. */

@@ -8,8 +8,8 @@ export interface ApplyQueuePorts {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
   /** Returns the entry `from` and some of those after it, or a promise of them if they have to be read from the disk. */
   readonly entries: (from: LogIndex) => readonly LogEntry[] | Promise<readonly LogEntry[]>;
-  /** Applies an entry in steps. Messages may get a turn between two of them. */
-  readonly apply: (entry: LogEntry) => Iterator<void>;
+  /** Applies an entry in steps. A step has to end as soon as `mustPause` says so. */
+  readonly apply: (entry: LogEntry, mustPause: () => boolean) => Iterator<void>;
   /** Hears of an error of the two functions above. Nothing is applied after it. */
   readonly failed: (error: unknown) => void;
 }
@@ -45,6 +45,7 @@ export class ApplyQueue {
   #restored: LogIndex = 0;
   #committed: LogIndex = 0;
   #isBusy = false;
+  #turnEndsAtMs = 0;
   #closed: { readonly reason: unknown } | undefined;
   /** The steps that are left of an entry which is applied in part. */
   #steps: Iterator<void> | undefined;
@@ -130,7 +131,7 @@ export class ApplyQueue {
   async #run(): Promise<void> {
     const { clock, entries } = this.#ports;
     this.#isBusy = true;
-    let turnEndsAtMs = clock.nowMs() + TURN_MS;
+    this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
     try {
       while (this.#replacing.length > 0 || this.#applied < this.#committed) {
         this.#replace();
@@ -140,10 +141,10 @@ export class ApplyQueue {
         const found = entries(this.#applied + 1);
         // An await costs a turn, and most entries are in memory.
         const read = found instanceof Promise ? await found : found;
-        while (!this.#applyUntil(turnEndsAtMs, { read, upTo })) {
+        while (!this.#applyInTurn(read, upTo)) {
           this.#wake();
           await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
-          turnEndsAtMs = clock.nowMs() + TURN_MS;
+          this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
         }
         this.#wake();
       }
@@ -171,21 +172,20 @@ export class ApplyQueue {
    * state machine would hold up heartbeats for all of them.
    * @returns false if the time is over.
    */
-  #applyUntil(
-    endsAtMs: number,
-    { read, upTo }: { readonly read: readonly LogEntry[]; readonly upTo: LogIndex },
-  ): boolean {
-    const { apply, clock } = this.#ports;
+  #applyInTurn(read: readonly LogEntry[], upTo: LogIndex): boolean {
+    const { apply } = this.#ports;
     const first = read[0]?.index ?? 0;
     do {
       const entry = read[this.#applied + 1 - first];
       // The queue may have been closed meanwhile.
       if (entry === undefined || entry.index > Math.min(upTo, this.#committed)) return true;
-      this.#steps ??= apply(entry);
+      this.#steps ??= apply(entry, this.#mustPause);
       if (this.#steps.next().done) this.#endEntry(entry.index);
-    } while (clock.nowMs() < endsAtMs);
+    } while (!this.#mustPause());
     return false;
   }
+
+  readonly #mustPause = (): boolean => this.#ports.clock.nowMs() >= this.#turnEndsAtMs;
 
   #endEntry(index: LogIndex): void {
     this.#steps = undefined;

@@ -25,6 +25,14 @@ export interface AppliedProposal<Result> {
   readonly outcome: ProposalOutcome<Result>;
 }
 
+/** An entry whose commands are being applied. */
+interface RunningEntry<Result> {
+  readonly index: LogIndex;
+  readonly commands: readonly Uint8Array[];
+  /** The ends of those that are applied so far. */
+  readonly outcome: CommandOutcome<Result>[];
+}
+
 /** The state that all nodes share: the user's state machine, and what is needed to give it each command once. */
 export class ReplicatedState<Command, Result> {
   readonly #machine: StateMachine<Command, Result>;
@@ -42,15 +50,20 @@ export class ReplicatedState<Command, Result> {
   }
 
   /**
-   * Applies the next entry. It yields between two commands, so that the caller can let others have a turn.
+   * Applies the next entry.
    * @param ended hears the outcome, unless the entry has no commands.
+   * @param mustPause is asked between two commands. If so, this yields, and the caller can let others have a turn.
    * @throws GraftError `COMMAND_UNREADABLE` when this node cannot read the command. It has to stop then: the others have
    *   applied it.
    */
-  *apply({ index, payload, voters }: LogEntry, ended: (proposal: AppliedProposal<Result>) => void): Generator<void> {
+  *apply(
+    { index, payload, voters }: LogEntry,
+    ended: (proposal: AppliedProposal<Result>) => void,
+    mustPause: () => boolean,
+  ): Generator<void> {
     this.#voters = voters ?? this.#voters;
     if (payload.length === 0) return;
-    const { origin, serial, appliedIndex, timeMs, commands } = this.#read(index, () => decodeCommandBatch(payload));
+    const { origin, serial, appliedIndex, timeMs, commands } = read({ decode: decodeCommandBatch }, payload, index);
     const id = { origin, serial };
     const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
     // If the proposing node has applied the earlier copy, it has the result already, and this is no news for it.
@@ -58,10 +71,7 @@ export class ReplicatedState<Command, Result> {
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
     const outcome: CommandOutcome<Result>[] = [];
-    for (const bytes of commands) {
-      if (outcome.length > 0) yield;
-      outcome.push(this.#run(bytes, index));
-    }
+    while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
     ended({ id, outcome });
   }
 
@@ -95,10 +105,22 @@ export class ReplicatedState<Command, Result> {
     this.#machine.restore(chunks);
   }
 
+  /**
+   * Goes on with the commands of an entry, until `mustPause` says so.
+   * @returns false if some of them are left.
+   */
+  #runUntil(mustPause: () => boolean, { commands, outcome, index }: RunningEntry<Result>): boolean {
+    for (let bytes = commands[outcome.length]; bytes !== undefined; bytes = commands[outcome.length]) {
+      outcome.push(this.#run(bytes, index));
+      if (outcome.length < commands.length && mustPause()) return false;
+    }
+    return true;
+  }
+
   #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
     // The same bytes may still be sent to a follower.
     const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
-    const command = this.#read(entry, () => this.#codec.decode(given));
+    const command = read(this.#codec, given, entry);
     this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
     try {
       const result = this.#machine.apply(command, { index: this.#commandIndex, timeMs: this.#timeMs });
@@ -108,14 +130,15 @@ export class ReplicatedState<Command, Result> {
       return { kind: 'threw', error };
     }
   }
+}
 
-  #read<T>(index: number, read: () => T): T {
-    try {
-      return read();
-    } catch (cause) {
-      const text = `the command of entry ${index} cannot be read: ${causeText(cause)}. Start a version that can read it`;
-      throw new GraftError('COMMAND_UNREADABLE', text, { cause });
-    }
+/** Decodes bytes of the entry `index`. @throws GraftError `COMMAND_UNREADABLE`. */
+function read<T>(codec: Pick<CommandCodec<T>, 'decode'>, bytes: Uint8Array, index: LogIndex): T {
+  try {
+    return codec.decode(bytes);
+  } catch (cause) {
+    const text = `the command of entry ${index} cannot be read: ${causeText(cause)}. Start a version that can read it`;
+    throw new GraftError('COMMAND_UNREADABLE', text, { cause });
   }
 }
 

@@ -61,7 +61,7 @@ export class Replication<Command, Result> {
     this.#queue = new ApplyQueue({
       clock,
       entries: (from) => this.replicator?.recent(from, READ_BYTES) ?? this.#log.read(from, READ_BYTES),
-      apply: (entry) => this.#state.apply(entry, ports.applied),
+      apply: (entry, mustPause) => this.#state.apply(entry, ports.applied, mustPause),
       failed,
     });
     this.#log = new ReplicaLog({

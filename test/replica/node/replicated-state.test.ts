@@ -1,6 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../../src/replica/node/json-codec.js';
-import { type ProposalOutcome, ReplicatedState } from '../../../src/replica/node/replicated-state.js';
+import {
+  type AppliedProposal,
+  type ProposalOutcome,
+  ReplicatedState,
+} from '../../../src/replica/node/replicated-state.js';
 import type { StateMachine } from '../../../src/replica/node/state-machine.js';
 import { encodeCommandBatches } from '../../../src/replica/wire/messages.js';
 import { joinChunks } from '../../../src/replica/wire/state.js';
@@ -29,7 +33,8 @@ function applyEntry<Result>(state: ReplicatedState<number, Result>, index: numbe
   const batch = { origin: 1, serial: index, appliedIndex: 0, timeMs: 0, commands };
   const outcomes: ProposalOutcome<Result>[] = [];
   const payload = Buffer.concat(encodeCommandBatches([batch], 0));
-  Array.from(state.apply({ index, term: 1, payload }, ({ outcome }) => outcomes.push(outcome)));
+  const ended = ({ outcome }: AppliedProposal<Result>) => outcomes.push(outcome);
+  Array.from(state.apply({ index, term: 1, payload }, ended, () => true));
   return outcomes[0];
 }
 

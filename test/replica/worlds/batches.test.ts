@@ -29,12 +29,22 @@ function slowDown({ clock, tally }: SimulatedReplica, during: () => void): void 
   });
 }
 
-test("a follower's commands share entries of 32 KiB, and keep their order", async () => {
+test("a follower's commands share entries of some 32 KiB, and keep their order", async () => {
   const { world, leader, follower } = await start();
   const results = await world.settled(proposeTogether(follower, 7, 'x'.repeat(10_000)));
   expect(results).toEqual([1, 2, 3, 4, 5, 6, 7]);
   // The first entry is the leader's empty one.
   expect(leader.replica.election.status().replica?.lastIndex).toBe(1 + 3);
+});
+
+test.each([
+  [256, 1],
+  [257, 2],
+])('128 commands of %i bytes take %i entries', async (bytes, entries) => {
+  const { world, leader } = await start();
+  // As JSON, a text has two quotes more.
+  await world.settled(proposeTogether(leader, 128, 'x'.repeat(bytes - 2)));
+  expect(leader.replica.election.status().replica?.lastIndex).toBe(1 + entries);
 });
 
 test('a signal ends the wait of its own command alone', async () => {

@@ -1,10 +1,10 @@
 import { COMMAND_FRAME_BYTES } from '../../wire/messages.js';
 import type { CommandOutcome } from '../replicated-state.js';
 
-/** The most bytes of commands that share a proposal. Every server between the replicas has to let it through. */
-const BATCH_BYTES = 32 * 1_024;
-/** The most commands that share one. Their callers wait until the last of them is applied. */
+/** The most commands that share a proposal. Their callers wait until the last of them is applied. */
 const BATCH_COMMANDS = 128;
+/** The most bytes that they take with their frames. Every server between the replicas has to let them through. */
+const BATCH_BYTES = 32 * 1_024 + BATCH_COMMANDS * COMMAND_FRAME_BYTES;
 
 /** The functions that connect a {@link CommandBatcher}. */
 export interface CommandBatcherPorts<Result> {
@@ -41,17 +41,21 @@ export class CommandBatcher<Result> {
     this.#ports = ports;
   }
 
+  /** Tells whether the command fits into the open batch, and so into a message. */
+  hasRoomFor(command: Uint8Array): boolean {
+    return this.#open !== undefined && command.length + COMMAND_FRAME_BYTES <= this.#open.roomBytes;
+  }
+
   /**
    * Takes a command. It is proposed before the event loop goes on, so no timer delays a lone one.
    * @returns the result of the command. Rejects with the error of `apply`, or with that of the whole proposal.
    */
   add(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
-    const bytes = command.length + COMMAND_FRAME_BYTES;
     const open = this.#open;
     // A signal ends a whole proposal. So it must not be shared with a command whose caller still waits.
-    const batch = open !== undefined && open.signal === signal && bytes <= open.roomBytes ? open : this.#begin(signal);
+    const batch = open !== undefined && open.signal === signal && this.hasRoomFor(command) ? open : this.#begin(signal);
     batch.commands.push(command);
-    batch.roomBytes -= bytes;
+    batch.roomBytes -= command.length + COMMAND_FRAME_BYTES;
     if (batch.commands.length === BATCH_COMMANDS) this.#open = undefined;
     return new Promise((resolve, reject) => batch.callers.push({ resolve, reject }));
   }
@@ -69,10 +73,10 @@ export class CommandBatcher<Result> {
     const { commands, signal, callers } = batch;
     this.#ports.propose(commands, signal).then(
       (outcomes) => {
-        for (const [at, outcome] of outcomes.entries()) {
+        outcomes.forEach((outcome, at) => {
           if (outcome.kind === 'applied') callers[at]?.resolve(outcome.result);
           else callers[at]?.reject(outcome.error);
-        }
+        });
       },
       (error) => {
         for (const { reject } of callers) reject(error);

@@ -103,8 +103,11 @@ export class RequestRouter<Result> {
    * came too late to be applied.
    */
   propose(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
-    const longest = this.#ports.longestCommand();
-    if (command.length > longest) return Promise.reject(tooLarge(`the command of ${command.length} bytes`, longest));
+    // The open batch fits into a message. So most commands need no question to the driver, which is slow.
+    if (!this.#batcher.hasRoomFor(command)) {
+      const longest = this.#ports.longestCommand();
+      if (command.length > longest) return Promise.reject(tooLarge(`the command of ${command.length} bytes`, longest));
+    }
     if (this.#waitingBytes >= MOST_WAITING_BYTES) {
       return Promise.reject(busy('too many proposals of this replica wait already'));
     }
