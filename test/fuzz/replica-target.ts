@@ -54,7 +54,8 @@ async function open(): Promise<OpenTarget> {
   const report = (error: GraftError) => void (error.code === 'DRIVER_DISCONNECTED' || errors.push(error));
   const own = { cluster: parseClusterName('orders'), id: parseNodeId('b'), report };
   await driver.init({ ...own, interop: false, receive: () => undefined });
-  await openPeerChannel({ ...own, driver, receive: (one) => received.push(one), ended: report, signal: undefined });
+  const receive = (message: ReplicaMessage) => received.push(message);
+  await openPeerChannel({ ...own, peers: [a], driver, receive, ended: report, signal: undefined });
 
   async function post(from: string, body: Buffer) {
     const head = ['POST /cluster/replica HTTP/1.1', 'host: 127.0.0.1', `graft-from: ${from}`];

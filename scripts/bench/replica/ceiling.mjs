@@ -11,7 +11,6 @@ let position = 0;
 
 await runCrudeLeader(config, {
   batchCommands: Number.POSITIVE_INFINITY,
-  subjectOf: () => 'ceiling.batch',
   async store(batches) {
     const { bytesWritten } = await file.writev(batches, position);
     position = (position + bytesWritten) % FILE_BYTES;

@@ -14,13 +14,12 @@ export async function createFile(path, zeros) {
  * Runs one of three processes, of which the first leads for ever. It publishes the payloads of one turn in batches, and
  * counts its own write and one acknowledgement. There are no entries, terms, repetitions or snapshots.
  *
- * @param work `batchCommands` is the most payloads in a batch, `subjectOf(place)` names where a follower listens,
- *   `store(batches)` makes batches durable, and `apply(batch)` is called on each process after that.
+ * @param work `batchCommands` is the most payloads in a batch, `store(batches)` makes batches durable, and `apply(batch)` is
+ *   called on each process after that.
  */
 export async function runCrudeLeader({ system, place, natsUrl, payloadBytes }, work) {
   const leads = place === 0;
   const connection = await connect({ servers: natsUrl });
-  const subjects = new Set([1, 2].map(work.subjectOf));
   /** The batches that are not on the disk yet. */
   const unwritten = [];
   /** For each batch that is not committed, the functions that wait for it. */
@@ -53,7 +52,7 @@ export async function runCrudeLeader({ system, place, natsUrl, payloadBytes }, w
       const waiting = gathered.slice(at, at + work.batchCommands);
       const batch = Buffer.concat(waiting.map(() => payload));
       uncommitted.push(waiting);
-      for (const subject of subjects) connection.publish(subject, batch);
+      connection.publish(`${system}.batch`, batch);
       cut.push(batch);
     }
     gathered = [];
@@ -66,7 +65,7 @@ export async function runCrudeLeader({ system, place, natsUrl, payloadBytes }, w
   }
 
   if (leads) connection.subscribe(`${system}.written`, { callback: hearAcknowledgement });
-  else connection.subscribe(work.subjectOf(place), { callback: (_, { data }) => void write(data) });
+  else connection.subscribe(`${system}.batch`, { callback: (_, { data }) => void write(data) });
   await connection.flush();
 
   const commit = () => new Promise((resolve) => gathered.push(resolve) === 1 && setImmediate(send));

@@ -31,8 +31,6 @@ async function beginSegment() {
 await runCrudeLeader(config, {
   // Rule 32, batches.
   batchCommands: 128,
-  // Each follower gets what it lacks, at its own pace (rule 29, bounds).
-  subjectOf: (place) => `floor.batch.${place}`,
   async store(batches) {
     if (batches.reduce((end, { length }) => end + length, segment.position) > SEGMENT_BYTES) await beginSegment();
     // Rule 30, damage.

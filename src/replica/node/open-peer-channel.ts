@@ -5,9 +5,15 @@ import type { ReplicaMessage } from '../core/messages.js';
 import { decodeReplicaMessage } from '../wire/messages.js';
 import type { ReplicaChannelStart } from './replica-channel.js';
 
+/** An open channel to the other replicas. */
+export interface ReplicaPeers extends PeerChannel {
+  /** Sends `payload` to all of them as one message. Absent where the transport has no subjects. */
+  sendToAll?(payload: Uint8Array): void;
+}
+
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
-export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<PeerChannel> {
-  const { driver, cluster, id, report, ended, signal } = start;
+export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<ReplicaPeers> {
+  const { driver, cluster, id, peers, report, ended, signal } = start;
   let payloadsMayBeKept = false;
   const take = (from: NodeId | undefined, payload: Uint8Array): void => {
     try {
@@ -20,7 +26,8 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
     }
   };
   if ('openPeerChannel' in driver) return driver.openPeerChannel(take);
-  const subjects = [subjectOf(cluster, id)];
+  const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
+  const broadcast = broadcastOf(cluster, id);
   const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
   const receive = (_subject: string, payload: Uint8Array): void => take(undefined, payload);
   const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
@@ -29,7 +36,8 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
     get longestPayload() {
       return channel.longestPayload;
     },
-    send: (to, payload) => channel.publish(subjectOf(cluster, to), payload),
+    send: (to, payload) => channel.publish(inboxOf(cluster, to), payload),
+    sendToAll: (payload) => channel.publish(broadcast, payload),
     close: () => channel.close(),
   };
 }
@@ -64,7 +72,15 @@ function senderNamedIn(message: ReplicaMessage): NodeId | undefined {
   return 'from' in message ? message.from : undefined;
 }
 
-/** Returns the subject on which a replica listens. All subjects of a cluster begin alike, so one permission covers them. */
-function subjectOf(cluster: ClusterName, id: NodeId): string {
-  return `graft.${cluster}.${id}.replica`;
+/** Returns the subject of messages to one replica. All subjects of a cluster begin alike, so one permission covers them. */
+function inboxOf(cluster: ClusterName, to: NodeId): string {
+  return `graft.${cluster}.${to}.replica`;
+}
+
+/**
+ * Returns the subject of messages from one replica to all others. The sender must not get them back. So each replica has a
+ * subject of its own, which is too long for the wildcards of its node on a `NatsLink`.
+ */
+function broadcastOf(cluster: ClusterName, from: NodeId): string {
+  return `graft.${cluster}.${from}.to.followers`;
 }

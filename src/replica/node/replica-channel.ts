@@ -1,5 +1,5 @@
 import type { ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
-import type { PeerChannel, PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
+import type { PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
 import type { Clock, Timer } from '../../node/loop/clock.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { ClusterName, NodeId } from '../../protocol/names.js';
@@ -7,12 +7,14 @@ import type { AppendRequest, ReplicaMessage } from '../core/messages.js';
 import type { LogIndex } from '../log/log-storage.js';
 import { encodeReplicaMessage } from '../wire/messages.js';
 import { roomFor } from '../wire/voters.js';
-import { openPeerChannel } from './open-peer-channel.js';
+import { openPeerChannel, type ReplicaPeers } from './open-peer-channel.js';
 
 /** The arguments of {@link ReplicaChannel.open}. */
 export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;
   readonly cluster: ClusterName;
+  /** The ids of the other replicas. */
+  readonly peers: readonly NodeId[];
   readonly clock: Pick<Clock, 'afterPendingInput'>;
   /** Takes a message of another node. Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
@@ -27,26 +29,22 @@ const ENVELOPE_BYTES = 1_024;
  */
 const MESSAGE_BYTES = 40 * 1_024;
 
-/** The messages that carry a request, where one may have `longest` bytes. */
-interface EncodedRequest {
-  readonly request: AppendRequest;
-  readonly longest: number;
-  readonly payloads: readonly Uint8Array[];
-}
+/** A request, and the follower that it is for. */
+type AddressedRequest = readonly [to: NodeId, request: AppendRequest];
 
-/** Carries the messages between replicas. They go beside those of the election, each to one node. */
+/** Carries the messages between replicas. They go beside those of the election. */
 export class ReplicaChannel {
-  readonly #channel: PeerChannel;
+  readonly #channel: ReplicaPeers;
   readonly #start: ReplicaChannelStart;
   /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
   readonly #held = new Map<NodeId, AppendRequest>();
-  /** The request that was encoded last. */
-  #encoded: EncodedRequest | undefined;
+  /** The requests with entries that wait for {@link flush}. */
+  #gathered: AddressedRequest[] = [];
   #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
 
-  private constructor(channel: PeerChannel, start: ReplicaChannelStart) {
+  private constructor(channel: ReplicaPeers, start: ReplicaChannelStart) {
     this.#channel = channel;
     this.#start = start;
   }
@@ -62,8 +60,10 @@ export class ReplicaChannel {
   }
 
   /**
-   * Sends a message. A request that only says what is committed waits for the end of the turn. A commit is often followed
-   * by the next proposal at once, and the request with that entry says the same.
+   * Sends a message. A request with entries waits for {@link flush}, since other followers may get the same.
+   *
+   * A request that only says what is committed waits for the end of the turn. A commit is often followed by the next
+   * proposal at once, and the request with that entry says the same.
    */
   send(to: NodeId, message: ReplicaMessage): void {
     if (message.kind !== 'appendRequest') {
@@ -73,11 +73,20 @@ export class ReplicaChannel {
       this.#turn ??= this.#start.clock.afterPendingInput(() => this.#sendHeld());
     } else {
       this.#held.delete(to);
-      this.#sendNow(to, message);
+      this.#gathered.push([to, message]);
     }
   }
 
+  /** Sends the requests with entries. Call it when all effects of an input are carried out. */
+  flush(): void {
+    const requests = this.#gathered;
+    if (requests.length === 0) return;
+    this.#gathered = [];
+    this.#sendRequests(requests);
+  }
+
   close(): Promise<void> {
+    this.flush();
     this.#sendHeld();
     return this.#channel.close();
   }
@@ -85,17 +94,27 @@ export class ReplicaChannel {
   #sendHeld(): void {
     this.#turn?.cancel();
     this.#turn = undefined;
-    for (const [to, request] of this.#held) this.#sendNow(to, request);
+    const requests = [...this.#held];
     this.#held.clear();
+    this.#sendRequests(requests);
   }
 
-  #sendNow(to: NodeId, request: AppendRequest): void {
-    const longest = this.#channel.longestPayload ?? Number.POSITIVE_INFINITY;
-    // A request is encoded once for all followers that keep up.
-    if (this.#encoded?.longest !== longest || !isSameRequest(this.#encoded.request, request)) {
-      this.#encoded = { request, longest, payloads: this.#encode(request, longest) };
+  /** Encodes a request once for all followers that keep up. If all of them do, it is also sent once. */
+  #sendRequests(requests: readonly AddressedRequest[]): void {
+    const channel = this.#channel;
+    const longest = channel.longestPayload ?? Number.POSITIVE_INFINITY;
+    const shared = sharedBy(this.#start.peers, requests);
+    if (shared !== undefined && channel.sendToAll !== undefined) {
+      for (const payload of this.#encode(shared, longest)) channel.sendToAll(payload);
+      return;
     }
-    for (const payload of this.#encoded.payloads) this.#channel.send(to, payload);
+    let encoded: { readonly request: AppendRequest; readonly payloads: readonly Uint8Array[] } | undefined;
+    for (const [to, request] of requests) {
+      if (encoded === undefined || !isSameRequest(encoded.request, request)) {
+        encoded = { request, payloads: this.#encode(request, longest) };
+      }
+      for (const payload of encoded.payloads) channel.send(to, payload);
+    }
   }
 
   /** Encodes a request as one message, or as several with a part of its entries each. */
@@ -126,6 +145,16 @@ export class ReplicaChannel {
     const text = `entry ${index} is longer than a message over the NATS server of replica ${id}, so nobody gets it from there`;
     report(new GraftError('COMMAND_TOO_LARGE', `${text}: give all servers the same max_payload, the greatest one`));
   }
+}
+
+/** Returns the request that each of the peers gets, if none of them gets any other. */
+function sharedBy(peers: readonly NodeId[], requests: readonly AddressedRequest[]): AppendRequest | undefined {
+  const first = requests[0]?.[1];
+  if (first === undefined || requests.length !== peers.length) return undefined;
+  const isShared = peers.every((peer) =>
+    requests.some(([to, request]) => to === peer && isSameRequest(first, request)),
+  );
+  return isShared ? first : undefined;
 }
 
 /** Compares two requests of this node. A leader never changes its entries, so term and indexes stand for them. */

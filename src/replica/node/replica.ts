@@ -7,7 +7,7 @@ import type { LeadOptions } from '../../node/work/lead-options.js';
 import type { Work } from '../../node/work/leader-task.js';
 import { causeText } from '../../protocol/cause.js';
 import { GraftError } from '../../protocol/errors.js';
-import type { NodeId } from '../../protocol/names.js';
+import { isNodeId, type NodeId } from '../../protocol/names.js';
 import type { ReplicaMessage } from '../core/messages.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaChannel } from './replica-channel.js';
@@ -88,6 +88,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       longestPart: () => this.#channel?.longestData ?? 0,
       applied: (proposal) => this.#requests.applied(proposal),
       taken: () => {
+        this.#channel?.flush();
         this.#election.update();
         this.#requests.serveReads();
       },
@@ -104,7 +105,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   }
 
   async #start(): Promise<void> {
-    const { name, rpc, clock, signal } = this.#settings;
+    const { name, cluster, rpc, clock, signal } = this.#settings;
     signal?.throwIfAborted();
     await this.#replication.start();
     try {
@@ -113,6 +114,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
         cluster: name,
         clock,
         id: this.id,
+        peers: cluster.voters.filter(isNodeId).filter((voter) => voter !== this.id),
         receive: (message) => this.#receive(message),
         report: (error) => this.#election.report(error),
         ended: (error) => this.#endBy(error),

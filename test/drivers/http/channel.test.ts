@@ -78,6 +78,7 @@ test('a certificate speaks for no other replica, in the header or in the message
   const impostor = withChannel(await cluster.join('c', { ...patient, tls }));
   const [receive, report] = [vi.fn(), vi.fn()];
   await openPeerChannel({
+    peers: [],
     driver,
     cluster: parseClusterName('x'),
     id: B,

@@ -102,16 +102,27 @@ test.each([
   }
 });
 
-test('a missing permission is reported with the page that has the permissions of replicas', async () => {
-  const url = await server(`authorization { users = [
-    { user: mute, password: x, permissions: { publish: { deny: ["graft.*.*.replica"] } } }
-  ] }`);
-  const replicas = await Replicas.prepare('mute');
-  const muted = url.replace('//', '//mute:x@');
-  const started = await replicas.startAll(muted);
-  const messages = () => started.flatMap(({ errors }) => errors.map(({ message }) => message));
-  await vi.waitFor(() => expect(messages()).not.toEqual([]), LIMIT);
-  expect(messages()[0]).toMatch(
-    /^the server does not let this user publish to graft\.mute\.\w\.replica; .*docs\/driver-nats\.md/,
-  );
+test('a command that is too long is refused alone, also right behind one that fits', async () => {
+  const url = await server('max_payload: 8192');
+  const replicas = await Replicas.prepare('behind');
+  const [{ replica }] = await replicas.startAll(url);
+  const ends = await Promise.allSettled([1, 8_192, 2].map((length) => replica.propose(new Uint8Array(length))));
+  expect(ends).toMatchObject([{ value: 1 }, { reason: { code: 'COMMAND_TOO_LARGE' } }, { value: 2 }]);
 });
+
+test.each(['replica', 'to.followers'])(
+  'a missing permission for %s is reported with the page about it',
+  async (kind) => {
+    const url = await server(`authorization { users = [
+    { user: mute, password: x, permissions: { publish: { deny: ["graft.*.*.${kind}"] } } }
+  ] }`);
+    const replicas = await Replicas.prepare('mute');
+    const muted = url.replace('//', '//mute:x@');
+    const started = await replicas.startAll(muted);
+    const messages = () => started.flatMap(({ errors }) => errors.map(({ message }) => message));
+    await vi.waitFor(() => expect(messages()).not.toEqual([]), LIMIT);
+    expect(messages()[0]).toMatch(
+      new RegExp(`^the server does not let this user publish to graft\\.mute\\.\\w\\.${kind}; .*docs/driver-nats\\.md`),
+    );
+  },
+);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { NatsRpcDriver } from '../../../src/drivers/nats/index.js';
+import { type NatsLink, NatsRpcDriver } from '../../../src/drivers/nats/index.js';
 import type { GraftError } from '../../../src/protocol/errors.js';
 import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
@@ -53,13 +53,13 @@ export class Replicas {
   }
 
   /** Starts one of `a`, `b` and `c`. It closes when the test ends. */
-  async start(id: string, servers: string): Promise<StartedReplica> {
+  async start(id: string, servers: string | NatsLink): Promise<StartedReplica> {
     const machine = new Bytes();
     const errors: GraftError[] = [];
     const replica = await Replica.start({
       cluster: { name: this.#name, voters: ['a', 'b', 'c'] },
       id,
-      rpc: new NatsRpcDriver({ servers }),
+      rpc: new NatsRpcDriver(typeof servers === 'string' ? { servers } : servers),
       directory: join(this.#directory, id),
       machine,
       codec: asTheyAre,

@@ -20,7 +20,7 @@ const close = async () => undefined;
 
 function openChannel(driver: ReplicaChannelStart['driver'], receive: ReplicaChannelStart['receive'] = nothing) {
   const start = { id: A, cluster: parseClusterName('log'), clock: new SimulatedClock(), signal: undefined };
-  return ReplicaChannel.open({ ...start, driver, receive, report: nothing, ended: nothing });
+  return ReplicaChannel.open({ ...start, peers: [B, C], driver, receive, report: nothing, ended: nothing });
 }
 
 /** Opens a channel that notes the bytes that leave. */
@@ -79,10 +79,89 @@ test('entries beyond 40 KiB travel in several requests, which are encoded once f
 
 test('a request is encoded anew for a server that takes less', async () => {
   const { sent, peers, channel } = await openSender();
-  channel.send(B, requestWith(5_000, 5_000));
-  peers.longestPayload = 8_192;
-  channel.send(B, requestWith(5_000, 5_000));
+  for (const longest of [1_048_576, 8_192]) {
+    peers.longestPayload = longest;
+    channel.send(B, requestWith(5_000, 5_000));
+    channel.flush();
+  }
   expect(sent.map(({ length }) => length <= 8_192)).toEqual([false, true, true]);
+});
+
+/** Opens a channel over a driver with subjects. It notes those that it listens to, and those that it publishes to. */
+async function openWithSubjects() {
+  const [heard, published]: [string[], string[]] = [[], []];
+  const channel = await openChannel({
+    async openChannel({ subjects }) {
+      heard.push(...subjects);
+      return { publish: (subject) => void published.push(subject), close };
+    },
+  });
+  return { heard, published, channel };
+}
+
+test('a request with entries leaves when the channel is flushed', async () => {
+  const { published, channel } = await openWithSubjects();
+  channel.send(B, requestWith(1));
+  expect(published).toEqual([]);
+  channel.flush();
+  expect(published).toEqual(['graft.log.b.replica']);
+});
+
+test('a replica listens to its own subject, and to what each other one sends to all', async () => {
+  const { heard } = await openWithSubjects();
+  expect(heard).toEqual(['graft.log.a.replica', 'graft.log.b.to.followers', 'graft.log.c.to.followers']);
+});
+
+const [ONE, TWO] = [requestWith(1), requestWith(1, 1)];
+
+test.each([
+  [
+    'both get the same entries',
+    [
+      [B, ONE],
+      [C, ONE],
+    ],
+    ['a.to.followers'],
+  ],
+  [
+    'both hear the same commit',
+    [
+      [B, REQUEST],
+      [C, REQUEST],
+    ],
+    ['a.to.followers'],
+  ],
+  [
+    'they get different entries',
+    [
+      [B, ONE],
+      [C, TWO],
+    ],
+    ['b.replica', 'c.replica'],
+  ],
+  ['one gets nothing', [[B, ONE]], ['b.replica']],
+  [
+    'one gets the same twice',
+    [
+      [B, ONE],
+      [B, ONE],
+    ],
+    ['b.replica', 'b.replica'],
+  ],
+  [
+    'one gets more',
+    [
+      [B, ONE],
+      [C, ONE],
+      [C, TWO],
+    ],
+    ['b.replica', 'c.replica', 'c.replica'],
+  ],
+] as const)('followers share a message only if they get the same: %s', async (_, requests, subjects) => {
+  const { published, channel } = await openWithSubjects();
+  for (const [to, request] of requests) channel.send(to, { ...request });
+  await channel.close();
+  expect(published).toEqual(subjects.map((subject) => `graft.log.${subject}`));
 });
 
 test.each([

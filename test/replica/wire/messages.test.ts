@@ -118,6 +118,7 @@ async function openReceiver(): Promise<(payload: Uint8Array) => ReplicaMessage |
   let arrive: (subject: string, payload: Uint8Array) => void = nothing;
   await openPeerChannel({
     ...{ id: parseNodeId('a'), cluster: parseClusterName('log'), signal: undefined, report: nothing, ended: nothing },
+    peers: [],
     receive: (message) => void received.push(message),
     driver: {
       async openChannel({ receive }) {

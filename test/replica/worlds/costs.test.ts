@@ -13,8 +13,9 @@ async function start() {
   await world.settled(leader.replica.propose('first'));
   await world.clock.advance(200);
   const requests: number[] = [];
-  world.network.tap(({ kind, bytes }) => {
-    if (kind !== 'sent' || !Buffer.from(bytes).includes(`.${follower.id}.replica`)) return;
+  const subjects = [`.${follower.id}.replica`, `.${leader.id}.to.followers`];
+  world.network.tap(({ kind, bytes, to }) => {
+    if (kind !== 'sent' || to !== follower.id || !subjects.some((one) => Buffer.from(bytes).includes(one))) return;
     const message = decodeReplicaMessage(publishedIn(bytes).payload);
     if (message.kind === 'appendRequest') requests.push(message.entries.length);
   });

@@ -9,8 +9,11 @@ const MOST = 1_000;
 export class RecentSubjects {
   /** In the order of their last use. */
   readonly #subjects = new Set<string>();
+  #newest: string | undefined;
 
   note(subject: string): void {
+    if (subject === this.#newest) return;
+    this.#newest = subject;
     this.#subjects.delete(subject);
     this.#subjects.add(subject);
     if (this.#subjects.size <= MOST) return;
