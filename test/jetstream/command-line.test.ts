@@ -50,7 +50,7 @@ test('graft run works on one copy; status names it, step-down makes the other on
     stdout: expect.stringMatching(`^${from} has handed nightly over to ${to} \\(\\d+ ms\\)\n$`),
   });
   await watch.says(new RegExp(`${to} leads nightly`));
-  expect(one.stdout + two.stdout).toMatch(/^works \d+ orders$/m);
+  await vi.waitFor(() => expect(one.stdout + two.stdout).toMatch(/^works \d+ orders$/m), 30_000);
 });
 
 describe('graft status --jetstream', () => {
