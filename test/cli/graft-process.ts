@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { vi } from 'vitest';
+import { expect, vi } from 'vitest';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const running = new Set<ChildProcess>();
@@ -94,6 +94,11 @@ export class GraftProcess implements AsyncDisposable {
       },
       { timeout: 30_000, interval: 20 },
     );
+  }
+
+  /** Waits until stderr matches. The same words on stdout do not count. */
+  async logs(pattern: RegExp): Promise<void> {
+    await vi.waitFor(() => expect(this.stderr).toMatch(pattern), { timeout: 30_000, interval: 20 });
   }
 
   /**

@@ -195,7 +195,7 @@ describe('graft run --pool', () => {
       election: 'weekly',
     });
     await well.says(/^up$/m);
-    await broken.says(/the program has failed 5 times in a row, the last time with exit code 3/);
+    await broken.logs(/the program has failed 5 times in a row, the last time with exit code 3/);
     expect(await well.end('SIGTERM')).toBe(0);
     expect(well.stdout).toBe('up\ntidied\n');
   });

@@ -60,7 +60,7 @@ test.each(['voters', 'JetStream'])(
     const first = await copy();
     await untilRunning([first], [SHARDS]);
     expect(first.stdout).toMatch(/^began 3 \d+ shard\.3$/m);
-    await first.says(/shard 3: this node leads term \d+: the program is started/);
+    await first.logs(/shard 3: this node leads term \d+: the program is started/);
 
     const second = await copy();
     await untilRunning([first, second], [3, 3]);

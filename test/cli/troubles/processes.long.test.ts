@@ -136,7 +136,7 @@ test('three graft run and three services outlive every trouble around them, and 
         const { id } = await services.atWork();
         await services.order(id, 'fail');
         await services.atWork((life) => life.id !== id);
-        await services.of(id).says(/the database is away/);
+        await services.of(id).logs(/the database is away/);
       },
     },
     {
