@@ -198,3 +198,59 @@ describe('the event loop of a follower was blocked for 600 ms (docs/design.md, s
     expect(await blockHeir((base) => new HastyClock(base))).toContain('PRE_CANDIDATE');
   });
 });
+
+describe('a block of 600 ms begins between a timer and its look at the clock (docs/design.md, section 2)', () => {
+  /** Blocks one node. At the end of the block it looks at the clock, and has not read its messages yet. */
+  async function blockBeforeLook(id: string): Promise<{ sim: Sim; member: Member; resume: () => void }> {
+    const sim = new Sim();
+    const base = new NodeClock(sim.clock);
+    let block: ((look: () => void) => void) | undefined;
+    const clock: Clock = {
+      nowMs: () => base.nowMs(),
+      wallMs: () => base.wallMs(),
+      setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),
+      afterPendingInput: (look) => base.afterPendingInput(() => (block === undefined ? look() : block(look))),
+    };
+    await sim.elect((each) => ({
+      ...(each === 'c' && { priority: 0 }),
+      ...(each === 'a' && { priority: 9 }),
+      ...(each === id && { clock, rpc: new MockRpcDriver(sim.network, { clock: base }) }),
+    }));
+    await sim.clock.advance(2000);
+    expect(sim.elected.leader.node.id).toBe('a');
+    const look = await sim.run(
+      new Promise<() => void>((resolve) => {
+        block = (held) => {
+          block = undefined;
+          base.pause();
+          resolve(held);
+        };
+      }),
+    );
+    await sim.clock.advance(600);
+    const member = sim.member(id);
+    member.told.changes.length = 0;
+    look();
+    return { sim, member, resume: () => base.resume() };
+  }
+
+  test('a follower reads the heartbeats that came meanwhile, and stays a follower', async () => {
+    const { sim, member, resume } = await blockBeforeLook('b');
+    resume();
+    await sim.clock.advance(300);
+    expect(member.told.changes).toEqual([]);
+  });
+
+  test('a follower whose leader is gone stands for election all the same', async () => {
+    const { sim, member, resume } = await blockBeforeLook('b');
+    sim.crash('a');
+    resume();
+    await sim.clock.advanceUntil(() => member.node.isLeader(), 5000);
+  });
+
+  test('a leader does not wait for another turn', async () => {
+    const { member, resume } = await blockBeforeLook('a');
+    expect(member.told.changes).toMatchObject([{ from: 'LEADER', reason: 'leaseExpired' }]);
+    resume();
+  });
+});

@@ -73,9 +73,7 @@ const commands = {
     const work = ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve));
     void member.node.lead(work).then(() => process.exit(0));
   },
-  async block({ ms }) {
-    // A timer of the node may have fired in this turn. Its look at the clock goes first (docs/design.md, section 2).
-    await new Promise((resolve) => setImmediate(resolve));
+  block({ ms }) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     say({ kind: 'blocked', ms });
     ask();

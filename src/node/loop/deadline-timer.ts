@@ -8,6 +8,11 @@ export interface DeadlineTimerPorts {
   /** Called when that deadline has come. */
   readonly due: () => void;
   /**
+   * Tells whether the deadline is a timeout: one that unread input would move. Default: false. Any other deadline is served
+   * as soon as possible, like the heartbeat of a leader.
+   */
+  readonly isTimeout?: () => boolean;
+  /**
    * The timer fired `delayMs` late, and everything that was due has been handled. After {@link DeadlineTimer.wake},
    * this is the delay that was given there, if it is longer.
    */
@@ -24,6 +29,8 @@ export class DeadlineTimer implements Timers {
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #delayMs = 0;
+  /** The time at which the pending check was asked for. Input from before it is handled before the check. */
+  #askedAtMs = 0;
 
   constructor(clock: Clock, ports: DeadlineTimerPorts) {
     this.#clock = clock;
@@ -84,7 +91,8 @@ export class DeadlineTimer implements Timers {
    * a healthy leader (docs/design.md, section 2).
    */
   #checkAfterPendingInput(lateMs: number): void {
-    this.#delayMs = Math.max(lateMs, this.#clock.nowMs() - this.#timerAtMs);
+    this.#askedAtMs = this.#clock.nowMs();
+    this.#delayMs = Math.max(lateMs, this.#askedAtMs - this.#timerAtMs);
     this.#timer = this.#clock.afterPendingInput(this.#onDue);
     this.#timerAtMs = Number.NEGATIVE_INFINITY;
   }
@@ -94,7 +102,9 @@ export class DeadlineTimer implements Timers {
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.nowMs();
     this.#alarms.runUntil(nowMs);
-    if (this.#ports.nextDeadlineMs() <= nowMs) this.#ports.due();
+    // The event loop may have been blocked since it last read its input. A timeout in that time waits for the next check.
+    const servedUpToMs = this.#ports.isTimeout?.() === true ? this.#askedAtMs : nowMs;
+    if (this.#ports.nextDeadlineMs() <= servedUpToMs) this.#ports.due();
     // The timer is needed even if a write to a hanging disk has begun just now: alarms must still ring.
     this.arm();
     // The delay is reported last, so that a loss of leadership which it has caused is reported before it.
