@@ -102,15 +102,16 @@ export class BatchFile {
   /**
    * Writes the next batch, for which there must be room. Resolves once it survives a power cut. After a rejection, with
    * the system's error, the file is closed, and nobody knows whether the batch is in it.
-   * @returns false if somebody has removed the file, cut it, or put another in its place.
+   * @returns false if the check of its name finds that somebody has removed the file, cut it, or put another in its
+   *   place.
    */
-  async append(payload: Uint8Array): Promise<boolean> {
+  async append(payload: Uint8Array, { checksName = true } = {}): Promise<boolean> {
     const bytes = encodeBatch(
       { number: this.#number, fileBlocks: this.#fileBlocks, seed: this.#seed },
       payload,
       this.#memory,
     );
-    const isThere = await this.#file.write({ position: this.next.at, bytes });
+    const isThere = await this.#file.write({ position: this.next.at, bytes, checksName });
     this.#number += 1;
     this.#nextBlock += bytes.length / BATCH_BLOCK_BYTES;
     return isThere;

@@ -8,6 +8,7 @@ import { crc32 } from 'node:zlib';
 import { createFile, runCrudeLeader } from './crude-leader.mjs';
 
 const SEGMENT_BYTES = 4 * 1_048_576;
+const NAME_CHECK_MS = 20;
 
 const config = JSON.parse(process.argv[2]);
 const { library, directory, payloadBytes } = config;
@@ -17,7 +18,7 @@ await import(pathToFileURL(join(library, 'drivers/nats/index.js')).href);
 
 const folder = await open(directory);
 const machine = { index: 0, lastCommand: undefined, lastMs: 0 };
-const segment = { number: 0, path: join(directory, '0.log'), position: 0 };
+const segment = { number: 0, path: join(directory, '0.log'), position: 0, checkedAtMs: 0 };
 const file = await createFile(segment.path, Buffer.alloc(SEGMENT_BYTES));
 
 /** A full segment is followed by a spare one, which gets a new name (section 4). Here the same file serves again. */
@@ -36,8 +37,11 @@ await runCrudeLeader(config, {
     // Rule 30, damage.
     for (const batch of batches) crc32(batch);
     const written = file.writev(batches, segment.position);
-    // Each write makes sure that the file still has its name.
-    statSync(segment.path);
+    // Some writes make sure that the file still has its name (section 4).
+    if (performance.now() - segment.checkedAtMs >= NAME_CHECK_MS) {
+      statSync(segment.path);
+      segment.checkedAtMs = performance.now();
+    }
     segment.position += (await written).bytesWritten;
   },
   // Each replica hands each command to its state machine, and looks whether messages need a turn (rule 29).

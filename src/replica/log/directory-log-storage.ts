@@ -59,7 +59,8 @@ export class DirectoryLogStorage implements LogStorage {
     const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = directFileSystem(process.platform) } = this.#options;
     try {
       const release = () => lock.release();
-      return await SegmentedLog.open({ fs, directory, owner, segmentBytes, release }, ports);
+      const nowMs = () => performance.now();
+      return await SegmentedLog.open({ fs, directory, owner, segmentBytes, release, nowMs }, ports);
     } catch (error) {
       await lock.release();
       throw error;

@@ -27,7 +27,15 @@ import { SnapshotFiles } from './snapshot-files.js';
 export interface SegmentedLogStart extends SegmentDirectory {
   /** Gives the directory back to others. Called once, when an open log has been closed. */
   readonly release: () => Promise<void>;
+  /** Reads a monotonic clock, in milliseconds. */
+  readonly nowMs: () => number;
 }
+
+/**
+ * The milliseconds after a check of the segment's name in which entries are written without another. The check is a
+ * `stat`. After one, Linux gives the next write a timestamp of its own, which makes that write much slower.
+ */
+const NAME_CHECK_MS = 20;
 
 /** A directory that was read. */
 interface OpenedDirectory {
@@ -59,6 +67,7 @@ export class SegmentedLog implements StoredLog {
   #leaving: string | undefined;
   /** True if the last write on the disk is an empty one. */
   #isSealed = false;
+  #nameCheckedAtMs = Number.NEGATIVE_INFINITY;
 
   private constructor(start: SegmentedLogStart, { directory, stored, snapshots }: OpenedDirectory, ports: LogPorts) {
     const { storageId, places, segments, lastWrite } = stored;
@@ -220,7 +229,7 @@ export class SegmentedLog implements StoredLog {
     const segment = this.#segments.at(-1)?.path ?? '';
     const { at, seed } = file.next;
     const place = { at, seed, segment, length: payload.length };
-    if (!(await file.append(payload))) {
+    if (!(await file.append(payload, { checksName: this.#takeNameCheck(records) }))) {
       await file.close();
       throw new Error(`somebody has removed, cut or replaced ${segment}`);
     }
@@ -228,6 +237,17 @@ export class SegmentedLog implements StoredLog {
     this.#places.apply(records, place);
     this.#nextWrite += 1;
     this.#isSealed = records.length === 0;
+  }
+
+  /**
+   * Tells whether this write has to check that the segment still has its name. Without a check, it may go into a file that
+   * was removed a moment ago. That does the same harm as a removal right after the write, which no check can prevent.
+   */
+  #takeNameCheck(records: readonly LogRecord[]): boolean {
+    const nowMs = this.#start.nowMs();
+    const isDue = nowMs - this.#nameCheckedAtMs >= NAME_CHECK_MS || records.some(({ kind }) => kind !== 'entry');
+    if (isDue) this.#nameCheckedAtMs = nowMs;
+    return isDue;
   }
 
   /** Writes `records` as the first write of a new segment. */

@@ -80,7 +80,7 @@ export function nodeFileSystem(
     readdir: (path) => nodeFs.readdir(path),
     rename: nodeFs.rename,
     rm: nodeFs.rm,
-    // Each write asks whether its file still has its name. Where the kernel keeps the file, it knows that without the
+    // A write asks whether its file still has its name. Where the kernel keeps the file, it knows that without the
     // disk, and answers in less time than it takes to wake a thread. A server or a FUSE daemon could hang.
     stat: async (path, options) =>
       local.has(dirname(path)) ? statSync(path, options) : await nodeFs.stat(path, options),

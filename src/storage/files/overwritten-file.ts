@@ -5,10 +5,12 @@ import type { FileIdentity, LogFileHandle, LogFileSystem } from './log-file-syst
 export interface Overwrite {
   readonly position: number;
   readonly bytes: Uint8Array;
+  /** False to leave out the check of the file's name. Default: true. */
+  readonly checksName?: boolean;
 }
 
 /**
- * An open file whose bytes are written over in place. Every write checks that the file's name still stands for this
+ * An open file whose bytes are written over in place. A write checks that the file's name still stands for this
  * file. Otherwise votes would go into a file that somebody has moved away, and a restart would not find them.
  */
 export class OverwrittenFile {
@@ -32,11 +34,14 @@ export class OverwrittenFile {
   /**
    * Resolves once `bytes` survive a power cut. Rejects with the system's error, and then the file is closed.
    *
-   * @returns true when they are in the file for which the name stands. False if somebody has removed the file, cut it,
-   *   or put another in its place.
+   * @returns false if the check finds that somebody has removed the file, cut it, or put another in its place.
    */
-  async write({ position, bytes }: Overwrite): Promise<boolean> {
+  async write({ position, bytes, checksName = true }: Overwrite): Promise<boolean> {
     try {
+      if (!checksName) {
+        await this.#handle.overwrite(bytes, position);
+        return true;
+      }
       // Both run side by side, and the write begins first, since it takes longer. If somebody removes the file in
       // between, that is no worse than right after the write. Both have to end before an error is thrown, so that
       // nothing is written after the write was reported as failed.

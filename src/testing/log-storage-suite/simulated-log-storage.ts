@@ -37,7 +37,9 @@ export class SimulatedLogStorage implements LogStorage {
         if (life === this.#deaths) land();
       }).then(() => (life === this.#deaths ? undefined : never()));
     });
-    return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined }, ports);
+    // This disk has no time. Its log is one whose writes follow each other at once.
+    const nowMs = () => 0;
+    return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);
   }
 
   /** Ends the process that has the log open. Nothing that it still does has an effect. */

@@ -33,7 +33,7 @@ class Directory {
   }
 
   async user(fs = this.fs): Promise<LogUser> {
-    const start = { ...this.log, fs, release: async () => undefined };
+    const start = { ...this.log, fs, release: async () => undefined, nowMs: () => 0 };
     return await LogUser.open({ open: (ports) => SegmentedLog.open(start, ports) });
   }
 
