@@ -115,6 +115,11 @@ export class Elector {
     return this.#election.leaderState?.heir;
   }
 
+  /** The instant at which the election timeout ends, unless a message comes first (rule 5); `Infinity` for a leader. */
+  get electionTimeoutAtMs(): number {
+    return this.#election.deadlines.at(DUE.election);
+  }
+
   /** Tells whether this node leads at this instant, by the clocks (rule 8, lease): never true a moment too long. */
   isLeader(at: Instant): boolean {
     return this.#election.leading && this.#leader.leaseHolds(at);

@@ -201,7 +201,10 @@ describe('the event loop of a follower was blocked for 600 ms (docs/design.md, s
 
 describe('a block of 600 ms begins between a timer and its look at the clock (docs/design.md, section 2)', () => {
   /** Blocks one node. At the end of the block it looks at the clock, and has not read its messages yet. */
-  async function blockBeforeLook(id: string): Promise<{ sim: Sim; member: Member; resume: () => void }> {
+  async function blockBeforeLook(
+    id: string,
+    atStart: (sim: Sim) => void = () => undefined,
+  ): Promise<{ sim: Sim; member: Member; resume: () => void }> {
     const sim = new Sim();
     const base = new NodeClock(sim.clock);
     let block: ((look: () => void) => void) | undefined;
@@ -227,6 +230,7 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
         };
       }),
     );
+    atStart(sim);
     await sim.clock.advance(600);
     const member = sim.member(id);
     member.told.changes.length = 0;
@@ -242,8 +246,8 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
   });
 
   test('a follower whose leader is gone stands for election all the same', async () => {
-    const { sim, member, resume } = await blockBeforeLook('b');
-    sim.crash('a');
+    const { sim, member, resume } = await blockBeforeLook('b', (world) => world.crash('a'));
+    expect(member.told.changes).toEqual([]);
     resume();
     await sim.clock.advanceUntil(() => member.node.isLeader(), 5000);
   });

@@ -7,11 +7,8 @@ export interface DeadlineTimerPorts {
   readonly nextDeadlineMs: () => number;
   /** Called when that deadline has come. */
   readonly due: () => void;
-  /**
-   * Tells whether the deadline is a timeout: one that unread input would move. Default: false. Any other deadline is served
-   * as soon as possible, like the heartbeat of a leader.
-   */
-  readonly isTimeout?: () => boolean;
+  /** The instant of the one deadline that unread input may move; `Infinity` if there is none, which is the default. */
+  readonly timeoutAtMs?: () => number;
   /**
    * The timer fired `delayMs` late, and everything that was due has been handled. After {@link DeadlineTimer.wake},
    * this is the delay that was given there, if it is longer.
@@ -103,8 +100,10 @@ export class DeadlineTimer implements Timers {
     const nowMs = this.#clock.nowMs();
     this.#alarms.runUntil(nowMs);
     // The event loop may have been blocked since it last read its input. A timeout in that time waits for the next check.
-    const servedUpToMs = this.#ports.isTimeout?.() === true ? this.#askedAtMs : nowMs;
-    if (this.#ports.nextDeadlineMs() <= servedUpToMs) this.#ports.due();
+    // Earlier deadlines wait with it, since the owner takes all that are due at once.
+    const timeoutAtMs = this.#ports.timeoutAtMs?.() ?? Number.POSITIVE_INFINITY;
+    const needsInput = this.#askedAtMs < timeoutAtMs && timeoutAtMs <= nowMs;
+    if (!needsInput && this.#ports.nextDeadlineMs() <= nowMs) this.#ports.due();
     // The timer is needed even if a write to a hanging disk has begun just now: alarms must still ring.
     this.arm();
     // The delay is reported last, so that a loss of leadership which it has caused is reported before it.

@@ -68,7 +68,7 @@ export class Loop implements Timers {
     this.#timer = new DeadlineTimer(clock, {
       nextDeadlineMs: () => this.#nextDeadlineMs,
       due: () => this.post({ kind: 'deadline' }),
-      isTimeout: () => elector.state !== 'LEADER',
+      timeoutAtMs: () => elector.electionTimeoutAtMs,
       delayed: ports.delayed,
     });
     this.#writer = new LogWriter({
