@@ -32,7 +32,7 @@ async function logWithOneEntry() {
   return { user, clock, segment: segmentPath(directory, 0) };
 }
 
-test.each(ACTS)('a segment that was %s takes entries for 20 ms after the last check, and no longer', async (_, act) => {
+test.each(ACTS)('a segment that was %s takes no entry 20 ms after the last check', async (_, act) => {
   const { user, clock, segment } = await logWithOneEntry();
   await act(segment);
   clock.nowMs = 19;
