@@ -1,5 +1,6 @@
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
 import { NatsInquirer } from '../../src/drivers/nats/index.js';
@@ -17,11 +18,10 @@ test('a node in a thread of its own signs in with credentials that were renewed 
     await rename(`${credentialsFile}.new`, credentialsFile);
   };
   const told = new Told();
-  // On a busy machine they may run out before the node has joined.
-  await vi.waitFor(async () => {
-    await renew(4_000);
-    await threads.start({ handler: told, rpc: { nats: { servers: server.url, credentialsFile } } });
-  }, 40_000);
+  await renew(4_000);
+  const started = threads.start({ handler: told, rpc: { nats: { servers: server.url, credentialsFile } } });
+  // On a busy machine they would run out before the node has joined.
+  while (await Promise.race([started.then(() => false), sleep(500, true)])) await renew(4_000);
   await renew(3_600_000);
   await vi.waitUntil(() => told.errors.some(({ message }) => /is lost .*expired/i.test(message)), LIMIT);
 

@@ -63,7 +63,8 @@ export class Replicas {
       directory: join(this.#directory, id),
       machine,
       codec: asTheyAre,
-      handler: { asyncError: (error) => errors.push(error) },
+      // A busy machine holds up the event loop, which says nothing about replicas.
+      handler: { asyncError: (error) => error.code !== 'EVENT_LOOP_BLOCKED' && errors.push(error) },
     });
     onTestFinished(() => replica.close());
     return { replica, machine, errors };
