@@ -34,7 +34,7 @@ test('a command fits exactly up to the limit of a server that takes 64 KiB', asy
   // Together these do not fit into a message. They reach a follower that was away, all of them.
   await Promise.all(Array.from({ length: 20 }, (_, at) => a.replica.propose(new Uint8Array(30_000).fill(at))));
   const c = await replicas.start('c', url);
-  await vi.waitFor(() => expect(c.machine.commands).toEqual(a.machine.commands), LIMIT);
+  await vi.waitFor(() => expect(c.machine.digests).toEqual(a.machine.digests), LIMIT);
   expect([...a.errors, ...b.errors, ...c.errors]).toEqual([]);
 });
 
@@ -49,7 +49,7 @@ test('a state that does not fit into a message reaches a new follower in parts',
     await Promise.all([a.replica.takeSnapshot(), b.replica.takeSnapshot()]);
   }
   const c = await replicas.start('c', url);
-  await vi.waitFor(() => expect(c.machine.commands).toEqual(a.machine.commands), LIMIT);
+  await vi.waitFor(() => expect(c.machine.digests).toEqual(a.machine.digests), LIMIT);
   expect([...a.errors, ...b.errors, ...c.errors]).toEqual([]);
 });
 

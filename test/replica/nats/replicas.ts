@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { type NatsLink, NatsRpcDriver } from '../../../src/drivers/nats/index.js';
@@ -13,6 +14,11 @@ class Bytes implements StateMachine<Uint8Array, number> {
   apply(command: Uint8Array): number {
     this.commands.push(command);
     return command.length;
+  }
+
+  /** A digest of each command. Comparing the bytes one by one would block the event loop, which the replicas report. */
+  get digests(): readonly string[] {
+    return this.commands.map((command) => createHash('sha256').update(command).digest('hex'));
   }
 
   snapshot(): Iterable<Uint8Array> {
@@ -63,8 +69,7 @@ export class Replicas {
       directory: join(this.#directory, id),
       machine,
       codec: asTheyAre,
-      // A busy machine holds up the event loop, which says nothing about replicas.
-      handler: { asyncError: (error) => error.code !== 'EVENT_LOOP_BLOCKED' && errors.push(error) },
+      handler: { asyncError: (error) => errors.push(error) },
     });
     onTestFinished(() => replica.close());
     return { replica, machine, errors };
