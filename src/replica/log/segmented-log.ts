@@ -229,7 +229,7 @@ export class SegmentedLog implements StoredLog {
     const segment = this.#segments.at(-1)?.path ?? '';
     const { at, seed } = file.next;
     const place = { at, seed, segment, length: payload.length };
-    if (!(await file.append(payload, { checksName: this.#takeNameCheck(records) }))) {
+    if (!(await file.append(payload, { checksName: this.#decideNameCheck(records) }))) {
       await file.close();
       throw new Error(`somebody has removed, cut or replaced ${segment}`);
     }
@@ -240,10 +240,10 @@ export class SegmentedLog implements StoredLog {
   }
 
   /**
-   * Tells whether this write has to check that the segment still has its name. Without a check, it may go into a file that
-   * was removed a moment ago. That does the same harm as a removal right after the write, which no check can prevent.
+   * Decides whether this write checks that the segment still has its name, and notes the time if so. Entries without a
+   * check are lost if somebody has just removed or replaced the file (docs/replica-design.md, section 4).
    */
-  #takeNameCheck(records: readonly LogRecord[]): boolean {
+  #decideNameCheck(records: readonly LogRecord[]): boolean {
     const nowMs = this.#start.nowMs();
     const isDue = nowMs - this.#nameCheckedAtMs >= NAME_CHECK_MS || records.some(({ kind }) => kind !== 'entry');
     if (isDue) this.#nameCheckedAtMs = nowMs;

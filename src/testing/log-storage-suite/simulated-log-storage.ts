@@ -37,7 +37,7 @@ export class SimulatedLogStorage implements LogStorage {
         if (life === this.#deaths) land();
       }).then(() => (life === this.#deaths ? undefined : never()));
     });
-    // This disk has no time. Its log is one whose writes follow each other at once.
+    // The clock stands still, so writes of entries leave out the check of the segment's name, as in a busy log.
     const nowMs = () => 0;
     return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);
   }
