@@ -21,11 +21,6 @@ const capabilities = { ordered: true, unrepeated: true, injectable: true } as co
  * Generous, since a busy machine drops messages that have waited for 160 ms, and the suite sends them again and again.
  */
 const limits = { timeoutMs: 30_000 } as const;
-/**
- * Seven nodes in this process make 42 TLS handshakes at once. On a busy machine these outlast the default limits together,
- * and then they all begin again.
- */
-const patientWithHandshakes = { connectTimeoutMs: 30_000, requestTimeoutMs: 2_500 } as const;
 
 /** All ids in the suite. Over HTTP, the addresses of the members have to be known before they exist. */
 const IDS = [
@@ -206,7 +201,7 @@ describeRpcDriver({
 describeRpcDriver({
   runner: { describe, test },
   name: 'HttpRpcDriver, each node with a server of its own and mutual TLS,',
-  createNetwork: () => ownServers(() => ({ tls: identity, ...patientWithHandshakes }), 'https'),
+  createNetwork: () => ownServers(() => ({ tls: identity }), 'https'),
   capabilities,
   limits,
 });
