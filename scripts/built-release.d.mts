@@ -1,0 +1,2 @@
+export const RELEASES: readonly string[];
+export function builtRelease(commit: string): string;
