@@ -18,13 +18,13 @@ groups:
             log.
 
       - alert: GraftLeaderWithoutWork
-        expr: graft_is_leader == 1 and on (cluster, id) max by (cluster, id) (graft_work{state=~"failing|stopping"}) == 1
+        expr: graft_is_leader == 1 and on (cluster, id) max by (cluster, id) (graft_work{state=~"failed|failing|stopping"}) == 1
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: '{{ $labels.id }} leads cluster {{ $labels.cluster }} and gets no work done'
-          description: 'Its work fails again and again, or was told to end and has not returned. Its log says why.'
+          description: 'Its work has failed on every node, fails again and again, or was told to end and has not returned. Its log says why.'
 
       - alert: GraftWorkFailed
         expr: max by (cluster, id) (graft_work{state=~"failed|stopping"}) == 1 unless on (cluster, id) graft_is_leader == 1
@@ -32,8 +32,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.id }} of cluster {{ $labels.cluster }} does not stand for election: its work has failed'
-          description: 'It stands again when lead() is called again, or once the work that was told to end has returned.'
+          summary: '{{ $labels.id }} of cluster {{ $labels.cluster }} leaves leadership to other nodes: its work has failed'
+          description: 'It leads only as a last resort until lead() is called again, or until the work that was told to end has returned.'
 
       - alert: GraftNoNodes
         expr: absent(graft_is_leader)

@@ -79,6 +79,7 @@ function otherTimings(nodes: readonly NodeReport[]): readonly string[] {
 function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
   return nodes.flatMap(({ id, isLeader, work }) => {
     if (isLeader && work === 'failing') return [`${id} leads, and its work fails again and again: see its log`];
+    if (isLeader && work === 'failed') return [`${id} leads although its work has failed: see its log`];
     if (work === 'failed') return [`${id} does not stand for election, since its work has failed: see its log`];
     return [];
   });

@@ -3,9 +3,9 @@ import type { Settings } from '../election/options.js';
 import type { GraftError } from '../protocol/errors.js';
 import type { NodeId } from '../protocol/names.js';
 import type { ReplicaStatus } from '../protocol/replica-status.js';
-import type { WorkState } from '../protocol/work-state.js';
 import type { EventLoopDelay } from './health/event-loop-delay.js';
 import type { Node } from './node.js';
+import type { WorkStatus } from './work/leader-tasks.js';
 import type { PrepareHeir } from './work/leadership-transfer.js';
 
 /** Shows a node to its user in another thread. */
@@ -38,7 +38,7 @@ export interface HostedNode {
   /** Has each planned handover wait until the host has made an heir ready. */
   readonly prepareHeirsBy: (prepare: PrepareHeir) => void;
   /** Notes the state of the work under `lead()`, which runs in that thread. Resolves when the node has acted on it. */
-  readonly noteWork: (work: WorkState) => Promise<void>;
+  readonly noteWork: (work: WorkStatus) => Promise<void>;
   /** Adds the state of a replicated log to the status of this node. */
   readonly showReplica: (status: () => ReplicaStatus) => void;
   /** Reports an error as if it were the node's own. */

@@ -185,10 +185,11 @@ export class Node implements ElectionNode {
       elector: this.#elector,
       loop: this.#loop,
       leadershipTransfer: this.#leadershipTransfer,
+      drainTimeoutMs,
     });
     this.#leaderWatch = new LeaderWatch({
       settings: this.#settings,
-      work: () => this.#eligibility.work,
+      unfitWork: () => (this.#eligibility.canLead ? undefined : this.#eligibility.work),
       nowMs: () => clock.nowMs(),
       timers: this.#loop,
       report,
@@ -356,7 +357,7 @@ export class Node implements ElectionNode {
    *
    * Work that returns early is done for this term, and the node goes on leading. Work that throws while the node leads
    * ends the call: the node gives leadership up, then the promise rejects with `WORK_FAILED` and the error as its
-   * `cause`. After that, this node does not stand for election until `lead()` is called again (rule 10, heir). An error
+   * `cause`. Until `lead()` is called again, this node then leads only if no healthy voter can (rule 10, heir). An error
    * that is thrown after `signal` has aborted is reported as `WORK_FAILED`, unless it is the abort itself.
    *
    * @returns a promise that resolves when the node has closed and another one leads. It rejects with the reason of
@@ -549,6 +550,7 @@ export class Node implements ElectionNode {
         return;
       case 'leaderChange':
         this.#leaderWatch.note(effect.leader);
+        this.#eligibility.noteLeader(effect.leader);
         this.#notifier.leaderChange({ leader: effect.leader, term: effect.term });
         return;
       case 'stateChange': {

@@ -13,7 +13,7 @@ export type ChangeReason =
   | 'won'
   /** No leader was heard for the election timeout (rule 5), or the candidacy lasted as long. */
   | 'electionTimeout'
-  /** The user, or the outgoing leader (rule 9), asked for a campaign. */
+  /** The outgoing leader asked for a campaign (rule 9), or the node campaigns as a last resort (rule 10). */
   | 'asked'
   /** Too many votes of this term went to others. The node goes on asking for the next term. */
   | 'lostElection'

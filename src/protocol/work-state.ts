@@ -1,8 +1,8 @@
 /** The states of the work under `lead()`. Of several calls of `lead()`, the state that stands first here is shown. */
 export const WORK_STATES = [
-  /** It threw. The node does not stand for election until `lead()` is called again. */
+  /** It threw. The node leaves leadership to healthy ones until `lead()` is called again. */
   'failed',
-  /** Its `signal` has aborted, and it has not returned. A node that does not lead does not stand until it has. */
+  /** Its `signal` has aborted, and it has not returned. Until it has, the node leaves leadership to healthy ones. */
   'stopping',
   /** It runs and says that it gets nothing done; see `Leadership.setFailing`. */
   'failing',

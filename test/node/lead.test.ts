@@ -124,19 +124,23 @@ describe('a node at which nobody would work', () => {
     });
   });
 
-  test('stands for election again once lead() is called again', async () => {
-    const sim = new Sim(['a']);
-    const { leader } = await sim.elect();
-    await expect(sim.run(leader.node.lead(() => Promise.reject(new Error('no'))))).rejects.toThrow('no');
-    await sim.clock.advance(60_000);
-    expect(leader.node.isLeader()).toBe(false);
-    const job = new Job(leader);
-    void leader.node.lead(job.work);
+  test('can be elected again once lead() is called again', async () => {
+    const sim = new Sim();
+    const { leader: failed } = await sim.elect();
+    await sim.clock.advance(300);
+    await expect(sim.run(failed.node.lead(() => Promise.reject(new Error('no'))))).rejects.toThrow('no');
+    await sim.clock.advance(10_000);
+    const transfer = () => sim.run(sim.elected.leader.node.transfer({ to: failed.node.id }));
+    await expect(transfer()).rejects.toMatchObject({ code: 'NO_HEIR' });
+    const job = new Job(failed);
+    void failed.node.lead(job.work);
+    await sim.clock.advance(300);
+    await transfer();
     await sim.clock.advanceUntil(() => job.isRunning, 5000);
-    expect(leader.node.status().work).toBe('running');
+    expect(failed.node.status().work).toBe('running');
   });
 
-  test('work that ignores its signal: reported, and this node does not stand until it has returned', async () => {
+  test('work that ignores its signal: reported, and its next run begins only once it has returned', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 500 }));
     const terms: number[] = [];
@@ -147,11 +151,13 @@ describe('a node at which nobody would work', () => {
     });
     await sim.clock.advance(0);
     await sim.run(leader.node.stepDown());
-    await sim.clock.advance(60_000);
+    await sim.clock.advance(2400);
     expect(leader.node.status()).toMatchObject({ isLeader: false, work: 'stopping' });
+    await sim.clock.advance(60_000);
+    expect({ terms, isLeader: leader.node.isLeader() }).toEqual({ terms: [1], isLeader: true });
     expect(leader.told.errors).toMatchObject([
-      { code: 'WORK_FAILED', message: expect.stringContaining('does not stand for election until it has returned') },
-      { code: 'NO_LEADER', message: expect.stringContaining('was told to end and has not returned') },
+      { code: 'WORK_FAILED', message: expect.stringContaining('leaves leadership to others until it has returned') },
+      { code: 'WORK_FAILED', message: expect.stringContaining('does not begin for term 2 until it has returned') },
     ]);
     returns[0]?.();
     await sim.clock.advanceUntil(() => leader.node.isLeader(), 5000);
@@ -354,7 +360,7 @@ describe('lead() with retry', () => {
     await rejected;
     await sim.clock.advance(20_000);
     expect(leader.told.codes).toEqual(['WORK_FAILED']);
-    expect(leader.node.isLeader()).toBe(false);
+    expect(leader.node.status().work).toBe('failed');
   });
 
   test.each([

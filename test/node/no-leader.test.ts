@@ -47,16 +47,17 @@ describe('nobody leads for 30 s', () => {
     ]);
   });
 
-  test('as the work has failed everywhere: each says that it does not stand, and hears the others', async () => {
+  test('as every node backs off after a failure: each says that it does not stand, and hears the others', async () => {
     const sim = new Sim();
     await sim.elect();
     const all = [...sim.members.values()];
-    for (const { node } of all) node.lead(() => Promise.reject(new Error('no database'))).catch(() => undefined);
+    const retry = { firstPauseMs: 100_000 };
+    for (const { node } of all) void node.lead(() => Promise.reject(new Error('no database')), { retry });
     await sim.clock.advance(60_000);
     for (const { node, told } of all) {
       expect(node.status()).toMatchObject({ leader: undefined, work: 'failed' });
-      expect(told.codes).toEqual(['NO_LEADER']);
-      expect(told.errors[0]?.message).toMatch(/does not stand for election, since its work under lead\(\) has failed$/);
+      expect(told.codes).toEqual(['WORK_FAILED', 'NO_LEADER']);
+      expect(told.errors[1]?.message).toMatch(/does not stand for election, since its work under lead\(\) has failed$/);
     }
   });
 

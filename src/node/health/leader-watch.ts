@@ -8,7 +8,8 @@ import type { Timers } from '../loop/clock.js';
 /** Options of a {@link LeaderWatch}. */
 export interface LeaderWatchOptions {
   readonly settings: Settings;
-  readonly work: () => WorkState;
+  /** The state of the work under `lead()`, if that keeps this node from campaigning. */
+  readonly unfitWork: () => WorkState | undefined;
   readonly nowMs: () => number;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
@@ -96,7 +97,7 @@ export class LeaderWatch {
     const { observer, priority } = this.#options.settings;
     if (observer) return '; this node is an observer, and observers never vote or lead';
     if (priority === 0) return '; this node has priority 0, and so never leads';
-    const work = this.#options.work();
+    const work = this.#options.unfitWork();
     if (work !== 'failed' && work !== 'stopping') return '';
     return `; this node does not stand for election, since its work under lead() ${
       work === 'failed' ? 'has failed' : 'was told to end and has not returned'

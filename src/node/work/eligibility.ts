@@ -1,6 +1,9 @@
 import type { Elector } from '../../election/elector.js';
+import type { NodeId } from '../../protocol/names.js';
 import type { WorkState } from '../../protocol/work-state.js';
+import type { Timer } from '../loop/clock.js';
 import type { Loop } from '../loop/loop.js';
+import type { WorkStatus } from './leader-tasks.js';
 import type { LeadershipTransfer } from './leadership-transfer.js';
 
 /** Options of an {@link Eligibility}. */
@@ -8,39 +11,71 @@ export interface EligibilityOptions {
   readonly elector: Elector;
   readonly loop: Loop;
   readonly leadershipTransfer: LeadershipTransfer;
+  readonly drainTimeoutMs: number;
 }
 
+/** The wait before a last-resort campaign, in longest election timeouts. A healthy voter is elected well within it. */
+const TIMEOUTS_PER_FAILURE = 2;
+/** That wait grows with the number of failed `lead()` calls, up to this many. */
+const MAX_FAILURES_COUNTED = 3;
 /**
- * Decides whether this node stands for election. It does so only while it could do a leader's work (rule 10, heir).
- * Otherwise it would be elected for nothing, while another node could have done the work.
+ * The interval at which a last-resort leader looks for a healthy successor, in heartbeats. It must be more than one: a
+ * rival that was a last resort too still reports its full priority in its first heartbeat response.
+ */
+const HEARTBEATS_PER_CHECK = 3;
+
+/**
+ * Decides whether this node campaigns (rule 10, heir). A node whose work under `lead()` has failed, or has not stopped,
+ * leaves leadership to the healthy ones.
+ *
+ * If there is no healthy one, the cluster still needs a leader: the program may have other work under `lead()`, or may
+ * act on `isLeader()`. So after a while without a leader, such a node campaigns as a last resort. If it wins, it
+ * transfers leadership as soon as a healthy voter responds.
  */
 export class Eligibility {
   readonly #options: EligibilityOptions;
-  #work: WorkState = 'none';
+  #work: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
   #isHostAlive = true;
   #isNeeded = false;
+  #isLastResort = false;
+  /** Ends the wait before a last-resort campaign, or makes a last-resort leader look for a successor. */
+  #timer: Timer | undefined;
   #canLead = true;
 
   constructor(options: EligibilityOptions) {
     this.#options = options;
   }
 
+  get canLead(): boolean {
+    return this.#canLead;
+  }
+
   get work(): WorkState {
-    return this.#work;
+    return this.#work.state;
   }
 
   /**
    * Notes the new state of the work under `lead()`.
-   * @returns a promise that resolves when the node has acted on it. After `failed`, another node leads by then, or none
-   *   could be found.
+   * @returns a promise that resolves when the node has acted on it. After a failure, another node leads by then, or
+   *   none could be found.
    */
-  async noteWork(work: WorkState): Promise<void> {
+  async noteWork(work: WorkStatus): Promise<void> {
+    const hasJustFailed = work.failures > this.#work.failures;
     this.#work = work;
     const { elector, leadershipTransfer } = this.#options;
     // Other work under `lead()` is let end before leadership is given up (rule 9, leadership transfer).
-    if (work === 'failed' && elector.state === 'LEADER') {
+    if (hasJustFailed && elector.state === 'LEADER') {
       await leadershipTransfer.stepDown(elector.term, () => this.update());
     }
+    this.update();
+  }
+
+  /** Notes the leader that is known from now on. Any leader but this node, and any loss of one, ends a last resort. */
+  noteLeader(leader: NodeId | undefined): void {
+    const wasLastResort = this.#isLastResort;
+    if (!wasLastResort && !this.#mayBeLastResort()) return;
+    this.#endLastResort();
+    this.#isLastResort = wasLastResort && leader === this.#options.elector.settings.id;
     this.update();
   }
 
@@ -58,9 +93,11 @@ export class Eligibility {
     this.update();
   }
 
-  /** Decides anew, after the state of the work or of the node has changed. */
+  /** Decides again, after the state of the work or of the node has changed. */
   update(): void {
-    const canLead = this.#isHostAlive && (this.#isNeeded || this.#couldWork());
+    if (this.#mayBeLastResort()) this.#timer ??= this.#startTimer();
+    else this.#endLastResort();
+    const canLead = this.#isHostAlive && (this.#isNeeded || this.#isLastResort || this.#couldWork());
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#options.loop.post({ kind: 'canLead', canLead });
@@ -69,7 +106,61 @@ export class Eligibility {
   #couldWork(): boolean {
     // Before a handover, a leader tells its work to end, and leads on meanwhile. On any other node, old work that still
     // runs would keep the work of a new leadership from beginning.
-    if (this.#work === 'stopping') return this.#options.elector.state === 'LEADER';
-    return this.#work !== 'failed';
+    if (this.work === 'stopping') return this.#options.elector.state === 'LEADER';
+    return this.work !== 'failed';
+  }
+
+  /**
+   * A node that backs off under `retry` becomes eligible again by itself. In interop mode followers do not respond to
+   * heartbeats, so a last-resort leader would never learn that a healthy node is back.
+   */
+  #mayBeLastResort(): boolean {
+    const { state, isBackingOff } = this.#work;
+    return (state === 'failed' || state === 'stopping') && !isBackingOff && !this.#options.elector.settings.interop;
+  }
+
+  #endLastResort(): void {
+    this.#isLastResort = false;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #startTimer(): Timer | undefined {
+    const { elector, loop } = this.#options;
+    if (!this.#isLastResort) {
+      return elector.leader === undefined ? loop.setTimer(this.#waitMs(), () => this.#campaign()) : undefined;
+    }
+    if (elector.state !== 'LEADER') return undefined;
+    const intervalMs = HEARTBEATS_PER_CHECK * elector.settings.timings.heartbeatIntervalMs;
+    return loop.setTimer(intervalMs, () => void this.#transferIfPossible());
+  }
+
+  /**
+   * The node with the fewest failures has the most work left, so it goes first. Work that is still stopping gets its
+   * `drainTimeoutMs` in addition.
+   */
+  #waitMs(): number {
+    const { elector, drainTimeoutMs } = this.#options;
+    const stepMs = TIMEOUTS_PER_FAILURE * elector.settings.timings.electionTimeoutMaxMs;
+    if (this.work === 'stopping') return drainTimeoutMs + stepMs;
+    return Math.min(this.#work.failures, MAX_FAILURES_COUNTED) * stepMs;
+  }
+
+  #campaign(): void {
+    this.#timer = undefined;
+    this.#isLastResort = true;
+    this.update();
+    this.#options.loop.post({ kind: 'campaign' });
+  }
+
+  /** Unhealthy followers report priority 0 while they know a leader, so every possible successor is healthy. */
+  async #transferIfPossible(): Promise<void> {
+    const { elector, leadershipTransfer } = this.#options;
+    const timer = this.#timer;
+    // If the transfer fails, this node either still leads and checks again, or has stopped being a last resort.
+    if (elector.mayHandOver()) await leadershipTransfer.transfer(elector.term, undefined).catch(() => undefined);
+    if (this.#timer !== timer) return;
+    this.#timer = undefined;
+    this.update();
   }
 }

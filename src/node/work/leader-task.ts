@@ -77,6 +77,11 @@ export class LeaderTask {
     return this.#wanted !== undefined && this.#wanted === this.#doneIn ? 'done' : 'waiting';
   }
 
+  /** True between a failure and the next try under `retry`. */
+  get isBackingOff(): boolean {
+    return this.#hasFailed && !this.#stopped;
+  }
+
   /**
    * Starts the work, since leadership of `term` has begun or goes on after all. If the last run was told to end and has
    * not returned yet, the new run waits for it.

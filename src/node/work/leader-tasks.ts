@@ -6,13 +6,22 @@ import { within } from '../waiting/within.js';
 import type { LeadSettings } from './lead-options.js';
 import { LeaderTask, type LeaderTaskPorts, type Work } from './leader-task.js';
 
+/** The state of all work of one node, with what the node needs to decide whether it campaigns. */
+export interface WorkStatus {
+  readonly state: WorkState;
+  /** The calls of `lead()` whose work has thrown. Those that have rejected count until `lead()` is called again. */
+  readonly failures: number;
+  /** True while work that threw waits for its next try under `retry`. */
+  readonly isBackingOff: boolean;
+}
+
 /** Connects {@link LeaderTasks} to its node. */
 export interface LeaderTasksPorts extends Omit<LeaderTaskPorts, 'changed'> {
   /**
-   * Called when {@link LeaderTasks.state} has changed. Resolves once the node has acted on it: after `failed`, when it
+   * Called when the {@link WorkStatus} has changed. Resolves once the node has acted on it: after a failure, when it
    * has given leadership up. Must not reject.
    */
-  readonly changed: (state: WorkState) => Promise<void>;
+  readonly changed: (status: WorkStatus) => Promise<void>;
   /** The longest time, in milliseconds, that work may take to end. */
   readonly drainTimeoutMs: number;
 }
@@ -22,9 +31,9 @@ export class LeaderTasks {
   readonly #tasks = new Set<LeaderTask>();
   readonly #ports: LeaderTasksPorts;
   #draining: Promise<void> | undefined;
-  /** True after work has failed, until `lead()` is called again. */
-  #hasFailed = false;
-  #told: WorkState = 'none';
+  /** The calls of `lead()` that have ended with failed work since the latest call. */
+  #endedFailures = 0;
+  #told: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
 
   constructor(ports: LeaderTasksPorts) {
     this.#ports = ports;
@@ -32,15 +41,19 @@ export class LeaderTasks {
 
   get state(): WorkState {
     const states = new Set([...this.#tasks].map((task) => task.state));
-    if (this.#hasFailed) states.add('failed');
+    if (this.#endedFailures > 0) states.add('failed');
     return WORK_STATES.find((state) => states.has(state)) ?? 'none';
   }
 
   async #tell(): Promise<void> {
     const { state } = this;
-    if (state === this.#told) return;
-    this.#told = state;
-    await this.#ports.changed(state);
+    const failed = [...this.#tasks].filter((task) => task.state === 'failed');
+    const failures = this.#endedFailures + failed.length;
+    const isBackingOff = failed.some((task) => task.isBackingOff);
+    const told = this.#told;
+    if (state === told.state && failures === told.failures && isBackingOff === told.isBackingOff) return;
+    this.#told = { state, failures, isBackingOff };
+    await this.#ports.changed(this.#told);
   }
 
   /**
@@ -51,7 +64,7 @@ export class LeaderTasks {
   async run(work: Work, term: Term | undefined, { signal, pauses }: LeadSettings): Promise<void> {
     const task = new LeaderTask(work, { ...this.#ports, changed: () => this.#tell() }, pauses);
     this.#tasks.add(task);
-    this.#hasFailed = false;
+    this.#endedFailures = 0;
     void this.#tell();
     if (term !== undefined && this.#draining === undefined) task.begin(term);
     const stopListening = onAbort(signal, () => void task.stop(new GraftError('NOT_LEADER', 'lead() was aborted')));
@@ -60,7 +73,7 @@ export class LeaderTasks {
       signal?.throwIfAborted();
     } finally {
       stopListening();
-      this.#hasFailed ||= task.state === 'failed';
+      if (task.state === 'failed') this.#endedFailures += 1;
       this.#tasks.delete(task);
       void this.#tell();
     }
@@ -126,7 +139,7 @@ export class LeaderTasks {
       new GraftError(
         'WORK_FAILED',
         `work under lead() did not return within drainTimeoutMs (${drainTimeoutMs}): it is not waited for any ` +
-          'longer, and this copy does not stand for election until it has returned',
+          'longer, and this copy leaves leadership to others until it has returned',
       ),
     );
   }

@@ -35,7 +35,7 @@ export class ElectionWork {
       report,
       nowMs,
       isLeader: (term) => term === this.term,
-      changed: (state) => this.#note(state),
+      changed: ({ state }) => this.#note(state),
     });
   }
 

@@ -3,7 +3,7 @@ import type { StateChange } from '../../node/events/handlers/handler.js';
 import type { NodeStatus } from '../../node/health/status.js';
 import type { Incarnation, Term } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
-import type { WorkState } from '../../protocol/work-state.js';
+import type { WorkStatus } from '../../node/work/leader-tasks.js';
 import type { PackedError } from './packed-error.js';
 import type { RpcDescription } from './rpc-description.js';
 
@@ -32,7 +32,7 @@ export interface WorkerStart {
 export type NodeCall =
   | { readonly what: 'transfer'; readonly to: NodeId | undefined }
   /** Answered once the node has acted on the new state. */
-  | { readonly what: 'noteWork'; readonly work: WorkState }
+  | { readonly what: 'noteWork'; readonly work: WorkStatus }
   | { readonly what: 'stepDown' | 'close' };
 
 /** Messages from the user's thread to the worker. */

@@ -60,6 +60,16 @@ tests:
       - expr: ALERTS{alertname="GraftWorkFailed"}
         eval_time: 9m
 
+  - name: a node that leads as a last resort, since the work has failed on every node
+    interval: 15s
+    input_series:
+      - { series: 'graft_is_leader{cluster="jobs",id="a"}', values: '1x40' }
+      - { series: 'graft_work{cluster="jobs",id="a",state="failed"}', values: '1x40' }
+    promql_expr_test:
+      - expr: count by (cluster, id) (ALERTS{alertname="GraftLeaderWithoutWork",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{cluster="jobs",id="a"}', value: 1 }]
+
   - name: a node that does not stand for election since its work has failed
     interval: 15s
     input_series:

@@ -19,7 +19,7 @@ export function roleText({ role, isHeir, node }: ClusterMember): string {
   }
 }
 
-/** Returns the problem with a member's work, or nothing. A node whose work has failed cannot lead. */
+/** Returns the problem with a member's work, or nothing. */
 export function workText({ node }: ClusterMember): string {
   if (node?.work === 'failing') return 'its work fails';
   return node?.work === 'failed' ? 'its work has failed' : '';
