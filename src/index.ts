@@ -24,7 +24,7 @@ export type { NodeId } from './protocol/names.js';
 export type { Rng } from './protocol/random.js';
 export type { ReplicaStatus } from './protocol/replica-status.js';
 export type { ChangeReason, State } from './protocol/roles.js';
-export type { VoteRefusal } from './protocol/vote-refusal.js';
+export type { Refusal, VoteRefusal } from './protocol/vote-refusal.js';
 export type { WorkState } from './protocol/work-state.js';
 export { FileLog } from './storage/file-log.js';
 export { MemoryLog } from './storage/memory-log.js';

@@ -3,6 +3,7 @@ import type { RefusalReason } from '../drivers/control/answer.js';
 import type { Arrival, AskFailure, Inquirer } from '../drivers/control/inquirer.js';
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../drivers/control/node-report.js';
 import { pause, TimeLimit } from '../drivers/time-limit.js';
+import { warnIgnored } from '../drivers/warnings.js';
 import { parseVoters } from '../election/options.js';
 import { GraftError, type GraftErrorCode } from '../protocol/errors.js';
 import { LONGEST_TIMER_MS } from '../protocol/instants.js';
@@ -45,6 +46,12 @@ export interface StepDownResult {
   readonly term: number;
 }
 
+/** @deprecated Use {@link CallLimit}. */
+export type Patience = CallLimit;
+
+/** @deprecated Use {@link StepDownResult}. */
+export type SteppedDown = StepDownResult;
+
 export const STATUS_LIMIT_MS = 1_000;
 /**
  * The time for a step-down. First the leader's work ends, for which deploy/systemd allows 20 s. Then another leader has
@@ -67,7 +74,7 @@ export class ClusterClient {
 
   /** @throws GraftError `INVALID_OPTION`, `INVALID_CLUSTER`, `INVALID_ID`. */
   constructor(options: ClusterClientOptions) {
-    checkNames(options, GROUP);
+    checkNames(options, GROUP, [], warnIgnored);
     const { cluster, inquirer, voters } = options;
     this.#cluster = parseClusterName(cluster, 'cluster');
     if (typeof inquirer?.ask !== 'function') {

@@ -14,8 +14,10 @@ export {
   type CallLimit,
   ClusterClient,
   type ClusterClientOptions,
+  type Patience,
   type StepDownRequest,
   type StepDownResult,
+  type SteppedDown,
 } from './cluster-client.js';
 export type { ClusterStatus } from './cluster-status.js';
 export { adviseCluster, type ClusterTimings } from './cluster-timings.js';

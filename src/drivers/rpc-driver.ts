@@ -70,6 +70,8 @@ export interface RpcDriver {
    * code.
    */
   warmUp?(message: Message): void;
+  /** @deprecated Use {@link warmUp}. A node calls this only on a driver that has no `warmUp`. */
+  rehearse?(message: Message): void;
   /** Parts that this driver's node may share with others. Optional: give the drivers of many nodes the same object. */
   readonly shared?: SharedParts;
   /**
@@ -77,4 +79,9 @@ export interface RpcDriver {
    * call twice.
    */
   close(): Promise<void>;
+}
+
+/** Calls {@link RpcDriver.warmUp} under either of its names, if the driver has it. */
+export function warmUpDriver(driver: RpcDriver, message: Message): void {
+  (driver.warmUp ?? driver.rehearse)?.call(driver, message);
 }

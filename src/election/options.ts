@@ -145,7 +145,8 @@ export function settle(id: NodeId, options: ElectionOptions): Settings {
   const observer = flag('observer', options.observer, false);
   const interop = flag('interop', options.interop, false);
   const membership = parseCluster(options.cluster);
-  const { priority = 1, firstTerm = 1 } = options;
+  const priority = options.priority ?? 1;
+  const { firstTerm = 1 } = options;
   if (!Number.isInteger(priority) || priority < 0 || priority > 255) {
     throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 0 to 255`);
   }

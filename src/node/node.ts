@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { warmUpDriver } from '../drivers/rpc-driver.js';
 import { untilAborted } from '../drivers/until-aborted.js';
 import type { Effect } from '../election/effects.js';
 import { Elector } from '../election/elector.js';
@@ -29,12 +30,12 @@ import { Loop } from './loop/loop.js';
 import { SharedClock } from './loop/shared-clock.js';
 import { type NodeOptions, type NodeSettings, parseNodeOptions } from './options.js';
 import { attempt, releaseResources } from './release-resources.js';
-import { checkWaiting, TRANSFER_GROUPS } from './waiting/check-waiting.js';
+import { checkWaiting, TRANSFER_GROUPS, WAITING_GROUPS } from './waiting/check-waiting.js';
 import { untilLeaderHeard } from './waiting/until-leader-heard.js';
 import { WarmUp } from './warm-up/warm-up.js';
 import { LastWarmUp, WarmUpSchedule } from './warm-up/warm-up-schedule.js';
 import { Eligibility } from './work/eligibility.js';
-import { assertMayLead, type LeadOptions, parseLead } from './work/lead-options.js';
+import { type LeadOptions, parseLead, warnIfObserver } from './work/lead-options.js';
 import type { Work } from './work/leader-task.js';
 import { LeaderTasks } from './work/leader-tasks.js';
 import { LeadershipTransfer } from './work/leadership-transfer.js';
@@ -360,18 +361,20 @@ export class Node implements ElectionNode {
    * `cause`. Until `lead()` is called again, this node then leads only if no healthy voter can (rule 10, heir). An error
    * that is thrown after `signal` has aborted is reported as `WORK_FAILED`, unless it is the abort itself.
    *
+   * On an observer the work never runs, and the process gets the warning `NEVER_LEADS`.
+   *
    * @returns a promise that resolves when the node has closed and another one leads. It rejects with the reason of
    *   `signal` when that aborts. In both cases the work has returned before. The promise never settles while the node
    *   is closing.
-   * @throws GraftError `NODE_CLOSED` when the node has closed already; `NEVER_LEADS` on an observer; `WORK_FAILED`,
-   *   unless `retry` is given; `DRIVER_CLOSED` when the node has closed because its driver was given a connection that
-   *   is closed for good; `INVALID_OPTION`.
+   * @throws GraftError `NODE_CLOSED` when the node has closed already; `WORK_FAILED`, unless `retry` is given;
+   *   `DRIVER_CLOSED` when the node has closed because its driver was given a connection that is closed for good;
+   *   `INVALID_OPTION`.
    */
   async lead(work: Work, options: LeadOptions = {}): Promise<void> {
-    assertMayLead(this.#settings);
-    const settings = parseLead(work, options);
+    const settings = parseLead(work, options, this.#notifier.warnIgnored);
     settings.signal?.throwIfAborted();
     this.#assertOpen('lead');
+    warnIfObserver(this.#settings, this.#notifier.warnIgnored);
     try {
       await this.#leaderTasks.run(work, this.fencingToken, settings);
     } finally {
@@ -391,8 +394,8 @@ export class Node implements ElectionNode {
    *   `INVALID_ID`; `NODE_CLOSED`.
    */
   async transfer(options: TransferOptions = {}): Promise<NodeId> {
-    checkWaiting('transfer', options, TRANSFER_GROUPS);
-    const { to, signal } = options;
+    const signal = checkWaiting('transfer', options, TRANSFER_GROUPS, this.#notifier.warnIgnored);
+    const { to } = options;
     signal?.throwIfAborted();
     this.#assertOpen('transfer');
     const heir = to === undefined ? undefined : parseNodeId(to, 'to');
@@ -405,8 +408,7 @@ export class Node implements ElectionNode {
    * does not lead.
    */
   async stepDown(options: Waiting = {}): Promise<void> {
-    checkWaiting('stepDown', options);
-    const { signal } = options;
+    const signal = checkWaiting('stepDown', options, WAITING_GROUPS, this.#notifier.warnIgnored);
     signal?.throwIfAborted();
     if (this.isLeader()) await untilAborted(this.#leadershipTransfer.stepDown(this.term), signal);
   }
@@ -416,8 +418,7 @@ export class Node implements ElectionNode {
    * @throws GraftError `NODE_CLOSED` when the node has closed, or closes before that.
    */
   async untilLeader(options: Waiting = {}): Promise<NodeId> {
-    checkWaiting('untilLeader', options);
-    const { signal } = options;
+    const signal = checkWaiting('untilLeader', options, WAITING_GROUPS, this.#notifier.warnIgnored);
     signal?.throwIfAborted();
     this.#assertOpen('untilLeader');
     return this.leader ?? (await untilLeaderHeard(this.#notifier.events, { id: this.id, signal }));
@@ -512,18 +513,18 @@ export class Node implements ElectionNode {
   }
 
   #broadcast(message: Message): void {
-    this.#carry(() => this.#node.rpc.broadcast(message));
+    this.#carry(message, () => this.#node.rpc.broadcast(message));
     this.#trace.broadcast(message);
   }
 
   #send(to: NodeId, message: Message): void {
-    this.#carry(() => this.#node.rpc.send(to, message));
+    this.#carry(message, () => this.#node.rpc.send(to, message));
     this.#trace.sent(to, message);
   }
 
   #warmUpMessage(message: Message): void {
     try {
-      this.#node.rpc.warmUp?.(message);
+      warmUpDriver(this.#node.rpc, message);
     } catch (cause) {
       const text = `the driver threw while warming up: ${causeText(cause)}`;
       this.#notifier.report(new GraftError('DRIVER_FAILED', text, { cause }), 'warming up');
@@ -534,10 +535,16 @@ export class Node implements ElectionNode {
    * Hands a message to the driver. Drivers must not throw. If one does, the message is lost, and every rule allows for
    * that.
    */
-  #carry(send: () => void): void {
+  #carry({ kind }: Message, send: () => void): void {
     try {
       send();
     } catch (cause) {
+      if (kind === 'presence') {
+        // A driver that was written for d0ad369 may not know this kind. Elections work without it.
+        const text = 'the driver cannot send the message kind presence, which detects duplicate ids: add it there';
+        this.#notifier.warnIgnored(new GraftError('DRIVER_FAILED', text, { cause }));
+        return;
+      }
       const text = `the driver threw while sending: ${causeText(cause)}`;
       this.#notifier.report(new GraftError('DRIVER_FAILED', text, { cause }), 'sending');
     }

@@ -101,8 +101,8 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
       `rpc is ${describe(rpc)}: give an RpcDriver, for example new NatsRpcDriver({ servers })`,
     );
   }
-  const { clock = rpc.shared?.get(SharedClock).clock ?? steplessClock(systemClock), rng = { next: Math.random } } =
-    options;
+  const clock = options.clock ?? rpc.shared?.get(SharedClock).clock ?? steplessClock(systemClock);
+  const rng = options.rng ?? { next: Math.random };
   if (!hasMethods(clock, ['nowMs', 'wallMs', 'setTimer', 'afterPendingInput'])) {
     throw new GraftError('INVALID_OPTION', `clock is ${describe(clock)}: give a Clock, such as a SimulatedClock`);
   }

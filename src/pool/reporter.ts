@@ -1,3 +1,4 @@
+import { warn } from '../drivers/warnings.js';
 import { ErrorReports } from '../node/events/error-reports.js';
 import { errorLevel } from '../node/events/event-logger.js';
 import type { LogLevel, WriteLine } from '../node/events/logger.js';
@@ -56,8 +57,4 @@ export class Reporter {
     // An error that nobody listens for becomes a warning of the process, so that none is lost.
     if (!isHeard && this.#options.writeLine === undefined) warn(error);
   }
-}
-
-function warn(error: GraftError): void {
-  process.emitWarning(error.message, { type: 'GraftWarning', code: error.code });
 }

@@ -70,7 +70,10 @@ export type GraftErrorCode =
   | 'HANDLER_FAILED'
   | 'WORK_FAILED'
   // Ours: a broken assertion. Please report it.
-  | 'INTERNAL';
+  | 'INTERNAL'
+  // Deprecated, and never raised. Use LOG_WRITE_HANGS and INVALID_OPTION.
+  | 'INPUT_OVERFLOW'
+  | 'MISSING_HANDLER';
 
 /** The one error class. `code` is stable, the message carries the offending values, `cause` is kept. */
 export class GraftError extends Error {

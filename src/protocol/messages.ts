@@ -41,6 +41,10 @@ export interface PreVoteRequest {
   readonly position: Uint8Array | undefined;
   readonly incarnation: Incarnation;
   readonly round: number;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly leadershipTransfer?: undefined;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly standBy?: undefined;
 }
 
 /** Answers a vote or pre-vote request. */
@@ -91,6 +95,8 @@ export interface Presence extends ProcessLocation {
   readonly incarnation: Incarnation;
   /** The process that has been heard under this id; 0 for none. That process knows now that it is not alone. */
   readonly heard: Incarnation;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly round?: undefined;
 }
 
 /** Says that the leader is alive, and asks for the answers that make its lease (rule 8). */
@@ -124,6 +130,12 @@ export interface TimeoutNow {
   readonly kind: 'timeoutNow';
   readonly term: Term;
   readonly leader: NodeId;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly round?: undefined;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly heir?: undefined;
+  /** @deprecated Never set. Check `kind` before you read a field. */
+  readonly incarnation?: undefined;
 }
 
 /** Everything that nodes say to each other. Later versions may add kinds, so a driver carries any. */

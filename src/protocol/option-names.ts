@@ -11,13 +11,26 @@ export interface OptionGroup {
   readonly names: Readonly<Record<string, true>>;
 }
 
+/** Handles input that would have no effect: throws the error, or warns where an earlier release accepted the input. */
+export type OnIgnored = (error: GraftError) => void;
+
+/** The {@link OnIgnored} that throws. */
+export function throwIgnored(error: GraftError): never {
+  throw error;
+}
+
 /**
  * Refuses unknown options: to ignore a typo would silently apply the default. An option that is `undefined` counts as
  * not given.
  * @param elsewhere other groups in which an unknown name may belong.
  * @throws GraftError `INVALID_OPTION`, with the name and what is likely to be meant.
  */
-export function checkNames(given: object, group: OptionGroup, elsewhere: readonly OptionGroup[] = []): void {
+export function checkNames(
+  given: object,
+  group: OptionGroup,
+  elsewhere: readonly OptionGroup[] = [],
+  onIgnored: OnIgnored = throwIgnored,
+): void {
   const { prefix, names } = group;
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     const what = prefix === '' ? 'the options are' : `${prefix.slice(0, -1)} is`;
@@ -27,7 +40,7 @@ export function checkNames(given: object, group: OptionGroup, elsewhere: readonl
     if (value === undefined || Object.hasOwn(names, name)) continue;
     const meant = nearestOption(name, [group, ...elsewhere]);
     const advice = meant === undefined ? `the options are ${listed(names)}` : `did you mean ${meant}?`;
-    throw new GraftError('INVALID_OPTION', `${prefix}${name} is not an option: ${advice}`);
+    onIgnored(new GraftError('INVALID_OPTION', `${prefix}${name} is not an option: ${advice}`));
   }
 }
 

@@ -14,3 +14,6 @@ export type VoteRefusal =
   | 'votedForOther'
   /** The application refused the candidate's position (rule 13). */
   | 'position';
+
+/** @deprecated Use {@link VoteRefusal}. */
+export type Refusal = VoteRefusal;

@@ -368,7 +368,6 @@ describe('lead() with retry', () => {
     [{ retry: { firstPauseMs: '1s' } }, 'retry.firstPauseMs is "1s": milliseconds, from 1'],
     [{ retry: { firstPauseMs: 500, longestPauseMs: 100 } }, 'retry.longestPauseMs is 100: milliseconds, from 500'],
     [{ retry: { pauseMs: 5 } }, 'retry.pauseMs is not an option'],
-    [{ longestPauseMs: 5 }, 'longestPauseMs is not an option: did you mean retry.longestPauseMs?'],
   ])('refuses %j, and says first what is wrong', async (options, message) => {
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');

@@ -1,6 +1,7 @@
-/** If nobody leads, or nobody ever could, the user is told: by the call that would wait in vain, or after a while. */
+/** If nobody leads, or nobody ever could, the user is told: by a warning at the call, or after a while. */
 import { describe, expect, test } from 'vitest';
 import { Node } from '../../src/node/node.js';
+import { recordWarnings } from '../support/warnings.js';
 import { Recorder, Sim } from './sim.js';
 
 describe('every copy of a service is set up as an observer', () => {
@@ -11,16 +12,18 @@ describe('every copy of a service is set up as an observer', () => {
     return { told, nodes: [await start('x'), await start('y'), await start('z')] };
   };
 
-  test('lead() says that it would run nothing, and who leads', async () => {
+  test('lead() warns that it runs nothing, names the voters, and waits until the node closes', async () => {
+    const warnings = recordWarnings();
     const sim = new Sim();
     const { nodes } = await observers(sim);
-    for (const node of nodes) {
-      await expect(node.lead(() => undefined)).rejects.toMatchObject({
-        code: 'NEVER_LEADS',
-        message: expect.stringMatching(/^node \w is an observer, and observers never lead.*voters \(a, b, c\)/),
-      });
-    }
-    await sim.run(Promise.all(nodes.map((node) => node.close())));
+    let settled = 0;
+    const leading = nodes.map((node) => node.lead(() => undefined).then(() => settled++));
+    await sim.clock.advance(5000);
+    expect(settled).toBe(0);
+    const message = expect.stringMatching(/^node \w is an observer, and observers never lead.*voters \(a, b, c\)/);
+    expect(await warnings()).toMatchObject(nodes.map(() => ({ code: 'NEVER_LEADS', message })));
+    await sim.run(Promise.all([...nodes.map((node) => node.close()), ...leading]));
+    expect(settled).toBe(3);
   });
 
   test('after 30 s each of them says, once, that nobody leads, whom it does not hear, and that it never leads itself', async () => {

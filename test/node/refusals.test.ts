@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { ClusterClient } from '../../src/client/cluster-client.js';
 import { HttpRpcDriver } from '../../src/drivers/http/http-rpc-driver.js';
+import { NatsLink } from '../../src/drivers/nats/nats-link.js';
 import { NatsRpcDriver } from '../../src/drivers/nats/nats-rpc-driver.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
 import { ChanHandler } from '../../src/node/events/handlers/chan-handler.js';
 import { Node } from '../../src/node/node.js';
 import { FileLog } from '../../src/storage/file-log.js';
-import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { World } from '../../src/testing/simulation/world.js';
 import { Sim } from './sim.js';
@@ -36,8 +36,6 @@ describe('Node.start', () => {
     [{ cluster: { name: 'x', Voters: ['a'] } }, 'cluster.Voters is not an option: did you mean cluster.voters?'],
     [{ id: 1 }, 'id is 1: an id is a text'],
     [{ rpc: NatsRpcDriver }, 'rpc is the class NatsRpcDriver: give an RpcDriver'],
-    [{ handler: { onStateChange: hook } }, 'handler.onStateChange is not a hook: did you mean stateChange?'],
-    [{ handler: { elected: hook } }, 'handler.elected is not a hook: there are stateChange'],
     [{ handler: { asyncError: 'log' } }, 'handler.asyncError is "log": give a function'],
     [{ log: new URL('file:///x') }, 'log is an object of the class URL: give the path'],
     [{ logger: console.log }, 'logger is the function '],
@@ -46,7 +44,7 @@ describe('Node.start', () => {
     [{ signal: 5000 }, 'signal is 5000: give an AbortSignal'],
     [{ clock: Date }, 'clock is the function Date: give a Clock'],
     [{ rng: Math.random }, 'rng is the function random: give an Rng'],
-    [{ priority: null }, 'priority is null'],
+    [{ priority: '1' }, 'priority is "1"'],
     [{ drainTimeout: 5 }, 'drainTimeout is not an option: did you mean drainTimeoutMs?'],
     [{ electionTimeoutMs: 5 }, 'electionTimeoutMs is not an option: did you mean timings.electionTimeoutMinMs?'],
     [{ colour: 'red' }, 'colour is not an option: the options are cluster, '],
@@ -70,12 +68,8 @@ describe('Node.start', () => {
 
 test.each<[string, readonly unknown[], string]>([
   ['lead', [], 'work is undefined: give lead() the function'],
-  ['lead', [hook, new AbortController().signal], 'lead() was given an object of the class AbortSignal'],
-  ['transfer', ['b'], 'transfer() was given "b": give it an object, { to, signal }'],
-  ['transfer', [{ id: 'b' }], 'id is not an option: the options are to, signal'],
+  ['transfer', [null], 'transfer() was given null: give it an object, { to, signal }'],
   ['stepDown', [{ signal: 5 }], 'signal is 5: give an AbortSignal'],
-  ['untilLeader', [500], 'untilLeader() was given 500'],
-  ['on', ['leader', hook], '"leader" is not an event: did you mean leaderChange?'],
   ['once', ['elected'], "the listener of 'elected' is undefined: give a function"],
 ])('node.%s(%o)', async (name, args, message) => {
   const { node } = await new Sim(['a']).start('a');
@@ -85,8 +79,8 @@ test.each<[string, readonly unknown[], string]>([
 const made = (maker: object, ...args: readonly unknown[]) => Reflect.construct(Object(maker), [...args]);
 test.each<[string, () => unknown, string]>([
   [
-    'a NATS driver',
-    () => made(NatsRpcDriver, { server: 'x' }),
+    'a NATS link',
+    () => made(NatsLink, { server: 'x' }),
     'server is no option of a NATS connection: did you mean servers',
   ],
   ['a NATS driver', () => made(NatsRpcDriver, { servers: 4222 }), 'the NATS server 4222 cannot be used'],
@@ -96,7 +90,6 @@ test.each<[string, () => unknown, string]>([
   ['metrics', () => made(NodeMetrics, {}), 'prom is not the module prom-client'],
   ['a handler', () => made(ChanHandler, { grantVote: true }), 'options.grantVote is true: give a function'],
   ['a log', () => made(FileLog, 5), 'the path of the log is 5'],
-  ['a network', () => made(MemoryNetwork, { delay: 5 }), 'delay is not an option: did you mean delayMs?'],
   ['a driver in memory', () => made(MockRpcDriver), 'network is undefined: give a MemoryNetwork'],
   ['a world', () => call(World, 'start', { voters: 'a,b' }), 'voters is "a,b", not a list'],
   ['a world', () => call(World, 'start', { service: { run: hook } }), 'service is an object: give a function'],

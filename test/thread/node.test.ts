@@ -1,8 +1,10 @@
 // A ThreadedNode is a node: what it promises is what Node promises, on this thread.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import type { ElectionNode } from '../../src/index.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
+import { recordWarnings } from '../support/warnings.js';
 import { blockThisThread, compiledThreads, drivers, LIMIT, leaderOf, Threads, Told, untilLeads } from './threads.js';
 
 describe('a node in a thread, alone in its cluster', () => {
@@ -175,11 +177,14 @@ describe('work under lead()', () => {
     expect(node.status().work).toBe('failed');
   });
 
-  test('is refused on an observer, as observers never lead', async () => {
+  test('warns on an observer, and resolves when the node closes', async () => {
+    const warnings = recordWarnings();
     const threads = await Threads.create();
     const node = await threads.start({ id: 'x', observer: true, cluster: { name: 'others', voters: ['a', 'b', 'c'] } });
-    await expect(node.lead(() => undefined)).rejects.toMatchObject({ code: 'NEVER_LEADS' });
+    const leading = node.lead(() => undefined);
+    expect(await warnings()).toContainEqual(expect.objectContaining({ code: 'NEVER_LEADS' }));
     await node.close();
+    await leading;
   });
 
   test('that throws once, with retry: the node leads again by itself, and the work runs', async () => {

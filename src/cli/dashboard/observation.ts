@@ -58,6 +58,7 @@ export class Observation {
     const status = this.#status;
     const missing = status?.missing ?? [];
     const nodes = status === undefined ? [] : shownOf(status);
+    const periods = this.#history.all;
     return {
       ...{ atMs, ageMs, sinceMs: this.#sinceMs },
       leader: status?.leader ?? null,
@@ -69,7 +70,8 @@ export class Observation {
       unnamedMissing: (status?.missingCount ?? 0) - missing.length,
       troubles: (status?.troubles ?? []).slice(0, MAX_TROUBLES).map(cut),
       obstacle: this.#obstacle ?? null,
-      periods: this.#history.all,
+      periods,
+      reigns: periods,
       changes: [...this.#changes],
     };
   }

@@ -24,7 +24,7 @@ export interface NodeReport {
   /** The rest of its lease at that moment; 0 on a node that does not lead, `Infinity` in interop mode. */
   readonly leaseLeftMs: number;
   /** The state of its work under `lead()`; `undefined` if the node's version does not tell. */
-  readonly work: WorkState | undefined;
+  readonly work?: WorkState | undefined;
   readonly heir: NodeId | undefined;
   readonly priority: number;
   readonly observer: boolean;
@@ -32,8 +32,8 @@ export interface NodeReport {
   /** The number of this process. Answers with the same id and different incarnations come from different processes. */
   readonly incarnation: number;
   /** The machine and the process that the node runs in; `undefined` if its version does not tell. */
-  readonly host: string | undefined;
-  readonly pid: number | undefined;
+  readonly host?: string | undefined;
+  readonly pid?: number | undefined;
   readonly uptimeMs: number;
   /** The node's timings and measurements; `undefined` if its version does not tell. */
   readonly timings: Timings | undefined;

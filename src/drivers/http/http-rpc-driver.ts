@@ -140,6 +140,11 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     else decodeMessage(kind, body);
   }
 
+  /** @deprecated Use {@link warmUp}. */
+  rehearse(message: Message): void {
+    this.warmUp(message);
+  }
+
   /**
    * Stops receiving at once. Then waits until peers have taken what was sent, and ends all connections and the driver's
    * own server. Takes about two seconds at most, if a peer is silent. Never rejects.

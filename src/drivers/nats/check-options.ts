@@ -1,6 +1,7 @@
 import { GraftError } from '../../protocol/errors.js';
 import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
 import { describe } from '../../protocol/names.js';
+import { type OnIgnored, throwIgnored } from '../../protocol/option-names.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsConnectOptions } from './connection/connection-like.js';
 import { checkAuthentication } from './own-connection/credentials.js';
 import type { NatsConnectSource } from './own-connection/dialler.js';
@@ -25,7 +26,7 @@ export function checkSource(source: NatsSource): NatsSource {
   }
   if (isNatsConnection(source)) return source;
   const options: NatsConnectOptions = source;
-  checkConnectNames(options);
+  withoutMistakenNames(options, throwIgnored);
   checkAuthentication(options);
   parseServers(options);
   return source;
@@ -43,13 +44,17 @@ const MISTAKEN: ReadonlyMap<string, keyof NatsConnectOptions> = new Map<string, 
   ...['creds', 'credentials', 'credsFile'].map((name) => [name, 'credentialsFile'] as const),
 ]);
 
-/** Refuses the names in {@link MISTAKEN}. All other options are passed to the client. */
-function checkConnectNames(options: NatsConnectOptions): void {
+/** Takes out the names in {@link MISTAKEN}, and passes each to `onIgnored`. All other options are for the client. */
+export function withoutMistakenNames(options: NatsConnectOptions, onIgnored: OnIgnored): NatsConnectOptions {
+  // Options without a mistake are not copied: every dial reads them again, and a getter may supply a new token.
+  let kept = options;
   for (const [name, value] of Object.entries(options)) {
     const meant = MISTAKEN.get(name);
     if (value === undefined || meant === undefined) continue;
-    throw new GraftError('INVALID_OPTION', `${name} is no option of a NATS connection: did you mean ${meant}?`);
+    onIgnored(new GraftError('INVALID_OPTION', `${name} is no option of a NATS connection: did you mean ${meant}?`));
+    kept = { ...kept, [name]: undefined };
   }
+  return kept;
 }
 
 /**

@@ -8,7 +8,7 @@ export type {
   NatsSubscribeOptions,
   NatsSubscriptionLike,
 } from './connection/connection-like.js';
-export { RECOMMENDED_CONNECT_OPTIONS } from './connection/recommended-options.js';
+export { OWN_CONNECTION_DEFAULTS, RECOMMENDED_CONNECT_OPTIONS } from './connection/recommended-options.js';
 export { NatsInquirer } from './nats-inquirer.js';
 export { NatsLink } from './nats-link.js';
 export { type NatsDriverOptions, NatsRpcDriver } from './nats-rpc-driver.js';

@@ -10,6 +10,7 @@ import { isNatsConnection, type NatsConnectionLike } from './connection/connecti
 import { ConnectionMonitor } from './connection/connection-monitor.js';
 import { OwnConnection } from './own-connection/own-connection.js';
 import { ClusterSubjects } from './subjects.js';
+import { tolerantSource } from './tolerant-options.js';
 
 interface Opened {
   readonly connection: NatsConnectionLike;
@@ -40,7 +41,7 @@ export class NatsInquirer implements Inquirer {
    * @throws GraftError `INVALID_OPTION`.
    */
   constructor(source: NatsSource, limits: { readonly openTimeoutMs?: number } = {}) {
-    this.#source = checkSource(source);
+    this.#source = checkSource(tolerantSource(source));
     this.#openTimeoutMs = checkLimit('openTimeoutMs', limits.openTimeoutMs ?? 5_000);
   }
 

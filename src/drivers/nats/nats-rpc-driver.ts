@@ -11,6 +11,7 @@ import { checkLimit, type NatsSource } from './check-options.js';
 import { Attempt } from './connection/attempt.js';
 import { NatsLink } from './nats-link.js';
 import { NatsSession } from './session.js';
+import { tolerantSource } from './tolerant-options.js';
 
 /**
  * The options of the driver itself. It has its own time limits, since the clients wait for a silent server far longer
@@ -60,7 +61,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
     checkNames(options, GROUP);
     const { initTimeoutMs = 5_000, closeTimeoutMs = 1_000, allowStepDown = false } = options;
     this.#isShared = source instanceof NatsLink;
-    this.#link = source instanceof NatsLink ? source : new NatsLink(source);
+    this.#link = source instanceof NatsLink ? source : new NatsLink(tolerantSource(source));
     this.#initTimeoutMs = checkLimit('initTimeoutMs', initTimeoutMs);
     this.#closeTimeoutMs = checkLimit('closeTimeoutMs', closeTimeoutMs);
     if (typeof allowStepDown !== 'boolean') {
@@ -108,6 +109,11 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
 
   warmUp(message: Message): void {
     decodeMessage(message.kind, encodeMessage(message));
+  }
+
+  /** @deprecated Use {@link warmUp}. */
+  rehearse(message: Message): void {
+    this.warmUp(message);
   }
 
   /** {@inheritDoc RpcDriver.shared} */

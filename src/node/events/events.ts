@@ -2,7 +2,7 @@ import { EventEmitter } from 'eventemitter3';
 import { GraftError } from '../../protocol/errors.js';
 import type { Term } from '../../protocol/messages.js';
 import { describe, type NodeId } from '../../protocol/names.js';
-import { nearestName, type OptionNames } from '../../protocol/option-names.js';
+import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../../protocol/option-names.js';
 import type { StateChange } from './handlers/handler.js';
 
 /** The events of a node: each name, and the value that listeners receive. */
@@ -38,14 +38,21 @@ export class GuardedEvents<Events = NodeEvents> {
   readonly #emitter = new EventEmitter<string>();
   readonly #guard: (what: string, call: () => unknown) => void;
   readonly #names: OptionNames<Events>;
+  readonly #onIgnored: OnIgnored;
   /** Undefined until the first listener: a process may have thousands of nodes, and most listen to few. */
   #guarded: WeakMap<object, Map<string, (event: unknown) => void>> | undefined;
 
   /**
    * @param guard calls a listener, and handles what it throws.
    * @param names the names of all events.
+   * @param onIgnored handles a listener for any other name.
    */
-  constructor(guard: (what: string, call: () => unknown) => void, names: OptionNames<Events>) {
+  constructor(
+    guard: (what: string, call: () => unknown) => void,
+    names: OptionNames<Events>,
+    onIgnored: OnIgnored = throwIgnored,
+  ) {
+    this.#onIgnored = onIgnored;
     this.#guard = guard;
     this.#names = names;
   }
@@ -79,7 +86,7 @@ export class GuardedEvents<Events = NodeEvents> {
       const names = Object.keys(this.#names);
       const meant = nearestName(name, names);
       const advice = meant === undefined ? `there are ${names.join(', ')}` : `did you mean ${meant}?`;
-      throw new GraftError('INVALID_OPTION', `${describe(name)} is not an event: ${advice}`);
+      this.#onIgnored(new GraftError('INVALID_OPTION', `${describe(name)} is not an event: ${advice}`));
     }
     if (typeof listener !== 'function') {
       throw new GraftError('INVALID_OPTION', `the listener of '${name}' is ${describe(listener)}: give a function`);

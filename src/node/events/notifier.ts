@@ -1,5 +1,7 @@
+import { warn, warnIgnoredOnce } from '../../drivers/warnings.js';
 import type { GraftError, GraftErrorCode } from '../../protocol/errors.js';
 import type { Term } from '../../protocol/messages.js';
+import type { OnIgnored } from '../../protocol/option-names.js';
 import type { State } from '../../protocol/roles.js';
 import type { Clock } from '../loop/clock.js';
 import { ErrorReports } from './error-reports.js';
@@ -23,6 +25,8 @@ export interface EventSinks {
 export class Notifier {
   readonly hooks: UserHooks;
   readonly events: GuardedEvents;
+  /** Warns about arguments of the node's methods that have no effect. */
+  readonly warnIgnored: OnIgnored = warnIgnoredOnce();
   readonly #reports: ErrorReports;
   readonly #eventSinks: EventSinks;
   #told: State = 'FOLLOWER';
@@ -31,7 +35,7 @@ export class Notifier {
     this.#eventSinks = eventSinks;
     this.#reports = new ErrorReports(clock, (error) => this.#deliver(error));
     this.hooks = new UserHooks(handler, { report: (error, source) => this.#reports.report(error, source), warn });
-    this.events = new GuardedEvents((what, call) => this.hooks.guard(what, call), NODE_EVENTS);
+    this.events = new GuardedEvents((what, call) => this.hooks.guard(what, call), NODE_EVENTS, this.warnIgnored);
   }
 
   /** The number of errors of each code. */
@@ -88,8 +92,4 @@ export class Notifier {
     const { logger } = this.#eventSinks;
     if (logger !== undefined) this.hooks.guard('logger', () => write(logger));
   }
-}
-
-function warn(error: GraftError): void {
-  process.emitWarning(error.message, { type: 'GraftWarning', code: error.code });
 }

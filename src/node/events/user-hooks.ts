@@ -25,7 +25,7 @@ export class UserHooks {
   }
 
   stateChange(change: StateChange): void {
-    this.guard('handler.stateChange', () => this.#handler.stateChange?.(change));
+    if (this.#handler.stateChange) this.guard('handler.stateChange', () => this.#handler.stateChange?.(change));
   }
 
   /** @returns whether the user has taken notice of the error. */
@@ -35,7 +35,7 @@ export class UserHooks {
       this.#ports.warn(new GraftError('HANDLER_FAILED', text, { cause: error }));
     };
     try {
-      if (this.#handler.asyncError === undefined) return false;
+      if (!this.#handler.asyncError) return false;
       const answer = this.#handler.asyncError(error);
       watch(answer, onFailure);
       return answer !== false;
@@ -51,7 +51,7 @@ export class UserHooks {
    */
   position(): Uint8Array | undefined | 'unknown' {
     try {
-      const position: unknown = this.#handler.currentState?.();
+      const position: unknown = this.#handler.currentState ? this.#handler.currentState() : undefined;
       if (position === undefined) return undefined;
       if (!(position instanceof Uint8Array)) throw new TypeError(`it returned ${refused(position)}, not a Uint8Array`);
       if (position.length > LONGEST_POSITION) {
@@ -76,7 +76,7 @@ export class UserHooks {
   /** Asks the application whether a candidate with this position may have the vote. */
   grants(position: Uint8Array): boolean {
     try {
-      if (this.#handler.grantVote === undefined) return true;
+      if (!this.#handler.grantVote) return true;
       const answer: unknown = this.#handler.grantVote(position);
       if (typeof answer !== 'boolean') throw new TypeError(`it answered ${refused(answer)}, not true or false`);
       return answer;

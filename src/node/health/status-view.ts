@@ -92,7 +92,7 @@ export class StatusView {
       timings,
       measured,
       tuning: judgeTimings(measured, timings),
-      errors,
+      errors: withDeprecatedCodes(errors),
     };
   }
 
@@ -100,4 +100,13 @@ export class StatusView {
     const { lease } = this.#elector;
     return lease === undefined ? 0 : leaseLeftMs(lease, at);
   }
+}
+
+/**
+ * Makes the count of `LOG_WRITE_HANGS` readable under its deprecated name too. The alias is not enumerable, so metrics,
+ * JSON and sums count each error once.
+ */
+function withDeprecatedCodes(errors: NodeStatus['errors']): NodeStatus['errors'] {
+  const value = errors.LOG_WRITE_HANGS;
+  return value === undefined ? errors : Object.defineProperty({ ...errors }, 'INPUT_OVERFLOW', { value });
 }

@@ -1,9 +1,13 @@
 import { GraftError } from '../../protocol/errors.js';
 import { describe } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
+import {
+  checkNames,
+  type OnIgnored,
+  type OptionGroup,
+  type OptionNames,
+  throwIgnored,
+} from '../../protocol/option-names.js';
 import type { TransferOptions, Waiting } from '../election-node.js';
-
-const WAITING_GROUP: OptionGroup = { prefix: '', names: { signal: true } satisfies OptionNames<Waiting> };
 
 /** The options of a call that waits, if it takes more than those of {@link Waiting}. */
 export interface WaitingGroups {
@@ -11,25 +15,38 @@ export interface WaitingGroups {
   readonly elsewhere?: readonly OptionGroup[];
 }
 
+export const WAITING_GROUPS: WaitingGroups = {
+  group: { prefix: '', names: { signal: true } satisfies OptionNames<Waiting> },
+};
+
 export const TRANSFER_GROUPS: WaitingGroups = {
   group: { prefix: '', names: { to: true, signal: true } satisfies OptionNames<TransferOptions> },
 };
 
 /**
  * Checks the options of the method that is called `call`.
+ * @param onIgnored handles unknown options, and a value in place of the options, such as the name of the signal in
+ *   `process.on('SIGUSR2', node.stepDown.bind(node))`.
+ * @returns the `signal` option.
  * @throws GraftError `INVALID_OPTION`
  */
 export function checkWaiting(
   call: string,
   options: Waiting,
-  { group, elsewhere }: WaitingGroups = { group: WAITING_GROUP },
-): void {
-  if (typeof options !== 'object' || options === null || isSignal(options)) {
+  { group, elsewhere }: WaitingGroups = WAITING_GROUPS,
+  onIgnored: OnIgnored = throwIgnored,
+): AbortSignal | undefined {
+  if (typeof options !== 'object' || options === null || Array.isArray(options) || isSignal(options)) {
     const names = Object.keys(group.names).join(', ');
-    throw new GraftError('INVALID_OPTION', `${call}() was given ${describe(options)}: give it an object, { ${names} }`);
+    const text = `${call}() was given ${describe(options)}: give it an object, { ${names} }`;
+    (options === null ? throwIgnored : onIgnored)(new GraftError('INVALID_OPTION', text));
+    return undefined;
   }
-  checkNames(options, group, elsewhere);
-  checkSignal(options.signal);
+  checkNames(options, group, elsewhere, onIgnored);
+  if (options.signal === null) onIgnored(new GraftError('INVALID_OPTION', 'signal is null: leave it out'));
+  const signal = options.signal ?? undefined;
+  checkSignal(signal);
+  return signal;
 }
 
 /** @throws GraftError `INVALID_OPTION` unless `signal` is undefined or an AbortSignal. */

@@ -2,7 +2,13 @@ import type { Settings } from '../../election/options.js';
 import { GraftError } from '../../protocol/errors.js';
 import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
 import { describe } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
+import {
+  checkNames,
+  type OnIgnored,
+  type OptionGroup,
+  type OptionNames,
+  throwIgnored,
+} from '../../protocol/option-names.js';
 import type { Waiting } from '../election-node.js';
 import { checkWaiting } from '../waiting/check-waiting.js';
 import { BackOff } from './back-off.js';
@@ -47,24 +53,30 @@ const RETRY_GROUP: OptionGroup = {
 const DEFAULT_FIRST_MS = 1000;
 const DEFAULT_LONGEST_MS = 60_000;
 
-/** @throws GraftError `NEVER_LEADS` on an observer (rule 12, observers). */
-export function assertMayLead({ id, observer, membership }: Settings): void {
+/**
+ * Warns with `NEVER_LEADS` on an observer (rule 12, observers). Its `lead()` waits like any other, since voters and
+ * observers often run the same program.
+ */
+export function warnIfObserver({ id, observer, membership }: Settings, warn: OnIgnored): void {
   if (!observer) return;
   const voters = membership.voters === undefined ? '' : ` (${membership.voters.join(', ')})`;
-  throw new GraftError(
-    'NEVER_LEADS',
-    `node ${id} is an observer, and observers never lead, so lead() would run nothing: call it on the voters${voters}, ` +
-      'or make this node one of them: leave observer out, and add its id to cluster.voters on every node',
-  );
+  const text =
+    `node ${id} is an observer, and observers never lead, so lead() runs nothing: call it on the voters${voters}, ` +
+    'or make this node one of them: leave observer out, and add its id to cluster.voters on every node';
+  warn(new GraftError('NEVER_LEADS', text));
 }
 
 /** @throws GraftError `INVALID_OPTION` */
-export function parseLead(work: (leadership: never) => unknown, options: LeadOptions): LeadSettings {
+export function parseLead(
+  work: (leadership: never) => unknown,
+  options: LeadOptions,
+  onIgnored: OnIgnored = throwIgnored,
+): LeadSettings {
   if (typeof work !== 'function') {
     throw new GraftError('INVALID_OPTION', `work is ${describe(work)}: give lead() the function that is to run`);
   }
-  checkWaiting('lead', options, { group: LEAD_GROUP, elsewhere: [RETRY_GROUP] });
-  return { signal: options.signal, pauses: parseRetry(options.retry) };
+  const signal = checkWaiting('lead', options, { group: LEAD_GROUP, elsewhere: [RETRY_GROUP] }, onIgnored);
+  return { signal, pauses: parseRetry(options.retry) };
 }
 
 function parseRetry(retry: LeadOptions['retry']): BackOff | undefined {

@@ -83,7 +83,7 @@ export interface Proposal {
 }
 
 /** Says that a proposal was not appended, since too much waits already (rule 29, bounds), or since it is too long. */
-export interface Refusal extends RequestId {
+export interface ProposalRefusal extends RequestId {
   readonly kind: 'refusal';
   /** The most bytes that the leader can send as a command, if this one has more. */
   readonly longestCommand: number | undefined;
@@ -152,7 +152,7 @@ export interface SnapshotProgress {
 export type ReplicaMessage =
   | LogMessage
   | Proposal
-  | Refusal
+  | ProposalRefusal
   | ReadRequest
   | ReadAnswer
   | ReadRound

@@ -22,7 +22,7 @@ export interface FrameFacts {
   /** The encoded message, or any bytes that a test has injected. */
   readonly bytes: Uint8Array;
   /** The message in the bytes, if the sender has told it: a `MockRpcDriver` does. So a tap need not decode them. */
-  readonly message: Message | undefined;
+  readonly message?: Message | undefined;
 }
 
 /** The numbers of frames on a network. A broadcast counts once for each id. A repeated frame is delivered twice. */

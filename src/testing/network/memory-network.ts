@@ -1,3 +1,4 @@
+import { warnIgnored } from '../../drivers/warnings.js';
 import { encodeFrame } from '../../drivers/wire/codec.js';
 import { type Clock, systemClock } from '../../node/loop/clock.js';
 import type { Message } from '../../protocol/messages.js';
@@ -104,9 +105,9 @@ export class MemoryNetwork {
   #delivered = 0;
   #dropped = 0;
 
-  /** @throws GraftError `INVALID_OPTION` when an option does not exist or is out of range. */
+  /** @throws GraftError `INVALID_OPTION` when an option is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
-    checkNames(options, GROUP);
+    checkNames(options, GROUP, [], warnIgnored);
     const { clock = systemClock, rng = seededRng(1), maxInFlight = DEFAULT_MAX_IN_FLIGHT, ...conditions } = options;
     this.#clock = clock;
     this.#rng = rng;

@@ -16,11 +16,16 @@ export interface MockRpcDriverOptions {
    * and messages never wait.
    */
   readonly clock?: NodeClock;
+  /**
+   * Called with each message and its bytes, before they are sent.
+   * @deprecated Use `MemoryNetwork.tap`: each `FrameEvent` has its `message`.
+   */
+  readonly onEncoded?: (bytes: Uint8Array, message: Message) => void;
 }
 
 const GROUP: OptionGroup = {
   prefix: '',
-  names: { clock: true } satisfies OptionNames<MockRpcDriverOptions>,
+  names: { clock: true, onEncoded: true } satisfies OptionNames<MockRpcDriverOptions>,
 };
 
 /**
@@ -33,6 +38,7 @@ const GROUP: OptionGroup = {
 export class MockRpcDriver implements RpcDriver, ChannelDriver {
   readonly #network: MemoryNetwork;
   readonly #clock: NodeClock | undefined;
+  readonly #onEncoded: MockRpcDriverOptions['onEncoded'];
   #state: 'new' | 'open' | 'closed' = 'new';
   #endpoint: Endpoint | undefined;
   readonly #channels = new Set<Channel>();
@@ -45,6 +51,7 @@ export class MockRpcDriver implements RpcDriver, ChannelDriver {
     checkNames(options, GROUP);
     this.#network = network;
     this.#clock = options.clock;
+    this.#onEncoded = options.onEncoded;
   }
 
   /**
@@ -63,11 +70,11 @@ export class MockRpcDriver implements RpcDriver, ChannelDriver {
   }
 
   broadcast(message: Message): void {
-    this.#endpoint?.broadcast(encodeFrame(message), message);
+    this.#endpoint?.broadcast(this.#encode(message), message);
   }
 
   send(to: NodeId, message: Message): void {
-    this.#endpoint?.send(to, encodeFrame(message), message);
+    this.#endpoint?.send(to, this.#encode(message), message);
   }
 
   /** {@inheritDoc ChannelDriver.openChannel} */
@@ -89,6 +96,12 @@ export class MockRpcDriver implements RpcDriver, ChannelDriver {
     this.#state = 'closed';
     this.#endpoint?.detach();
     await Promise.all([...this.#channels].map((channel) => channel.close()));
+  }
+
+  #encode(message: Message): Uint8Array {
+    const bytes = encodeFrame(message);
+    this.#onEncoded?.(bytes, message);
+    return bytes;
   }
 
   #admit(context: DriverContext, bytes: Uint8Array): void {

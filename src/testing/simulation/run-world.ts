@@ -4,6 +4,7 @@ import { plannedService } from './machine/planned-service.js';
 import type { ServiceFactory } from './machine/service.js';
 import { drawPlan } from './plan/draw-plan.js';
 import type { Plan } from './plan/plan.js';
+import { expectsSurplusVoters } from './plan/plan.js';
 import { judge, type RunReport } from './watch/verdict.js';
 import { World } from './world.js';
 
@@ -58,7 +59,7 @@ export async function runWorld(seed: number, options: RunOptions = {}): Promise<
 
 /** @param isCut tells whether the run should end now. */
 async function playThrough(world: World, isCut: () => boolean): Promise<void> {
-  const { schedule, quietAtMs, timings, harm } = world.plan;
+  const { schedule, quietAtMs, timings } = world.plan;
   const until = async (atMs: number, condition = (): boolean => false): Promise<boolean> => {
     await world.until(
       () => isCut() || condition() || world.nowMs >= atMs - ROUNDING_MS,
@@ -79,7 +80,7 @@ async function playThrough(world: World, isCut: () => boolean): Promise<void> {
   const untilAgreed = (): Promise<boolean> =>
     until(world.nowMs + PATIENCE * healingMs(world.plan), () => world.agreedLeader !== undefined);
   if (!(await untilAgreed())) return;
-  const watchedTimeouts = harm === 'surplusVoters' ? SURPLUS_TIMEOUTS : STABLE_TIMEOUTS;
+  const watchedTimeouts = expectsSurplusVoters(world.plan) ? SURPLUS_TIMEOUTS : STABLE_TIMEOUTS;
   if (!(await until(world.nowMs + watchedTimeouts * electionTimeoutMaxMs))) return;
   // A call from before the healing may be handing leadership over at this very instant. It gets the time to end.
   if (!(await untilAgreed())) return;

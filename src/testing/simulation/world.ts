@@ -1,4 +1,5 @@
 import { AssertionError } from 'node:assert';
+import { warnIgnored } from '../../drivers/warnings.js';
 import { decodeFrame } from '../../drivers/wire/codec.js';
 import type { Node } from '../../node/node.js';
 import { GraftError } from '../../protocol/errors.js';
@@ -80,7 +81,7 @@ export class World implements WorldView {
 
   /** Makes a world in which no process has started yet. */
   constructor(options: WorldOptions = {}) {
-    checkNames(options, GROUP);
+    checkNames(options, GROUP, [], warnIgnored);
     const { plan = calmPlan(options), service = () => ({}), invariants = [], hearers = [] } = options;
     if (typeof service !== 'function') {
       throw new GraftError(

@@ -72,7 +72,7 @@ export class MainThreadSide {
       this.#starting = { resolve, reject };
     });
     const { handler, mainThreadTimeoutMs, positionMaxAgeMs } = settings;
-    const hooks = { currentState: handler.currentState !== undefined, grantVote: handler.grantVote !== undefined };
+    const hooks = { currentState: Boolean(handler.currentState), grantVote: Boolean(handler.grantVote) };
     const position = new PublishedPosition(this.notifier.hooks, (last) =>
       this.#link.post({ kind: 'position', position: last }),
     );

@@ -6,9 +6,9 @@ import type { Listener, NodeEvents } from '../../node/events/events.js';
 import type { NodeStatus } from '../../node/health/status.js';
 import { StatusView } from '../../node/health/status-view.js';
 import { ownLocation } from '../../node/identity.js';
-import { checkWaiting, TRANSFER_GROUPS } from '../../node/waiting/check-waiting.js';
+import { checkWaiting, TRANSFER_GROUPS, WAITING_GROUPS } from '../../node/waiting/check-waiting.js';
 import { untilLeaderHeard } from '../../node/waiting/until-leader-heard.js';
-import { assertMayLead, type LeadOptions, parseLead } from '../../node/work/lead-options.js';
+import { type LeadOptions, parseLead, warnIfObserver } from '../../node/work/lead-options.js';
 import type { Work } from '../../node/work/leader-task.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { Instant } from '../../protocol/instants.js';
@@ -147,10 +147,10 @@ export class ThreadedNode implements ElectionNode {
   }
 
   async lead(work: Work, options: LeadOptions = {}): Promise<void> {
-    assertMayLead(this.#facts.settings);
-    const settings = parseLead(work, options);
+    const settings = parseLead(work, options, this.#mainThreadSide.notifier.warnIgnored);
     settings.signal?.throwIfAborted();
     this.#assertOpen('lead');
+    warnIfObserver(this.#facts.settings, this.#mainThreadSide.notifier.warnIgnored);
     try {
       await this.#mainThreadSide.leaderTasks.run(work, this.#mainThreadSide.workTerm, settings);
     } finally {
@@ -159,8 +159,8 @@ export class ThreadedNode implements ElectionNode {
   }
 
   async transfer(options: TransferOptions = {}): Promise<NodeId> {
-    checkWaiting('transfer', options, TRANSFER_GROUPS);
-    const { to, signal } = options;
+    const signal = checkWaiting('transfer', options, TRANSFER_GROUPS, this.#mainThreadSide.notifier.warnIgnored);
+    const { to } = options;
     signal?.throwIfAborted();
     this.#assertOpen('transfer');
     const heir = to === undefined ? undefined : parseNodeId(to, 'to');
@@ -171,15 +171,13 @@ export class ThreadedNode implements ElectionNode {
   }
 
   async stepDown(options: Waiting = {}): Promise<void> {
-    checkWaiting('stepDown', options);
-    const { signal } = options;
+    const signal = checkWaiting('stepDown', options, WAITING_GROUPS, this.#mainThreadSide.notifier.warnIgnored);
     signal?.throwIfAborted();
     if (this.isLeader()) await untilAborted(this.#mainThreadSide.stepDown(), signal);
   }
 
   async untilLeader(options: Waiting = {}): Promise<NodeId> {
-    checkWaiting('untilLeader', options);
-    const { signal } = options;
+    const signal = checkWaiting('untilLeader', options, WAITING_GROUPS, this.#mainThreadSide.notifier.warnIgnored);
     signal?.throwIfAborted();
     this.#assertOpen('untilLeader');
     return this.leader ?? (await untilLeaderHeard(this.#mainThreadSide.notifier.events, { id: this.id, signal }));

@@ -1,4 +1,4 @@
-import type { DriverContext, RpcDriver } from '../../drivers/rpc-driver.js';
+import { type DriverContext, type RpcDriver, warmUpDriver } from '../../drivers/rpc-driver.js';
 import type { Message } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
 
@@ -39,7 +39,7 @@ export class GrantVoteDriver implements RpcDriver {
   }
 
   warmUp(message: Message): void {
-    this.#driver.warmUp?.(message);
+    warmUpDriver(this.#driver, message);
   }
 
   close(): Promise<void> {

@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
+import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { heartbeat } from '../nats/recorder.js';
 import { Authority, type Identity } from './certificates.js';
@@ -99,6 +100,15 @@ describe('certificates in files', () => {
       const socket = connect({ port, host: '127.0.0.1', cert, key, ca, checkServerIdentity: () => undefined });
       socket.on('error', () => resolve(false)).on('secureConnect', () => resolve(socket.end().authorized));
     });
+
+  test('are read once with an `undici` option that has only a Pool', async () => {
+    await using cluster = await HttpCluster.of(['a', 'b'], 'https');
+    const a = await cluster.join('a', { tls: await put('only-pool', await former.issue(['a'])), undici: { Pool } });
+    const b = await cluster.join('b', { tls: await former.issue(['b']) });
+    a.driver.broadcast(heartbeat(1));
+    await vi.waitUntil(() => b.node.received.length === 1, LIMIT);
+    expect(b.node.received).toEqual([heartbeat(1)]);
+  });
 
   test('that are replaced count from the next connection on, in both directions', async () => {
     await using cluster = await HttpCluster.of(['a', 'b'], 'https');

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { NatsRpcDriver } from '../../../src/drivers/nats/index.js';
+import { NatsLink } from '../../../src/drivers/nats/nats-link.js';
 import { parseServers } from '../../../src/drivers/nats/own-connection/server-address.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { CLIENT_PACKAGES, openWith } from './own-connections.js';
@@ -89,9 +89,9 @@ describe('parseServers', () => {
     [{ servers: 'nats://me:100%@n1' }, 'written %25'],
     [{ servers: 'n1', port: 4 }, 'write host:port there'],
     [{ servers: 'tls://n1', tls: null }, 'forbids TLS'],
-  ])('refuses %o before it connects', (options, complaint) => {
-    expect(() => new NatsRpcDriver(options)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
-    expect(() => new NatsRpcDriver(options)).toThrow(complaint);
+  ])('a link refuses %o before it connects', (options, complaint) => {
+    expect(() => new NatsLink(options)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
+    expect(() => new NatsLink(options)).toThrow(complaint);
   });
 
   it('shows no password of an address that it refuses', () => {

@@ -1,6 +1,8 @@
 import { access, constants } from 'node:fs/promises';
 import { checkSource } from '../../../drivers/nats/check-options.js';
 import type { NatsConnectOptions } from '../../../drivers/nats/connection/connection-like.js';
+import { tolerantOptions } from '../../../drivers/nats/tolerant-options.js';
+import { warnIgnoredOnce } from '../../../drivers/warnings.js';
 import { UsageError } from '../../failure.js';
 import type { Flags, FlagValues } from '../flags.js';
 import type { TLS_FLAGS } from '../tls-flags.js';
@@ -42,9 +44,10 @@ export async function natsSource(
   const named = given.text('context');
   const mayUseSelected = given.text('server') === undefined;
   const file = named !== undefined || mayUseSelected ? await findNatsContext(named, env) : undefined;
+  const warn = warnIgnoredOnce();
   const read = async (): Promise<NatsConnectOptions> => {
     const context = file === undefined ? {} : await readNatsContext(file, env);
-    return { ...optionsFrom(given, context), name };
+    return tolerantOptions({ ...optionsFrom(given, context), name }, warn);
   };
   const options = await read();
   checkSource(options);

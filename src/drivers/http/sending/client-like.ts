@@ -44,6 +44,7 @@ export interface HttpPoolOptions {
 export type HttpConnector = (...args: never[]) => unknown;
 
 export interface UndiciLike {
-  readonly buildConnector: (options: object) => HttpConnector;
+  /** Without it, connections keep the TLS certificate that the driver started with. */
+  readonly buildConnector?: (options: object) => HttpConnector;
   readonly Pool: new (origin: string, options: HttpPoolOptions) => HttpPoolLike;
 }

@@ -149,8 +149,10 @@ function connectTo(id: NodeId, { settings, undici, credentials }: HttpSessionSta
   const { tls, connectTimeoutMs: timeout } = settings;
   if (tls === undefined) return { timeout };
   const toPeer = { timeout, ...toPeerNamed(certificateNameOf(id, tls)) };
-  return (...args: never[]) =>
-    undici.buildConnector({ ...toPeer, secureContext: credentials.current.tls?.context })(...args);
+  const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
+  const { buildConnector } = undici;
+  if (buildConnector !== undefined) return (...args: never[]) => buildConnector(current())(...args);
+  return current();
 }
 
 function poolOptions(connect: object, connections: number) {

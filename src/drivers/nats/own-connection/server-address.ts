@@ -73,6 +73,10 @@ function readLogin(userInfo: string | undefined, text: string): Login | undefine
 }
 
 function refuse(text: unknown, advice: string): GraftError {
-  const shown = typeof text === 'string' ? text.replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/i, '$1…@') : text;
-  return new GraftError('INVALID_OPTION', `the NATS server ${describe(shown)} cannot be used: ${advice}`);
+  return new GraftError('INVALID_OPTION', `the NATS server ${describeAddress(text)} cannot be used: ${advice}`);
+}
+
+/** Describes an address for a message, without its login. */
+export function describeAddress(text: unknown): string {
+  return describe(typeof text === 'string' ? text.replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/i, '$1…@') : text);
 }

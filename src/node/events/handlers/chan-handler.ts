@@ -50,8 +50,8 @@ export class ChanHandler implements Handler {
     }
     this.#capacity = capacity;
     // The hooks are bound because that object may use `this`.
-    if (options.currentState !== undefined) this.currentState = options.currentState.bind(options);
-    if (options.grantVote !== undefined) this.grantVote = options.grantVote.bind(options);
+    if (options.currentState) this.currentState = options.currentState.bind(options);
+    if (options.grantVote) this.grantVote = options.grantVote.bind(options);
   }
 
   /** Called by the node. */

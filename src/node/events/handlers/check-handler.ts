@@ -1,3 +1,4 @@
+import { warnIgnored } from '../../../drivers/warnings.js';
 import { GraftError } from '../../../protocol/errors.js';
 import { describe } from '../../../protocol/names.js';
 import { nearestName, type OptionNames } from '../../../protocol/option-names.js';
@@ -6,9 +7,9 @@ import type { Handler } from './handler.js';
 const HOOKS: OptionNames<Handler> = { stateChange: true, asyncError: true, currentState: true, grantVote: true };
 
 /**
- * Refuses a hook whose name is misspelled: it would never be called, and nobody would notice. Only plain objects are
+ * Warns about a hook whose name is misspelled: it would never be called, and nobody would notice. Only plain objects are
  * checked for that, since a class may have other methods.
- * @throws GraftError `INVALID_OPTION` when `handler` is no object, or has a wrong hook.
+ * @throws GraftError `INVALID_OPTION` when `handler` is no object, or has a hook that is no function.
  */
 export function checkHandler(handler: Handler): void {
   if (typeof handler !== 'object' || handler === null) {
@@ -23,18 +24,18 @@ export function checkHandler(handler: Handler): void {
       meant === undefined
         ? `there are ${Object.keys(HOOKS).join(', ')}; events are heard with node.on(), and methods of your own go into a class`
         : `did you mean ${meant}?`;
-    throw new GraftError('INVALID_OPTION', `handler.${name} is not a hook: ${advice}`);
+    warnIgnored(new GraftError('INVALID_OPTION', `handler.${name} is not a hook: ${advice}`));
   }
 }
 
 /**
- * Checks that the hooks of `owner` are functions. Messages call it `what`.
+ * Checks that the hooks of `owner` are functions, or absent: `undefined`, `null` or `false`. Messages call it `what`.
  * @throws GraftError `INVALID_OPTION`
  */
 export function checkHooks(owner: Handler, what: string): void {
   for (const name of Object.keys(HOOKS)) {
     const hook: unknown = Reflect.get(owner, name);
-    if (hook === undefined || typeof hook === 'function') continue;
+    if (hook === undefined || hook === null || hook === false || typeof hook === 'function') continue;
     throw new GraftError('INVALID_OPTION', `${what}.${name} is ${describe(hook)}: give a function`);
   }
 }

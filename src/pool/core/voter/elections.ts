@@ -9,7 +9,7 @@ import { KnownGroup, type ShardChoice, type SharingMember } from './known-group.
 import type { KnownSession, Sessions } from './sessions.js';
 
 /** The limits that keep a voter from causing more work than everybody can do. */
-export interface Patience {
+export interface InvitationLimits {
   /** The time after which a new member gets elections of others (rule P12, fair share). */
   readonly settleMs: number;
   /** The most free elections for which members may be invited at a time (rule P11, limits). */
@@ -36,7 +36,11 @@ export class Elections {
    */
   #learnsUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(sessions: Sessions, { promiseMs, maxElections }: VoterSettings, { settleMs, mostInvited }: Patience) {
+  constructor(
+    sessions: Sessions,
+    { promiseMs, maxElections }: VoterSettings,
+    { settleMs, mostInvited }: InvitationLimits,
+  ) {
     this.#sessions = sessions;
     this.#rhythm = rhythmOf(promiseMs);
     this.#free = new FreeElections(this.#rhythm, mostInvited);

@@ -5,11 +5,11 @@ import type { Rng } from '../../../protocol/random.js';
 import type { ElectionFacts } from '../../core/inputs.js';
 import type {
   Proposal,
+  ProposalRefusal,
   ReadAnswer,
   ReadRequest,
   ReadRound,
   ReadRoundAnswer,
-  Refusal,
   ReplicaMessage,
 } from '../../core/messages.js';
 import type { LogIndex } from '../../log/log-storage.js';
@@ -47,7 +47,7 @@ export interface RequestRouterPorts extends ProposalAppenderPorts {
 }
 
 /** A message about a request, from another node. */
-export type RequestMessage = Proposal | Refusal | ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer;
+export type RequestMessage = Proposal | ProposalRefusal | ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer;
 
 /**
  * Brings proposals and reads to the leader. They are answered at once if that is this node. While it leads, it also answers

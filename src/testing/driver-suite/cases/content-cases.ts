@@ -1,4 +1,5 @@
 import assert from 'node:assert';
+import { warmUpDriver } from '../../../drivers/rpc-driver.js';
 import type { MessageKind } from '../../../protocol/messages.js';
 import { isSame } from '../same-message.js';
 import { heartbeat, SAMPLES, voteRequest, voteResponse } from '../samples.js';
@@ -33,7 +34,7 @@ export const CONTENT_CASES: readonly DriverCase[] = [
     async run(bench) {
       const [from, to] = [await bench.newcomer({ id: 'sender' }), await bench.join({ id: 'receiver' })];
       const warmUp = (): void => {
-        for (const kind of KINDS) for (const message of SAMPLES[kind]) from.driver.warmUp?.(message);
+        for (const kind of KINDS) for (const message of SAMPLES[kind]) warmUpDriver(from.driver, message);
       };
       warmUp();
       await bench.within(from.driver.init(from.context), 'init of sender');

@@ -6,7 +6,12 @@ import { PlanRandom } from './plan-random.js';
 
 /** The weight of each number of voters. */
 const SIZES = { 1: 2, 2: 6, 3: 58, 4: 8, 5: 18, 6: 4, 7: 4 };
-const HARMS: Readonly<Record<Harm, number>> = { none: 94, fastClocks: 2, lostDisks: 2, surplusVoters: 2 };
+const HARMS: Readonly<Record<Exclude<Harm, 'crowd'>, number>> = {
+  none: 94,
+  fastClocks: 2,
+  lostDisks: 2,
+  surplusVoters: 2,
+};
 
 const TIMINGS: readonly (readonly [weight: number, timings: Partial<Timings>])[] = [
   [20, {}],

@@ -71,7 +71,14 @@ export interface DiskPlan {
  * - `surplusVoters`: there are more voters than the cluster's size (rule 3, cluster). Nobody leads for long once they
  *   hear each other.
  */
-export type Harm = 'none' | 'fastClocks' | 'lostDisks' | 'surplusVoters';
+export type Harm = 'none' | 'fastClocks' | 'lostDisks' | 'surplusVoters' | DeprecatedHarm;
+
+/** @deprecated Use `'surplusVoters'`. A plan may say this instead; drawn plans never do. */
+type DeprecatedHarm = 'crowd';
+
+export function expectsSurplusVoters({ harm }: Plan): boolean {
+  return harm === 'surplusVoters' || harm === 'crowd';
+}
 
 /**
  * The machine that a fault concerns, by its id or by its role at that moment. `LEADER` is the machine that leads or has

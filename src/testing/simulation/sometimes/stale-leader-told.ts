@@ -1,4 +1,5 @@
 import type { WorldEvent, WorldView } from '../invariant.js';
+import { expectsSurplusVoters } from '../plan/plan.js';
 import { Sometimes } from './sometimes.js';
 
 /** A node answers a heartbeat of an old term with the newer term, and promises nothing. */
@@ -13,7 +14,7 @@ export class StaleLeaderTold extends Sometimes {
       event.kind === 'sent' &&
       event.message.kind === 'heartbeatResponse' &&
       event.message.round === 0 &&
-      plan.harm !== 'surplusVoters'
+      !expectsSurplusVoters(plan)
     );
   }
 }
