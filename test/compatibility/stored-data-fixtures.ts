@@ -1,0 +1,123 @@
+// Access to test/fixtures/stored-03c27d7, whose README describes the samples.
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll } from 'vitest';
+
+const FIXTURES = fileURLToPath(new URL('../fixtures/stored-03c27d7', import.meta.url));
+const DAY_MS = 86_400_000;
+
+interface Sample {
+  readonly file: string;
+  readonly writtenAtMs: number;
+}
+
+export interface NodeSample extends Sample {
+  readonly cluster: string;
+  readonly logs: Readonly<Record<string, { readonly term: number; readonly vote: string }>>;
+}
+
+export interface ReplicaSample<Values> extends Sample {
+  readonly cluster: string;
+  readonly term: number;
+  readonly values: Values;
+  readonly absent: readonly string[];
+}
+
+export interface KvEntry {
+  readonly key: string;
+  readonly value: string;
+  readonly version: number;
+}
+
+export interface PoolSample extends Sample {
+  readonly pool: string;
+  readonly elections: readonly string[];
+  readonly shards: number;
+  /** The last fencing token of each named election and each shard. */
+  readonly tokens: Readonly<Record<string, number>>;
+}
+
+export const SAMPLES: {
+  readonly node: NodeSample;
+  readonly 'node-d0ad369': NodeSample;
+  readonly map: ReplicaSample<Readonly<Record<string, unknown>>>;
+  readonly kv: ReplicaSample<readonly KvEntry[]> & { readonly lastVersion: number };
+  readonly voters: PoolSample;
+  readonly bucket: PoolSample;
+} = JSON.parse(readFixture('expected.json'));
+
+/** Options of `vi.waitFor`. The limit is generous because the machine may be busy. */
+export const EVENTUALLY = { timeout: 40_000, interval: 20 };
+
+export function readFixture(file: string): string {
+  return readFileSync(join(FIXTURES, file), 'utf8');
+}
+
+/** A private copy of a sample in a temporary directory. */
+export class UnpackedSample implements AsyncDisposable {
+  readonly #directory: string;
+
+  private constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  static async of({ file }: Sample): Promise<UnpackedSample> {
+    const directory = await mkdtemp(join(tmpdir(), 'graft-stored-'));
+    await promisify(execFile)('tar', ['-xzf', join(FIXTURES, file), '--no-same-owner', '-C', directory]);
+    return new UnpackedSample(directory);
+  }
+
+  /** Returns the path of one process's file or directory. */
+  path(name: string): string {
+    return join(this.#directory, name);
+  }
+
+  /** Deletes one process's data, or everything. To a process, that is the same as a release that overlooks the data. */
+  async empty(name?: string): Promise<void> {
+    const names = name === undefined ? await readdir(this.#directory) : [name];
+    for (const each of names) await rm(this.path(each), { recursive: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.#directory, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Sets `Date.now` to a day before the oldest sample was written, for all tests of the calling file. New vote files,
+ * voters and buckets take their first term from the wall clock, so with the real clock tokens would rise even if no
+ * stored data had been read.
+ *
+ * @returns the environment that sets the clock of a child process back in the same way.
+ */
+export function setWallClockBack(): Readonly<Record<string, string>> {
+  const realNow = Date.now;
+  const offsetMs = Math.min(...Object.values(SAMPLES).map(({ writtenAtMs }) => writtenAtMs)) - DAY_MS - realNow();
+  beforeAll(() => {
+    Date.now = () => realNow() + offsetMs;
+  });
+  afterAll(() => {
+    Date.now = realNow;
+  });
+  const preload = `const realNow = Date.now; Date.now = () => realNow() + ${offsetMs};`;
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(preload)}` };
+}
+
+/** Collects resources that are started in a loop, and closes them at the end of an `await using` block. */
+export class Running<Resource extends AsyncDisposable> implements AsyncDisposable {
+  readonly all: Resource[] = [];
+
+  add(resource: Resource): Resource {
+    this.all.push(resource);
+    return resource;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.all.map((resource) => resource[Symbol.asyncDispose]()));
+  }
+}

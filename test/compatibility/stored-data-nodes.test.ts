@@ -1,0 +1,86 @@
+// Vote files of earlier releases open in this one (rule 1: term and vote survive a restart).
+import { describe, expect, test, vi } from 'vitest';
+import { NatsRpcDriver } from '../../src/drivers/nats/index.js';
+import { Node } from '../../src/index.js';
+import { NatsServer } from '../support/nats-server.js';
+import {
+  EVENTUALLY,
+  type NodeSample,
+  Running,
+  SAMPLES,
+  setWallClockBack,
+  UnpackedSample,
+} from './stored-data-fixtures.js';
+
+const VOTERS = ['a', 'b', 'c'];
+const TIMINGS = { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 50 };
+
+setWallClockBack();
+
+function startNode(server: NatsServer, sample: NodeSample, files: UnpackedSample, id: string): Promise<Node> {
+  return Node.start({
+    cluster: { name: sample.cluster, voters: VOTERS },
+    id,
+    log: files.path(`${id}.json`),
+    rpc: new NatsRpcDriver({ servers: server.url }),
+    timings: TIMINGS,
+  });
+}
+
+/** Starts one node at a time, so that it cannot learn its term from the others. */
+async function expectStoredVotes(sample: NodeSample, files: UnpackedSample): Promise<void> {
+  await using server = await NatsServer.start();
+  for (const id of VOTERS) {
+    await using node = await startNode(server, sample, files, id);
+    expect({ term: node.term, vote: node.vote }, `term and vote of ${id}`).toEqual(sample.logs[id]);
+  }
+}
+
+/** Starts the whole cluster, and returns the fencing token of its first leader. */
+async function nextToken(sample: NodeSample, files: UnpackedSample): Promise<number> {
+  await using server = await NatsServer.start();
+  await using nodes = new Running<Node>();
+  for (const id of VOTERS) nodes.add(await startNode(server, sample, files, id));
+  return await vi.waitUntil(() => nodes.all.flatMap((node) => node.fencingToken ?? [])[0], EVENTUALLY);
+}
+
+function storedToken({ logs }: NodeSample): number {
+  return Math.max(...Object.values(logs).map(({ term }) => term));
+}
+
+describe.concurrent.each([
+  { release: '03c27d7', sample: SAMPLES.node },
+  { release: 'd0ad369', sample: SAMPLES['node-d0ad369'] },
+])('The vote files of $release', ({ sample }) => {
+  test('give each node its term and vote', async () => {
+    await using files = await UnpackedSample.of(sample);
+    await expectStoredVotes(sample, files);
+  });
+
+  test('control: a single missing file is noticed', async () => {
+    await using files = await UnpackedSample.of(sample);
+    await files.empty('c.json');
+    await expect(expectStoredVotes(sample, files)).rejects.toThrow('term and vote of c');
+  });
+
+  test('start a cluster whose next fencing token continues from the stored one', async () => {
+    await using files = await UnpackedSample.of(sample);
+    expectToContinue(await nextToken(sample, files), storedToken(sample));
+  });
+
+  test('control: without the files, the next fencing token does not continue from the stored one', async () => {
+    await using files = await UnpackedSample.of(sample);
+    await files.empty();
+    const token = await nextToken(sample, files);
+    expect(() => expectToContinue(token, storedToken(sample))).toThrow('the next fencing token');
+  });
+});
+
+/**
+ * The terms of d0ad369 began at 1, so even a clock that is set back is ahead of them. The upper bound tells a term that
+ * was counted up from the file, with room for failed elections, from one that was taken from the clock.
+ */
+function expectToContinue(token: number, stored: number): void {
+  expect(token, 'the next fencing token').toBeGreaterThan(stored);
+  expect(token, 'the next fencing token').toBeLessThan(stored + 1_000);
+}

@@ -1,0 +1,121 @@
+// The voter directories and the JetStream bucket of release 03c27d7 open in this one: no fencing token of a pool falls.
+//
+// Both samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
+// concurrently.
+import { describe, expect, test, vi } from 'vitest';
+import { NatsRpcDriver } from '../../src/drivers/nats/index.js';
+import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
+import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { NatsServer } from '../support/nats-server.js';
+import {
+  EVENTUALLY,
+  type PoolSample,
+  Running,
+  readFixture,
+  SAMPLES,
+  setWallClockBack,
+  UnpackedSample,
+} from './stored-data-fixtures.js';
+
+setWallClockBack();
+
+/** Takes part in all elections and shards of the sample. Resolves when the pool has been closed. */
+async function leadAll(pool: Pool, { elections, shards }: PoolSample): Promise<void> {
+  const work = ({ signal }: Leadership) =>
+    new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+  await Promise.all([...elections.map((name) => pool.lead(name, work)), pool.lead({ shards }, work)]);
+}
+
+/** Joins the pool as its only member, and returns the elections whose first token is greater than the stored one. */
+async function electionsWithGreaterToken(sample: PoolSample, backend: Partial<PoolOptions>): Promise<string[]> {
+  await using pool = await Pool.join({ name: sample.pool, ...backend });
+  const tokens = new Map<string, number>();
+  pool.on('elected', ({ election, term }) => tokens.set(election, tokens.get(election) ?? term));
+  const leading = leadAll(pool, sample);
+  await vi.waitFor(() => expect([...tokens.keys()].sort()).toEqual(Object.keys(sample.tokens).sort()), EVENTUALLY);
+  await Promise.all([pool.close(), leading]);
+  return Object.entries(sample.tokens).flatMap(([name, stored]) => (Number(tokens.get(name)) > stored ? [name] : []));
+}
+
+describe.concurrent('Stored pools of 03c27d7', () => {
+  describe('The voter directories', () => {
+    const sample = SAMPLES.voters;
+    const voters = ['v1', 'v2', 'v3'];
+
+    function startVoter(server: NatsServer, files: UnpackedSample, id: string): Promise<Voter> {
+      const rpc = new NatsRpcDriver({ servers: server.url });
+      return Voter.start({ id, voters, directory: files.path(id), rpc, promiseMs: 3000 });
+    }
+
+    /** Starts a voter without its peers. In a cluster, two good directories would hide a third that was not read. */
+    async function expectToOpenAlone(files: UnpackedSample, id: string): Promise<void> {
+      await using server = await NatsServer.start();
+      await using voter = await startVoter(server, files, id);
+      const { membership, list } = voter.status();
+      const stored = { membership, voters: list?.seats.map((seat) => seat.voter) };
+      expect(stored, `the configuration of ${id}`).toEqual({ membership: 'listed', voters });
+
+      // A voter's status lists only the elections that a member asks for. Without a quorum, the member starts no term.
+      await using pool = await Pool.join({ name: sample.pool, rpc: new NatsRpcDriver({ servers: server.url }) });
+      const leading = leadAll(pool, sample);
+      const elections = () => voter.status().pools.flatMap((status) => status.elections);
+      await vi.waitFor(() => expect(elections()).toHaveLength(Object.keys(sample.tokens).length), EVENTUALLY);
+      const terms = Object.fromEntries(elections().map(({ election, term }) => [election, term]));
+      await Promise.all([pool.close(), leading]);
+      expect(terms, `the terms of ${id}`).toEqual(sample.tokens);
+    }
+
+    async function electWithVoters(files: UnpackedSample): Promise<string[]> {
+      await using server = await NatsServer.start();
+      await using running = new Running<Voter>();
+      for (const id of voters) running.add(await startVoter(server, files, id));
+      return await electionsWithGreaterToken(sample, { rpc: new NatsRpcDriver({ servers: server.url }) });
+    }
+
+    test.each(voters)('give %s the list of voters and the term of every election and shard', async (id) => {
+      await using files = await UnpackedSample.of(sample);
+      await expectToOpenAlone(files, id);
+    });
+
+    test('control: a single missing directory is noticed', async () => {
+      await using files = await UnpackedSample.of(sample);
+      await files.empty('v3');
+      await expect(expectToOpenAlone(files, 'v3')).rejects.toThrow('the configuration of v3');
+    });
+
+    test('give every election and shard a greater token', async () => {
+      await using files = await UnpackedSample.of(sample);
+      expect(await electWithVoters(files)).toEqual(Object.keys(sample.tokens));
+    });
+
+    test('control: without the directories, no token is greater', async () => {
+      await using files = await UnpackedSample.of(sample);
+      await files.empty();
+      expect(await electWithVoters(files)).toEqual([]);
+    });
+  });
+
+  describe('The JetStream bucket', () => {
+    const sample = SAMPLES.bucket;
+    const { bucket, stream, keys } = JSON.parse(readFixture(sample.file));
+
+    async function electInBucket(values: Readonly<Record<string, string>>): Promise<string[]> {
+      await using server = await JetstreamCluster.start(1);
+      expect(await server.ask(`$JS.API.STREAM.CREATE.${stream.name}`, stream)).not.toHaveProperty('error');
+      for (const [key, value] of Object.entries(values)) {
+        // ask() serializes the body again, so check that the bucket gets exactly the stored text.
+        expect(JSON.stringify(JSON.parse(value))).toBe(value);
+        expect(await server.ask(`$KV.${bucket}.${key}`, JSON.parse(value))).toHaveProperty('seq');
+      }
+      return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 1000 });
+    }
+
+    test('gives every election and shard a greater token, after a leader that died', async () => {
+      expect(await electInBucket(keys)).toEqual(Object.keys(sample.tokens));
+    });
+
+    test('control: without the keys, no token is greater', async () => {
+      expect(await electInBucket({})).toEqual([]);
+    });
+  });
+});
