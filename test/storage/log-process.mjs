@@ -1,4 +1,4 @@
-// A process that owns a log: node log-process.mjs <directory of compiled src> <log file>
+// A process that owns a log: node log-process.mjs <directory of compiled src> <log file> [platform to imitate]
 // Takes a command a line on stdin, answers a line on stdout: { ok } or { error: { code, message, errno } }.
 //   open, close
 //   save     { state, stopAt? }  stopAt: says { stopped } before that call of the save, and hangs there to be killed
@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 
-const [compiled, file] = process.argv.slice(2);
+const [compiled, file, platform] = process.argv.slice(2);
+if (platform !== undefined) Object.defineProperty(process, 'platform', { value: platform });
 const { FileLog } = await import(pathToFileURL(join(compiled, 'storage/file-log.js')).href);
 const { nodeFileSystem } = await import(pathToFileURL(join(compiled, 'storage/files/node-file-system.js')).href);
 const { encodeLog } = await import(pathToFileURL(join(compiled, 'storage/image.js')).href);

@@ -51,6 +51,11 @@ export class LogProcess {
     return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file], {});
   }
 
+  /** With `process.platform` set to macOS. `compiled` is the folder of the library's JavaScript, by default this one's. */
+  static async startAsOnMacOs(file: string, compiled?: string): Promise<LogProcess> {
+    return LogProcess.#spawn(process.execPath, [program, compiled ?? (await compiledSourceDir()), file, 'darwin'], {});
+  }
+
   /** The child's file size limit is 32 blocks of the shell, 512 or 1024 bytes: a write beyond is cut, the next fails. */
   static async startWithFewBlocks(file: string): Promise<LogProcess> {
     const script = 'trap "" XFSZ; ulimit -f 32; exec "$0" "$@"';

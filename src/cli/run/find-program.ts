@@ -9,9 +9,16 @@ export interface ProgramCall {
 
 /**
  * Reads the command line after `--`.
- * @throws UsageError when there is none, or when it names no program that can be run.
+ * @throws UsageError when there is none, when it names no program that can be run, and on Windows.
  */
 export async function findProgram([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<ProgramCall> {
+  if (process.platform === 'win32') {
+    // The program would start, but signals to its group would reach nothing. It would run on beside the next leader's.
+    throw new UsageError(
+      'graft run does not work on Windows: without process groups it cannot stop the program when leadership ends. ' +
+        'Run it in WSL 2 or a Linux container',
+    );
+  }
   if (command === undefined) throw new UsageError('after -- comes the program that is to be run');
   if (await isProgram(command, env['PATH'] ?? '')) return { command, args };
   throw new UsageError(`there is no program ${JSON.stringify(command)} that can be run`);

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { open, rm } from 'node:fs/promises';
+import { lstat, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { errnoOf } from '../files/errno.js';
+import { errnoOf, unlessMissing } from '../files/errno.js';
+import { withShortPath } from './short-path.js';
+import { findTruncatedSockets, linkTruncatedNames, unlinkTruncatedNames } from './truncated-paths.js';
 
 /**
  * A socket in a directory, which answers for as long as this process lives. The kernel closes it when the process has
@@ -25,7 +27,7 @@ export class LifeSign {
   static async start(directory: string): Promise<LifeSign> {
     const name = `.graft-lock-${randomBytes(8).toString('hex')}`;
     const server = createServer((visitor) => visitor.destroy());
-    await withShortPath(directory, name, async (path) => {
+    await withShortPath(join(directory, name), async (path) => {
       // exclusive: in a worker of node:cluster, the socket would otherwise belong to the primary process and outlive
       // the worker. writableAll: a restart as another user must be able to see that the former process is gone.
       server.listen({ path, exclusive: true, writableAll: true });
@@ -35,44 +37,55 @@ export class LifeSign {
     // needs.
     server.on('error', () => undefined);
     server.unref();
-    return new LifeSign(directory, name, server);
+    const sign = new LifeSign(directory, name, server);
+    try {
+      await linkTruncatedNames(sign.#path);
+    } catch (error) {
+      await sign.stop();
+      throw error;
+    }
+    return sign;
   }
 
   async stop(): Promise<void> {
     const closed = once(this.#server, 'close');
     this.#server.close();
     await closed;
-    await rm(this.#path, { force: true });
+    await removeLifeSign(this.#path);
   }
+}
+
+/** Removes the files of a life sign that no longer listens. */
+export async function removeLifeSign(path: string): Promise<void> {
+  await unlinkTruncatedNames(path);
+  await rm(path, { force: true });
 }
 
 /** Tells whether the process with the life sign `name` still runs. It must run, or have run, on this kernel. */
 export async function isAlive(directory: string, name: string): Promise<boolean> {
-  return withShortPath(directory, name, async (path) => {
-    const visitor = connect({ path });
-    try {
-      await once(visitor, 'connect');
-      return true;
-    } catch (error) {
-      const errno = errnoOf(error);
-      // Any other error, such as a full queue of a stopped process, does not prove that the process has ended.
-      return errno !== 'ECONNREFUSED' && errno !== 'ENOENT';
-    } finally {
-      visitor.destroy();
-    }
-  });
+  const path = join(directory, name);
+  const errno = await withShortPath(path, tryConnect);
+  if (errno !== 'ENOENT') return mayListen(errno);
+  // If the socket is there, its short path was what went missing, for example to a cleaner of temporary files.
+  if ((await unlessMissing(lstat(path))) !== undefined) return true;
+  const errnos = await Promise.all((await findTruncatedSockets(path)).map(tryConnect));
+  return errnos.some(mayListen);
 }
 
-/**
- * Shortens the path of a socket. It may have 107 characters, and the path of a log's directory is often longer. On
- * Linux an open directory has a short name.
- */
-async function withShortPath<T>(directory: string, name: string, use: (path: string) => Promise<T>): Promise<T> {
-  if (process.platform !== 'linux') return use(join(directory, name));
-  const handle = await open(directory, 'r');
+/** Any other error, such as a full queue of a stopped process, does not prove that the process has ended. */
+function mayListen(errno: string | undefined): boolean {
+  return errno !== 'ECONNREFUSED' && errno !== 'ENOENT';
+}
+
+/** Connects to a socket and hangs up. Resolves with the system's name of the error, if there was one. */
+async function tryConnect(path: string): Promise<string | undefined> {
+  const visitor = connect({ path });
   try {
-    return await use(`/proc/self/fd/${handle.fd}/${name}`);
+    await once(visitor, 'connect');
+    return undefined;
+  } catch (error) {
+    return errnoOf(error);
   } finally {
-    await handle.close();
+    visitor.destroy();
   }
 }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { readlink, rm, symlink, unlink } from 'node:fs/promises';
+import { readlink, symlink, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { GraftError } from '../../protocol/errors.js';
 import { errnoOf } from '../files/errno.js';
-import { LifeSign } from './life-sign.js';
+import { LifeSign, removeLifeSign } from './life-sign.js';
 import { describeSelf, formatOwner, type LockOwner, parseOwner } from './lock-owner.js';
 import { lifeOf, type OwnerLife } from './owner-life.js';
 
@@ -88,10 +88,18 @@ const UNWRITABLE: ReadonlyMap<string, string> = new Map([
 ]);
 
 async function startLifeSign(file: string, { what }: LockNames): Promise<LifeSign> {
+  if (process.platform === 'win32') {
+    throw new GraftError(
+      'LOG_READ_FAILED',
+      `${what} ${file} cannot be locked on Windows, where Node.js has no Unix sockets: run this process in WSL 2 or a ` +
+        'Linux container, or elect in a pool on JetStream, which needs no files (docs/projects.md, "Platforms")',
+    );
+  }
   const directory = dirname(file);
   try {
     return await LifeSign.start(directory);
   } catch (error) {
+    if (error instanceof GraftError) throw error;
     const errno = errnoOf(error) ?? 'unknown';
     const why = UNWRITABLE.get(errno) ?? 'takes no socket';
     throw new GraftError(
@@ -156,7 +164,7 @@ async function readRecord(path: string): Promise<string | undefined> {
 
 async function removeDead(link: string, owner: LockOwner | undefined): Promise<void> {
   // Close the socket first: if this process is killed in between, the link still names it.
-  if (owner !== undefined) await rm(join(dirname(link), owner.socket), { force: true });
+  if (owner !== undefined) await removeLifeSign(join(dirname(link), owner.socket));
   await unlink(link);
 }
 

@@ -1,0 +1,120 @@
+/** The lock outside Linux, where a socket's path is limited to about 100 bytes and there is no /proc to shorten it. */
+import { once } from 'node:events';
+import { readdir, symlink } from 'node:fs/promises';
+import { connect, createServer } from 'node:net';
+import { dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { FileLog } from '../../src/storage/file-log.js';
+import { FileLock } from '../../src/storage/lock/lock.js';
+import { describeSelf, formatOwner } from '../../src/storage/lock/lock-owner.js';
+import { withAlias } from '../../src/storage/lock/short-path.js';
+import { imitatePlatform } from '../support/platform.js';
+import { LogProcess } from './log-process.js';
+import { directoryOfLength, scratchDirectory } from './scratch.js';
+
+/** The longest path of a socket on this machine. Node.js 20 truncates a longer one. */
+const SOCKET_PATH_BYTES = process.platform === 'linux' ? 108 : 104;
+const locked = { code: 'LOG_LOCKED' };
+
+function useTemporaryDirectory(directory: string): void {
+  vi.stubEnv('TMPDIR', directory);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+  });
+}
+
+async function expectOneOwnerAtATime(directory: string): Promise<void> {
+  const file = join(directory, 'graft.json');
+  const lock = await FileLock.acquire(file);
+  await expect(FileLock.acquire(file)).rejects.toMatchObject(locked);
+  await lock.release();
+  await (await FileLock.acquire(file)).release();
+  expect(await readdir(directory)).toEqual([]);
+}
+
+describe('on macOS, a deep folder', () => {
+  test.each([90, 200])('of %i bytes is refused while its owner runs, and taken over after a crash', async (bytes) => {
+    const directory = await directoryOfLength(bytes);
+    const file = join(directory, 'graft.json');
+    const owner = await LogProcess.startAsOnMacOs(file);
+    imitatePlatform('darwin');
+    expect(await owner.ask({ do: 'open' })).toHaveProperty('ok');
+    await expect(FileLock.acquire(file)).rejects.toMatchObject({
+      ...locked,
+      message: expect.stringContaining(`process ${owner.pid} `),
+    });
+    await owner.kill();
+    await expectOneOwnerAtATime(directory);
+    expect(await readdir(dirname(directory))).toHaveLength(1);
+  });
+
+  test('has one owner at every length around the limit, which counts bytes and not characters', async () => {
+    imitatePlatform('darwin');
+    for (let bytes = 72; bytes <= 110; bytes++) await expectOneOwnerAtATime(await directoryOfLength(bytes, 'é'));
+  });
+
+  test('leaves nothing in the temporary directory, even while it is locked', async () => {
+    const [directory, temporary] = [await directoryOfLength(200), await scratchDirectory()];
+    imitatePlatform('darwin');
+    useTemporaryDirectory(temporary);
+    const lock = await FileLock.acquire(join(directory, 'graft.json'));
+    expect(await readdir(temporary)).toEqual([]);
+    await lock.release();
+  });
+
+  test.each([
+    ['too long as well', () => directoryOfLength(120)],
+    ['missing', async () => join(await scratchDirectory(), 'missing')],
+  ])('is locked although TMPDIR is %s', async (_what, temporary) => {
+    const directory = await directoryOfLength(200);
+    imitatePlatform('darwin');
+    useTemporaryDirectory(await temporary());
+    await expectOneOwnerAtATime(directory);
+  });
+
+  test('is reported as too long where no temporary directory can be used', async () => {
+    const directory = await directoryOfLength(200);
+    const missing = join(await scratchDirectory(), 'missing');
+    await expect(withAlias(join(directory, 'socket'), [missing], async () => undefined)).rejects.toMatchObject({
+      code: 'LOG_READ_FAILED',
+      message: expect.stringMatching(`${directory} is too long.*${missing}.*shorter.*TMPDIR`),
+    });
+  });
+});
+
+describe('on macOS, earlier releases let Node.js truncate the path of the socket', () => {
+  const truncated = (path: string): string => path.slice(0, SOCKET_PATH_BYTES);
+
+  test.each([70, 90, 200])('their lock in a folder of %i bytes holds until its owner ends', async (bytes) => {
+    const directory = await directoryOfLength(bytes);
+    imitatePlatform('darwin');
+    const owner = { ...(await describeSelf(directory, '.graft-lock-0123456789abcdef')), pid: 1 };
+    const server = createServer((visitor) => visitor.destroy()).unref();
+    await once(server.listen(truncated(join(directory, owner.socket))), 'listening');
+    await symlink(formatOwner(owner), join(directory, 'graft.json.lock'));
+    await expect(FileLock.acquire(join(directory, 'graft.json'))).rejects.toMatchObject(locked);
+    await once(server.close(), 'close');
+    await expectOneOwnerAtATime(directory);
+  });
+
+  test('they reach the socket of this release by a truncated name, and so leave its lock alone', async () => {
+    const directory = await directoryOfLength(88);
+    imitatePlatform('darwin');
+    const lock = await FileLock.acquire(join(directory, 'graft.json'));
+    const name = (await readdir(directory)).find((each) => /^\.graft-lock-\w{16}$/.test(each));
+    const visitor = connect(truncated(`${directory}/${name}`));
+    await once(visitor, 'connect');
+    visitor.destroy();
+    await lock.release();
+  });
+});
+
+test('on Windows, a log file is refused with the reason and the alternatives, and nothing is written', async () => {
+  const directory = await scratchDirectory();
+  imitatePlatform('win32');
+  await expect(new FileLog(join(directory, 'graft.json')).open()).rejects.toMatchObject({
+    code: 'LOG_READ_FAILED',
+    message: expect.stringMatching(`${directory}.* Windows.*WSL.*JetStream`),
+  });
+  expect(await readdir(directory)).toEqual([]);
+});
