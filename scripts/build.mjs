@@ -5,11 +5,13 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { rolldown } from 'rolldown';
+import { ensureDependencies } from './ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const compiler = join(project, 'node_modules/typescript/bin/tsc');
 
+// `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.
+ensureDependencies();
 // A file that was deleted from src/ must not stay in the package.
 rmSync(join(project, 'dist'), { recursive: true, force: true });
 try {
@@ -37,6 +39,7 @@ function compile(config, ...options) {
  * that compile to it.
  */
 async function writeCommonJs() {
+  const { rolldown } = await import('rolldown');
   const { exports } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
   const entries = Object.values(exports).flatMap((entry) => entry.default ?? []);
   const bundle = await rolldown({

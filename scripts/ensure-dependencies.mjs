@@ -49,8 +49,11 @@ function npm(...args) {
   // Under `npm test`, this is the npm that runs the script. Another one may be first on the PATH.
   const own = process.env.npm_execpath;
   const [command, before] = own?.endsWith('npm-cli.js') ? [process.execPath, [own]] : ['npm', []];
+  // npm passes its settings on through the environment. Those of `npm install --global` or `npm pack --dry-run` would
+  // keep this command from filling node_modules/, and the compiler's binary is an optional dependency.
+  const settings = ['--global=false', '--location=project', '--dry-run=false', '--include=optional'];
   // npm's output goes to stderr, since stdout belongs to the program that starts next.
-  const { status } = spawnSync(command, [...before, ...args, '--no-audit', '--no-fund'], {
+  const { status } = spawnSync(command, [...before, ...args, ...settings, '--no-audit', '--no-fund'], {
     cwd: project,
     stdio: ['ignore', process.stderr, process.stderr],
     shell: process.platform === 'win32' && command === 'npm',

@@ -5,7 +5,8 @@ import { manifest } from './user-project.mjs';
 export async function checkContents(files) {
   await check('the tarball holds what is promised and nothing else', () => {
     expectEqual([...new Set(files.map((path) => path.split('/')[0]))].sort(), [
-      ...['CHANGELOG.md', 'LICENSE', 'README.md', 'deploy', 'dist', 'docs', 'examples', 'package.json', 'proto', 'src'],
+      ...['CHANGELOG.md', 'LICENSE', 'README.md', 'deploy', 'dist', 'docs', 'examples', 'package.json', 'proto'],
+      ...['scripts', 'src'],
     ]);
     const strays = files.filter((path) => /node_modules|\.log$|\.tgz$/.test(path));
     const promised = pathsIn([manifest.exports, manifest.main, manifest.types, manifest.typesVersions]);
