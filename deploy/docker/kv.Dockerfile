@@ -1,6 +1,16 @@
-# A replicated map: docker build --file kv.Dockerfile --tag registry.example/graft-kv:1 .
+# A replicated map. Build the image in the root of a clone of the repository:
+#   docker build --file deploy/docker/kv.Dockerfile --tag registry.example/graft-kv:1 .
+FROM node:22-slim AS build
+WORKDIR /source
+# The dependencies get a layer of their own, which is reused when only the source changes.
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts
+COPY . .
+RUN npm pack && mv graft-election-*.tgz package.tgz
+
 FROM node:22-slim
-RUN npm install --global graft-election@0.1.0 undici@7 prom-client@15 && npm cache clean --force
+COPY --from=build /source/package.tgz /tmp/package.tgz
+RUN npm install --global /tmp/package.tgz undici@7 prom-client@15 && npm cache clean --force
 USER node
 # The options are given when it is run: see graft kv --help.
 ENTRYPOINT ["graft", "kv"]

@@ -1,6 +1,16 @@
-# The voters of all pools: docker build --file voters.Dockerfile --tag registry.example/graft-voters:1 .
+# The voters of all pools. Build the image in the root of a clone of the repository:
+#   docker build --file deploy/docker/voters.Dockerfile --tag registry.example/graft-voters:1 .
+FROM node:22-slim AS build
+WORKDIR /source
+# The dependencies get a layer of their own, which is reused when only the source changes.
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts
+COPY . .
+RUN npm pack && mv graft-election-*.tgz package.tgz
+
 FROM node:22-slim
-RUN npm install --global graft-election@0.1.0 nats@2 prom-client@15 && npm cache clean --force
+COPY --from=build /source/package.tgz /tmp/package.tgz
+RUN npm install --global /tmp/package.tgz nats@2 prom-client@15 && npm cache clean --force
 USER node
 # What follows is given when it is run: --id, --voters, --dir (a volume), and NATS_URL in the environment.
 ENTRYPOINT ["graft", "voters"]

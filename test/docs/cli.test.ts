@@ -40,8 +40,7 @@ test.each(blocks.filter(({ mark = '' }) => mark.startsWith('printed by: ')))(
   },
 );
 
-test('npx brings along the client of each transport, in a version that the library takes', () => {
-  expect(text).toContain('`npx --package graft-election --package nats graft`');
+test('the HTTP client is named in a version that the library takes', () => {
   const [, name = '', major] = /`graft run --peers` needs `(\w+)@(\d+)`/.exec(text) ?? [];
   expect(new Map(Object.entries(manifest.peerDependencies)).get(name)).toMatch(new RegExp(`^\\^${major}\\.`));
 });

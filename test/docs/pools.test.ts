@@ -47,9 +47,9 @@ test('three voters that are typed elect among copies of a service; after kill -9
   await using project = await UserProject.create();
   await using command = await InstalledCommand.create();
   const line = shown('each voter').trim();
-  expect(line).toMatch(/^npx graft-election voters --id v1 .* --dir \.\/v1$/);
+  expect(line).toMatch(/^graft voters --id v1 .* --dir \.\/v1$/);
   const startVoter = (id: string) =>
-    new ShellCommand(line.replace('npx graft-election', 'graft').replace(/--id v1(.*)v1$/, `--id ${id}$1${id}`), {
+    new ShellCommand(line.replace(/--id v1(.*)v1$/, `--id ${id}$1${id}`), {
       cwd: project.folder,
       env: { PATH: command.path, NATS_URL: server.url },
     });

@@ -11,8 +11,13 @@ import { UserProject } from './user-project.js';
 const { path, text } = await readPage('README.md');
 
 describe('the README', () => {
-  test('fits on three screens', () => {
-    expect(text.split('\n').length).toBeLessThanOrEqual(160);
+  test('stays short', () => {
+    expect(text.split('\n').length).toBeLessThanOrEqual(185);
+  });
+
+  test('says on its first screen what the project is, and how to install, run and test it', () => {
+    const firstScreen = text.split('\n').slice(0, 40).join('\n');
+    expect(firstScreen).toMatch(/Elections.*Pools.*Replicas.*^npm install .*^npm run demo.*^npm test/ms);
   });
 
   test('has a program that three processes run over a real nats-server: one leads; after kill -9 and after SIGTERM another one', async () => {

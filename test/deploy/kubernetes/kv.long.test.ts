@@ -7,7 +7,6 @@ import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import manifest from '../../../package.json' with { type: 'json' };
 import { GraftProcess, graft } from '../../cli/graft-process.js';
 import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
 
@@ -17,7 +16,7 @@ const container = set.spec.template.spec.containers[0];
 const args: readonly string[] = container.args;
 const LIMIT = { timeout: 60_000, interval: 100 };
 
-test('the manifests are valid, speak of the same pods and ports, and run this version', async () => {
+test('the manifests are valid, speak of the same pods and ports, and run graft kv', async () => {
   for (const model of [
     new Service(clients),
     new Service(peers),
@@ -32,7 +31,7 @@ test('the manifests are valid, speak of the same pods and ports, and run this ve
   expect(set.spec).toMatchObject({ serviceName: peers.metadata.name, replicas: 3, podManagementPolicy: 'Parallel' });
   expect(peers.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
   expect(args).toContain(`--serve=0.0.0.0:${clients.spec.ports[0].port}`);
-  expect(await read('docker/kv.Dockerfile')).toContain(`graft-election@${manifest.version} `);
+  expect(await read('docker/kv.Dockerfile')).toContain('ENTRYPOINT ["graft", "kv"]');
 });
 
 test('a pod with a new volume shows in readiness, metrics and status until it counts again', {

@@ -49,9 +49,8 @@ describe('the manifests', () => {
     expect(deployment.spec).not.toHaveProperty('replicas');
   });
 
-  test('run an image with this version, and with clients that it takes', async () => {
+  test('run an image with clients that the library takes', async () => {
     const text = await readFile(file('deploy/docker/voters.Dockerfile'), 'utf8');
-    expect(text).toContain(`graft-election@${manifest.version} `);
     for (const name of ['nats', 'prom-client'] as const) {
       expect(manifest.peerDependencies[name]).toMatch(
         new RegExp(`^\\^${new RegExp(`${name}@(\\d+)`).exec(text)?.[1]}\\.`),
