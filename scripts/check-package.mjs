@@ -1,7 +1,8 @@
 // `npm run check:package`: tests the package as its users get it. Packs it, installs the tarball in projects of every
 // common kind, and uses it there: without a client of any transport, with several versions of TypeScript and of the
-// clients, with bundlers and Jest, and against a real server. `npm run check:package -- types recipes` runs these parts
-// alone.
+// clients, with bundlers and Jest, and against a real server. It also installs from a git URL. Both the tarball and the
+// git repository are made from the working tree, including uncommitted changes.
+// `npm run check:package -- types recipes` runs these parts alone.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import { checkAlone, prepareAlone } from './package/alone.mjs';
 import { countFailures } from './package/check.mjs';
 import { checkClients, checkNewestClients, prepareClients, prepareNewestClients } from './package/clients.mjs';
 import { checkContents } from './package/contents.mjs';
+import { checkInstalls, prepareInstalls } from './package/install.mjs';
 import { startNatsServer } from './package/nats-server.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
@@ -17,6 +19,7 @@ import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
 
 const PARTS = {
+  install: [prepareInstalls, checkInstalls],
   alone: [prepareAlone, checkAlone],
   types: [prepareTypes, checkTypes],
   clients: [prepareClients, checkClients],

@@ -1,4 +1,5 @@
 import { check, expectEqual } from './check.mjs';
+import { demoElects } from './documented-programs.mjs';
 import { manifest, UserProject } from './user-project.mjs';
 
 const ENTRIES = Object.keys(manifest.exports)
@@ -46,12 +47,7 @@ export async function checkAlone(user) {
   await check('graft says its version and demonstrates an election, with nothing else installed', async () => {
     const { stdout } = await user.run('graft', ['--version']);
     expectEqual(stdout, `${manifest.version}\n`);
-    const demo = await user.run('graft', ['demo', '--json']);
-    const events = demo.stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line));
-    expectEqual([events.filter(({ what }) => what === 'leads').length, demo.stderr], [3, '']);
+    await demoElects(user, 'graft');
   });
   await check('graft status says which client is to be installed where there is none', async () => {
     const { code, stderr } = await user.run('graft', ['status', '--cluster', 'reports']).catch((error) => error);

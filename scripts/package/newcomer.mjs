@@ -3,14 +3,12 @@ import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { check, expectEqual } from './check.mjs';
+import { check } from './check.mjs';
+import { ADDRESS, firstProgram, oneLeads, only } from './documented-programs.mjs';
 import { project, UserProject } from './user-project.mjs';
 
-const README = readFileSync(join(project, 'README.md'), 'utf8');
 const PROJECTS = readFileSync(join(project, 'docs/projects.md'), 'utf8');
 const POOLS = readFileSync(join(project, 'docs/pools.md'), 'utf8');
-
-const ADDRESS = 'nats://127.0.0.1:4222';
 
 /** The file in `dist/` that each command of docs/projects.md writes. ncc writes others beside it. */
 const BUNDLES = { esbuild: 'esbuild.mjs', rolldown: 'rolldown.mjs', ncc: 'ncc/index.mjs', webpack: 'webpack.cjs' };
@@ -25,21 +23,15 @@ export async function prepareNewcomer(folder, tarball) {
 }
 
 export async function checkAsNewcomer(user, server) {
-  const file = only(/save this as `([\w.]+)`/, README);
-  const shown = only(/^<!-- runs: three processes -->\n```js\n(.*?)^```$/ms, README);
-  const program = shown.replace(ADDRESS, server.url);
-  user.write(file, program);
-  await check(`the README's first program runs as it stands, saved as ${file} after npm init`, () =>
-    oneLeads(user.path(file), ['a', 'b', 'c'], user.folder),
-  );
   const commonJs = only(/^<!-- runs: as CommonJS -->\n```js\n(.*?)^```$/ms, PROJECTS);
   user.write('service.cjs', commonJs.replace(ADDRESS, server.url));
-  await check('so does the same program as CommonJS, from docs/projects.md', () =>
+  await check('the first program runs as CommonJS, as in docs/projects.md', () =>
     oneLeads(user.path('service.cjs'), ['a', 'b', 'c'], user.folder),
   );
-  await check('so does the pool of docs/pools.md: three voters by npx, and a service in any number of copies', () =>
+  await check('so does the pool of docs/pools.md: three voters, and a service in any number of copies', () =>
     copyLeads(user, server),
   );
+  const { file, program } = firstProgram(server);
   // The bundles run one by one, so each is the only voter.
   user.write(file, program.replace("['a', 'b', 'c']", "['a']"));
   await checkBundlers(user);
@@ -72,54 +64,19 @@ async function copyLeads(user, { url }) {
   const line = only(/^<!-- runs: each voter -->\n```sh\n(.*?)\n```$/ms, POOLS);
   const file = only(/Save it as `([\w.]+)`, and run it as often/, POOLS);
   user.write(file, only(/^<!-- runs: any number of copies -->\n```js\n(.*?)^```$/ms, POOLS).replace(ADDRESS, url));
-  const env = { ...process.env, NATS_URL: url };
+  const env = { ...process.env, NATS_URL: url, PATH: `${user.path('node_modules/.bin')}:${process.env.PATH}` };
   const voters = ['v1', 'v2', 'v3'].map((id) =>
     spawn('sh', ['-c', `exec ${line.replace('--id v1', `--id ${id}`).replace('./v1', `./${id}`)}`], {
       cwd: user.folder,
       env,
       stdio: 'ignore',
-      // npx does not pass signals on to its program. As in a terminal, each voter gets a process group of its own,
-      // which can be signalled.
-      detached: true,
     }),
   );
   const ends = voters.map((voter) => once(voter, 'close'));
   try {
     await oneLeads(user.path(file), ['', ''], user.folder);
   } finally {
-    for (const { pid } of voters) process.kill(-pid, 'SIGINT');
+    for (const voter of voters) voter.kill('SIGINT');
     await Promise.all(ends);
   }
-}
-
-/** Starts `program` once for each id, in `folder`. Resolves when one of them says that it leads. */
-async function oneLeads(program, ids, folder) {
-  let output = '';
-  const children = ids.map((id) => spawn(process.execPath, [program, id], { cwd: folder }));
-  const ends = children.map((child) => once(child, 'close'));
-  const led = new Promise((resolve) => {
-    for (const stream of children.flatMap(({ stdout, stderr }) => [stdout, stderr])) {
-      stream.on('data', (chunk) => {
-        output += chunk;
-        if (/^\S+ leads (?:term|with token) \d+$/m.test(output)) resolve();
-      });
-    }
-  });
-  const gaveUp = Promise.all(ends).then(() => Promise.reject(new Error(`all ended:\n${output}`)));
-  try {
-    await Promise.race([led, gaveUp]);
-  } finally {
-    gaveUp.catch(() => undefined);
-    for (const child of children) child.kill('SIGTERM');
-  }
-  expectEqual(
-    await Promise.all(ends),
-    ids.map(() => [0, null]),
-  );
-}
-
-function only(pattern, text) {
-  const [, found] = pattern.exec(text) ?? [];
-  if (found === undefined) throw new Error(`the documentation has no ${pattern}`);
-  return found;
 }
