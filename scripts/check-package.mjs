@@ -19,13 +19,14 @@ import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
 
 const PARTS = {
-  install: [prepareInstalls, checkInstalls],
   alone: [prepareAlone, checkAlone],
   types: [prepareTypes, checkTypes],
   clients: [prepareClients, checkClients],
   'newest-clients': [prepareNewestClients, checkNewestClients],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   recipes: [prepareRecipes, checkRecipes],
+  // Last, since it installs in the background until it is checked.
+  install: [prepareInstalls, checkInstalls],
 };
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS);
 const unknown = chosen.filter((name) => !(name in PARTS));

@@ -8,7 +8,11 @@ import { project, UserProject } from './user-project.mjs';
 /** The README's placeholder for the folder of a clone. */
 const CLONE = '/path/to/clone';
 
-/** Installs the package with each of the README's commands, in an empty folder each. */
+/**
+ * Starts to install the package with each of the README's commands, in an empty folder each. Installing from git builds
+ * the package, so this goes on at a low priority while the other parts are checked.
+ * @returns a promise for each installation.
+ */
 export function prepareInstalls(folder, tarball) {
   const clone = commitWorkingTree(join(folder, 'clone'));
   const [fromGit, fromGitGlobally] = installCommands('from git').map((line) => line.replace(CLONE, clone));
@@ -19,10 +23,11 @@ export function prepareInstalls(folder, tarball) {
     { name: 'the tarball', command: fromTarball },
     { name: 'the tarball with -g', command: `${fromTarball} -g` },
   ];
-  return Promise.all(ways.map((way, index) => install(way, join(folder, String(index)), tarball)));
+  return ways.map((way, index) => install(way, join(folder, String(index)), tarball));
 }
 
-export async function checkInstalls(installs, server) {
+export async function checkInstalls(installing, server) {
+  const installs = await Promise.all(installing);
   const { file, program } = firstProgram(server);
   // These mostly wait for election timeouts, so they run side by side, each in a cluster of its own.
   const checks = installs.map(({ name, user, graft, failure }, index) =>
@@ -57,7 +62,7 @@ async function install({ name, command }, folder, tarball) {
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
   };
-  const failure = await user.run('sh', ['-c', command], { env, limitMs: 600_000 }).then(
+  const failure = await user.run('nice', ['sh', '-c', command], { env, limitMs: 900_000 }).then(
     () => undefined,
     (error) => error,
   );
