@@ -1,0 +1,105 @@
+// Rolling upgrades from an earlier release to the current code: real processes under load, on a real nats-server.
+//
+// One process at a time is stopped, and started again with the current code on the same stored data. Work has to
+// continue while it is down. Once it is back, every process leads in turn, so each mix of builds runs with an old
+// leader and with a new one.
+//
+// The pauses are printed, and not asserted, since they depend on the machine. In a pool, leading in turn shows a pause
+// that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
+import { isDeepStrictEqual } from 'node:util';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { NatsServer } from '../support/nats-server.js';
+import { Deployment } from './rolling-upgrade/deployment.js';
+import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
+import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
+
+const BUILD_LIMIT_MS = 900_000;
+const LIMIT = { timeout: 300_000 };
+const POOL = { shards: SHARDS.length, promiseMs: 300 };
+
+let current: Installation;
+beforeAll(async () => {
+  current = await installCurrentCode();
+  return () => current[Symbol.asyncDispose]();
+}, BUILD_LIMIT_MS);
+
+/** Ends the load, waits until all replicas hold the same values, and checks them against the acknowledged writes. */
+async function expectNoLostWrites(deployment: Deployment): Promise<void> {
+  deployment.order({ isLoadOver: true });
+  const newest = () => deployment.running.map((replica) => replica.reports('values').at(-1)?.values);
+  await deployment.until('all replicas report the same values', () =>
+    newest().every((values, _, [first]) => values !== undefined && isDeepStrictEqual(values, first)),
+  );
+  const [values = {}] = newest();
+  const acknowledged = deployment.services.flatMap((replica) => replica.reports('written'));
+  expect(acknowledged.filter(({ key, value }) => values[key] !== value)).toEqual([]);
+}
+
+function useRelease(commit: string): () => Installation {
+  let release: Installation;
+  beforeAll(async () => {
+    release = await installRelease(commit);
+    return () => release[Symbol.asyncDispose]();
+  }, BUILD_LIMIT_MS);
+  return () => release;
+}
+
+async function upgradeNodes(release: Installation): Promise<void> {
+  await using server = await NatsServer.start();
+  await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'] });
+  const upgrade = new Upgrade(deployment, current);
+  await upgrade.begin(release, { a: 'node', b: 'node', c: 'node' });
+  await upgrade.replace('a', 'SIGTERM');
+  await upgrade.replace('b', 'SIGKILL');
+  await upgrade.replace('c', 'SIGTERM');
+  await upgrade.end();
+}
+
+describe('A rolling upgrade from 03c27d7', () => {
+  const release = useRelease('03c27d7');
+
+  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
+
+  test('of three replicas loses no acknowledged write, and all agree at the end', LIMIT, async () => {
+    await using server = await NatsServer.start();
+    await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'] });
+    const upgrade = new Upgrade(deployment, current);
+    await upgrade.begin(release(), { a: 'replica', b: 'replica', c: 'replica' });
+    await upgrade.replace('a', 'SIGTERM');
+    await upgrade.replace('b', 'SIGKILL');
+    await upgrade.replace('c', 'SIGTERM');
+    await expectNoLostWrites(deployment);
+    await upgrade.end();
+  });
+
+  test('of three voters and two members keeps one acting leader per election, with rising tokens', LIMIT, async () => {
+    await using server = await NatsServer.start();
+    await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
+    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+    await upgrade.begin(release(), { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
+    // One member goes first and the other last, so that an old and a new member meet every mix of voters.
+    await upgrade.replace('m1', 'SIGTERM');
+    await upgrade.replace('v1', 'SIGTERM');
+    await upgrade.replace('v2', 'SIGKILL');
+    await upgrade.replace('v3', 'SIGTERM');
+    await upgrade.replace('m2', 'SIGKILL');
+    await upgrade.end();
+  });
+
+  test('of two members on JetStream keeps one acting leader per election, with rising tokens', LIMIT, async () => {
+    await using server = await JetstreamCluster.start(1);
+    await using deployment = await Deployment.create({ servers: server.urls, isOnJetstream: true, ...POOL });
+    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+    await upgrade.begin(release(), { m1: 'pool-member', m2: 'pool-member' });
+    await upgrade.replace('m1', 'SIGTERM');
+    await upgrade.replace('m2', 'SIGKILL');
+    await upgrade.end();
+  });
+});
+
+describe('A rolling upgrade from d0ad369', () => {
+  const release = useRelease('d0ad369');
+
+  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
+});

@@ -1,0 +1,39 @@
+// A service with a ReplicatedMap. It writes new keys until the test ends the load, and then reports its values.
+import { setTimeout } from 'node:timers/promises';
+import { NatsRpcDriver } from 'graft-election/nats';
+import { ReplicatedMap } from 'graft-election/replica';
+import { followOrders, orders, report, reportError, serve, settings, work } from './service.mjs';
+
+const { id, voters, path, servers } = settings;
+const map = await ReplicatedMap.start({
+  cluster: { name: 'owners', voters },
+  id,
+  directory: path,
+  rpc: new NatsRpcDriver({ servers }),
+  // Small, so that an upgraded replica starts from a snapshot that the earlier release wrote.
+  snapshotAfterBytes: 16_384,
+  handler: { asyncError: reportError },
+});
+const { election } = map.replica;
+serve(map);
+void followOrders(async (to) => election.isLeader() && (await election.transfer({ to })));
+await Promise.all([map.replica.lead((leadership) => work('main', leadership)), useMap()]);
+
+async function useMap() {
+  for (let count = 1; election.state !== 'CLOSED'; count++) {
+    await (orders().isLoadOver ? reportValues() : write(`${id}/${process.pid}/${count}`, count)).catch(reportError);
+    await setTimeout(10);
+  }
+}
+
+async function write(key, value) {
+  await map.set(key, value);
+  report({ kind: 'written', key, value });
+}
+
+async function reportValues() {
+  // A linearizable read of any key brings this replica up to date.
+  await map.get('any');
+  report({ kind: 'values', values: Object.fromEntries(map.peekAll()) });
+  await setTimeout(200);
+}
