@@ -1,4 +1,5 @@
 // The options for NATS, like those of the nats command line: options, variables, contexts.
+
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseFlags } from '../../src/cli/flags/flags.js';
 import { NATS_FLAGS, natsSource } from '../../src/cli/flags/nats/nats-flags.js';
 import { TLS_FLAGS } from '../../src/cli/flags/tls-flags.js';
+import { recordWarnings } from '../support/warnings.js';
 
 let home: string;
 beforeAll(async () => {
@@ -116,7 +118,13 @@ describe('connecting', () => {
     await rm(selected);
   });
 
-  test('to an address with a part that would be ignored is refused before it begins', async () => {
-    await expect(connect(['-s', 'http://n1:8222'])).rejects.toMatchObject({ code: 'INVALID_OPTION' });
+  test('to an address with a part that would be ignored warns once, and goes on without it', async () => {
+    const warnings = recordWarnings();
+    expect(await connect(['-s', 'tcp://n1:4222'])).toEqual({ servers: ['nats://n1:4222'] });
+    expect(await warnings()).toMatchObject([{ code: 'INVALID_OPTION', message: expect.stringContaining('tcp://') }]);
+  });
+
+  test('to an address that cannot be used is refused before it begins', async () => {
+    await expect(connect(['-s', 'n1:99999'])).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   });
 });
