@@ -1,0 +1,17 @@
+// `npm run api-report`: regenerates the report in test/compatibility/api. The test that checks the report also writes
+// it, and only after it has found that nothing has disappeared.
+import { spawnSync } from 'node:child_process';
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureNatsServer } from './ensure-nats-server.mjs';
+
+ensureDependencies();
+const { path } = await ensureNatsServer();
+const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/compatibility/api.long.test.ts'];
+const { status } = spawnSync(process.execPath, vitest, {
+  cwd: dirname(dirname(fileURLToPath(import.meta.url))),
+  env: { ...process.env, GRAFT_NATS_SERVER: path, GRAFT_API_REPORT: 'write' },
+  stdio: 'inherit',
+});
+process.exitCode = status ?? 1;

@@ -1,0 +1,6 @@
+import type { ConsumerProject } from '../consumer-project.js';
+
+export function readErrorCodes(project: ConsumerProject): string[];
+export function writeEntryPoints(project: ConsumerProject): string;
+export function typeReport(project: ConsumerProject): string;
+export function writeReportedTypes(project: ConsumerProject, report: string): string;

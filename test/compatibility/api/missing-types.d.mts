@@ -1,0 +1,1 @@
+export function missingFromTypes(beforePath: string, afterPath: string): string[];
