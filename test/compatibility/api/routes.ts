@@ -170,7 +170,7 @@ function statusOf(method: string, url: string): Promise<number> {
       response.destroy();
     })
       .on('timeout', () => reject(new Error(`${method} ${url} was not answered`)))
-      .on('error', reject)
+      .on('error', (cause) => reject(new Error(`${method} ${url} failed`, { cause })))
       .end();
   });
 }
