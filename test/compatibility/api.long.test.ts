@@ -51,4 +51,6 @@ test('nothing has disappeared since a release or since the report, and the repor
     if (process.env['GRAFT_API_REPORT'] === 'write') await writeFile(file(name), text);
     expect(text, STALE).toBe(await read(name));
   }
+  // A report that cannot be read back completely would let later removals pass.
+  expect(missingFromTypes(types, writeReportedTypes(current, generated['types.api.md']))).toEqual([]);
 }, 900_000);

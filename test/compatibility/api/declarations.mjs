@@ -126,6 +126,6 @@ function codeOf(report) {
 /** Writes the code of a report as a module with the same exports as that of `writeEntryPoints`, and returns its path. */
 export function writeReportedTypes(project, report) {
   const path = join(project.directory, 'reported.d.ts');
-  writeFileSync(path, `${codeOf(report)}\nexport {};\n`);
+  writeFileSync(path, `${codeOf(report).replace(/^declare namespace /gm, 'export $&')}\nexport {};\n`);
   return path;
 }
