@@ -7,6 +7,7 @@ import { dirname, join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { madeOnce } from './compiled-once.mjs';
+import { ensureDependencies } from './ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const cache = join(project, '.cache/packages');
@@ -55,6 +56,8 @@ function tryClaim(path) {
 }
 
 function build(draft, inputs) {
+  // Otherwise the build would run `npm ci` in the copy, whose node_modules is a link to ours.
+  ensureDependencies();
   for (const old of fs.readdirSync(cache).map((name) => join(cache, name))) {
     if (ageMs(old) > DAY_MS) fs.rmSync(old, { recursive: true, force: true });
   }
