@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { lstat, rm } from 'node:fs/promises';
+import { lstat, unlink } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { errnoOf, unlessMissing } from '../files/errno.js';
@@ -58,7 +58,9 @@ export class LifeSign {
 /** Removes the files of a life sign that no longer listens. */
 export async function removeLifeSign(path: string): Promise<void> {
   await unlinkTruncatedNames(path);
-  await rm(path, { force: true });
+  // Not `rm`, which calls lstat first. On Node.js 20 that leaves "socket" in a buffer that the module loader reads, and
+  // the next import then fails to resolve symbolic links, as in a project that pnpm has installed.
+  await unlessMissing(unlink(path));
 }
 
 /** Tells whether the process with the life sign `name` still runs. It must run, or have run, on this kernel. */
