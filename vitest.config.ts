@@ -1,4 +1,9 @@
-import { defineConfig } from 'vitest/config';
+import { dirname, join, resolve, sep } from 'node:path';
+import { defineConfig, type Plugin } from 'vitest/config';
+import { compiledLibrary } from './scripts/compiled-library.mjs';
+
+/** `quick` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
+const mode = process.env['GRAFT_TESTS'];
 
 /** Real servers, processes and pages. Most of their time is waiting, so several files run at a time. */
 const overRealServers = [
@@ -11,6 +16,7 @@ const overRealServers = [
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',
   'test/client/nats.test.ts',
+  'test/compatibility/**/*.test.ts',
   'test/demo/**/*.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
   'test/deploy/systemd/command-line.test.ts',
@@ -32,10 +38,61 @@ const overRealServers = [
 ];
 /** Real clocks decide these: somebody was blocked or stopped for so long. Few files at a time, so that none starves another. */
 const onRealTime = ['test/processes/**/*.test.ts', 'test/thread/**/*.test.ts'];
-/** `npm test` leaves these out, `npm run test:all` runs them as well. */
+/**
+ * These run only with `--all`, in their usual project. Each is expensive, and repeats on real processes or at a larger size
+ * what cheaper tests check, or tests a development tool.
+ */
+const expensive = [
+  'test/bench/command-line.test.ts',
+  'test/chaos/{command-line,nats-network}.test.ts',
+  'test/cli/live/{exclusive,first-process}.test.ts',
+  'test/client/accounts.test.ts',
+  'test/demo/demo.test.ts',
+  'test/deploy/kubernetes/pools.test.ts',
+  'test/docs/{cli,client,dashboard,observability,pools}.test.ts',
+  'test/drivers/http/{election,peer-gone}.test.ts',
+  'test/drivers/nats/passing-trouble.test.ts',
+  'test/fuzz/fuzz.test.ts',
+  'test/jetstream/{command-line,shards}.test.ts',
+  'test/model/{reachability,symmetry}.test.ts',
+  'test/package/ensure.test.ts',
+  'test/pool/core/rules/many-shards.test.ts',
+  'test/pool/journal/kills.test.ts',
+  'test/pool/model/model.test.ts',
+  'test/processes/{handover,outage,pause,thread}.test.ts',
+  'test/processes/replicas/kills.test.ts',
+  'test/replica/nats/message-size.test.ts',
+  'test/simulation/bugs/caught.test.ts',
+  'test/simulation/timings.test.ts',
+  'test/storage/lock-race.test.ts',
+  'test/support/wall-clock.test.ts',
+  'test/thread/{end,hooks,renewed-credentials}.test.ts',
+];
+/** These run only with `--all` too, and need the machine for themselves. */
 const long = 'test/**/*.long.test.ts';
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/interop/**';
+
+const excluded = [withGo, long, ...(mode === 'quick' ? expensive : [])];
+
+/**
+ * Resolves imports of src/ to the compiled library, which child processes need anyway. Node.js loads it natively, which
+ * saves transforming every file, and an indirection at each call between modules.
+ */
+function useCompiledLibrary(): Plugin {
+  const source = join(import.meta.dirname, 'src') + sep;
+  const { folder } = compiledLibrary();
+  return {
+    name: 'use-compiled-library',
+    enforce: 'pre',
+    resolveId(id, importer) {
+      if (importer === undefined || !id.startsWith('.')) return undefined;
+      const path = resolve(dirname(importer), id);
+      return path.startsWith(source) ? join(folder, path.slice(source.length)) : undefined;
+    },
+  };
+}
+const plugins = mode === undefined ? [] : [useCompiledLibrary()];
 
 const common = {
   testTimeout: 60_000,
@@ -48,11 +105,12 @@ export default defineConfig({
   test: {
     projects: [
       {
+        plugins,
         test: {
           ...common,
           name: 'at any speed',
           include: ['test/**/*.test.ts'],
-          exclude: [withGo, long, ...overRealServers, ...onRealTime],
+          exclude: [...excluded, ...overRealServers, ...onRealTime],
           sequence: { groupOrder: 0 },
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
@@ -62,27 +120,30 @@ export default defineConfig({
         },
       },
       {
+        plugins,
         test: {
           ...common,
           name: 'over real servers',
           include: overRealServers,
-          exclude: [withGo, long],
+          exclude: excluded,
           sequence: { groupOrder: 1 },
           maxWorkers: 5,
           isolate: false,
         },
       },
       {
+        plugins,
         test: {
           ...common,
           name: 'on real time',
           include: onRealTime,
-          exclude: [withGo, long],
+          exclude: excluded,
           sequence: { groupOrder: 2 },
           maxWorkers: 3,
         },
       },
       {
+        plugins,
         test: {
           ...common,
           name: 'long',

@@ -70,7 +70,7 @@ function hashOf(content) {
 
 /** Compiles without checking types, since `npm run typecheck` does that. */
 function compile(draft, parts) {
-  const emit = { noEmit: false, noCheck: true, removeComments: true, rootDir: '.', outDir: '.' };
+  const emit = { noEmit: false, noCheck: true, removeComments: true, sourceMap: true, rootDir: '.', outDir: '.' };
   const config = { extends: './tsconfig.json', compilerOptions: emit, include: parts, exclude: [] };
   writeFileSync(join(draft, 'tsconfig.emit.json'), JSON.stringify(config));
   const tsc = join(project, 'node_modules/typescript/bin/tsc');

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/built-package.mjs';
 import { RELEASES } from '../../scripts/built-release.mjs';
+import { runsAll } from '../support/rounds.js';
 import { ConsumerProject } from './consumer-project.js';
 import { copyPrograms, expectToSucceed, PROGRAMS, programsOf, TEST_LIMIT_MS } from './programs/runner.js';
 
@@ -24,8 +25,12 @@ test('no program of a release has been edited or removed', () => {
   expect(checksums.sort(), 'see test/compatibility/programs/README.md').toEqual(recorded.sort());
 });
 
+/** These start many processes each, and run only with `--all`. */
+const EXPENSIVE = runsAll ? [] : ['command.mjs', 'pool.mjs'];
+
 describe.concurrent.each(RELEASES)('a program for release %s works with the current code', (release) => {
-  test.each(programsOf(release, 'JavaScript'))('%s', { timeout: TEST_LIMIT_MS }, async (program) => {
+  const programs = programsOf(release, 'JavaScript').filter((name) => !EXPENSIVE.includes(name));
+  test.each(programs)('%s', { timeout: TEST_LIMIT_MS }, async (program) => {
     await expectToSucceed(project, await copyPrograms(project, release), program);
   });
 });

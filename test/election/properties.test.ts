@@ -1,5 +1,6 @@
 // The core's duties to its runtime (effects.ts, inputs.ts) and to itself, for any inputs in any order, on every kind of
 // node. fast-check draws the inputs, and shrinks those that fail.
+
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Effect } from '../../src/election/effects.js';
@@ -8,6 +9,7 @@ import { ELECTOR_PARTS, Elector, type ElectorStart } from '../../src/election/el
 import type { Message } from '../../src/protocol/messages.js';
 import { parseNodeId } from '../../src/protocol/names.js';
 import type { State } from '../../src/protocol/roles.js';
+import { rounds } from '../support/rounds.js';
 import {
   candidate,
   follower,
@@ -329,7 +331,7 @@ describe.each(NODES)('%s', (_name, make) => {
         books.check(subject.closes());
         expect(subject.nextDeadlineMs).toBe(Number.POSITIVE_INFINITY);
       }),
-      { numRuns: 200, seed: 1 },
+      { numRuns: rounds({ quick: 40, all: 200 }), seed: 1 },
     );
   });
 });

@@ -2,7 +2,7 @@
 // `npm run model -- --ci`; these are small enough to run with every test.
 import { describe, expect, test } from 'vitest';
 import { Elector } from '../../src/election/elector.js';
-import { rounds } from '../support/rounds.js';
+import { rounds, variants } from '../support/rounds.js';
 import { seededRandom } from '../support/seeded-random.js';
 import { BUGS } from './bugs.js';
 import type { Cluster, Step } from './cluster.js';
@@ -11,8 +11,8 @@ import * as opened from './opened-model.js';
 import { confirms, replay, shownOf } from './replay.js';
 
 /** `npm run model -- --bugs` tries them all too. */
-const TRIED_BUGS = BUGS.filter((_, index) => index % rounds({ quick: 4, all: 1 }) === 0);
-const RUNS = rounds({ quick: 5, all: 20 });
+const TRIED_BUGS = BUGS.filter((_, index) => index % rounds({ quick: 8, all: 1 }) === 0);
+const RUNS = rounds({ quick: 2, all: 20 });
 
 const TINY = ['names-and-hints', 'votes', 'return'];
 
@@ -25,7 +25,7 @@ function explore(name: string): ReturnType<typeof opened.check> {
 }
 
 describe('every state that a small cluster can reach keeps every invariant, and a leader can come from each', () => {
-  test.each(TINY)('%s', (name) => {
+  test.each(variants(TINY))('%s', (name) => {
     const checked = explore(name);
     expect(checked.story).toBeUndefined();
     expect(checked.complete).toBe(true);

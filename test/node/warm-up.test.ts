@@ -288,7 +288,7 @@ async function callsOfCore(act: () => Promise<void>): Promise<ReadonlyMap<string
     await act();
     const { result } = await session.post('Profiler.takePreciseCoverage');
     await session.post('Profiler.stopPreciseCoverage');
-    return callsIn(result.filter(({ url }) => /\/src\/election\/.*\.ts/.test(url)));
+    return callsIn(result.filter(({ url }) => /\/src\/election\/.*\.[jt]s/.test(url)));
   } finally {
     session.disconnect();
   }

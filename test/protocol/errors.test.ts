@@ -1,9 +1,8 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { GraftError } from '../../src/protocol/errors.js';
 
 test('instanceof knows a GraftError of a second copy of the library, and no other error', async () => {
-  vi.resetModules();
-  const copy = await import('../../src/protocol/errors.js');
+  const copy = await import('../../src/protocol/errors.js?copy');
   expect(copy.GraftError).not.toBe(GraftError);
   expect(new copy.GraftError('NOT_LEADER', 'it follows')).toBeInstanceOf(GraftError);
   expect(Object.assign(new Error('gone'), { code: 'NOT_LEADER' })).not.toBeInstanceOf(GraftError);

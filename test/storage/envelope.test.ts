@@ -1,10 +1,12 @@
 /** Graft's envelope, in which a log file keeps a state (docs/design.md, section 5). */
+
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../src/protocol/names.js';
 import { decodeEnvelope, encodeEnvelope } from '../../src/storage/envelope.js';
 import type { DurableState } from '../../src/storage/term-log.js';
+import { rounds } from '../support/rounds.js';
 import { goLog } from './scratch.js';
 
 const go = { nodeId: undefined, isNew: false };
@@ -211,7 +213,7 @@ describe('a state of ours', () => {
         const bytes = encode(state);
         for (let bit = 0; bit < bytes.length * 8; bit += 1) expectSameOrRefused(flipped(bytes, bit), state);
       }),
-      { numRuns: 20 },
+      { numRuns: rounds({ quick: 3, all: 20 }) },
     );
   });
 });

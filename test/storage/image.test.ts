@@ -1,4 +1,5 @@
 /** The bytes of a log file that saves are written over: rule 1. */
+
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -12,6 +13,7 @@ import {
   LOG_BLOCK_BYTES,
 } from '../../src/storage/image.js';
 import type { DurableState } from '../../src/storage/term-log.js';
+import { rounds } from '../support/rounds.js';
 import { goLog } from './scratch.js';
 
 const nodeId = parseNodeId('a');
@@ -116,7 +118,7 @@ describe('a write that a crash tore', () => {
       fc.property(fc.integer({ min: 1, max: 4 }), tears, (saves, written) => {
         expect([saves, saves + 1]).toContain(read(over(imageAfter(saves), saves + 1, written)));
       }),
-      { numRuns: 500 },
+      { numRuns: rounds({ quick: 100, all: 500 }) },
     );
   });
 
@@ -129,7 +131,7 @@ describe('a write that a crash tore', () => {
         const next = save === undefined ? torn : over(torn, save + 1, second);
         expect([state.term, state.term + 1]).toContain(read(next));
       }),
-      { numRuns: 500 },
+      { numRuns: rounds({ quick: 100, all: 500 }) },
     );
   });
 

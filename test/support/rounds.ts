@@ -2,10 +2,18 @@
 export interface Rounds {
   /** In `npm test`. */
   readonly quick: number;
-  /** In `npm run test:all`. */
+  /** In `npm test -- --all`. */
   readonly all: number;
 }
 
+/** True in `npm test -- --all`. */
+export const runsAll = process.env['GRAFT_TESTS'] === 'all';
+
 export function rounds({ quick, all }: Rounds): number {
-  return process.env['GRAFT_TESTS'] === 'all' ? all : quick;
+  return runsAll ? all : quick;
+}
+
+/** The variants of one claim that a test tries: the first in `npm test`, and all of them with `--all`. */
+export function variants<T>(all: readonly T[]): readonly T[] {
+  return runsAll ? all : all.slice(0, 1);
 }

@@ -150,7 +150,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
           expect(read(subject, memory)).toEqual(readByProtobufjs(subject, memory));
         }
       }),
-      { numRuns: rounds({ quick: 60, all: 200 }) },
+      { numRuns: rounds({ quick: 15, all: 200 }) },
     );
   });
 
@@ -183,7 +183,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
         outcomes.add(typeof expected);
         expect(outcome(read)).toEqual(expected);
       }),
-      { numRuns: rounds({ quick: 200, all: 600 }) },
+      { numRuns: rounds({ quick: 60, all: 600 }) },
     );
     // Bytes that are always refused, or never, would prove nothing.
     expect(outcomes).toEqual(new Set(['object', 'string']));

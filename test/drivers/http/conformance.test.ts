@@ -9,6 +9,7 @@ import type { Message } from '../../../src/protocol/messages.js';
 import type { NodeId } from '../../../src/protocol/names.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/suite-network.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite.js';
+import { variants } from '../../support/rounds.js';
 import { Authority, type Identity } from './certificates.js';
 import { ReservedPorts } from './reserved-ports.js';
 
@@ -182,26 +183,19 @@ beforeAll(async () => {
   identity = await authority.issue(IDS);
 });
 
-describeRpcDriver({
-  runner: { describe, test },
-  name: 'HttpRpcDriver, all nodes mounted into one server,',
-  createNetwork: mountedNetwork,
-  capabilities,
-  limits,
-});
+const NETWORKS = {
+  'all nodes mounted into one server': mountedNetwork,
+  'each node with a server of its own, a shared secret and JSON': () =>
+    ownServers(() => ({ secret: 'correct-horse-battery', body: 'json' })),
+  'each node with a server of its own and mutual TLS': () => ownServers(() => ({ tls: identity }), 'https'),
+};
 
-describeRpcDriver({
-  runner: { describe, test },
-  name: 'HttpRpcDriver, each node with a server of its own, a shared secret and JSON,',
-  createNetwork: () => ownServers(() => ({ secret: 'correct-horse-battery', body: 'json' })),
-  capabilities,
-  limits,
-});
-
-describeRpcDriver({
-  runner: { describe, test },
-  name: 'HttpRpcDriver, each node with a server of its own and mutual TLS,',
-  createNetwork: () => ownServers(() => ({ tls: identity }), 'https'),
-  capabilities,
-  limits,
-});
+for (const [name, createNetwork] of variants(Object.entries(NETWORKS))) {
+  describeRpcDriver({
+    runner: { describe, test },
+    name: `HttpRpcDriver, ${name},`,
+    createNetwork,
+    capabilities,
+    limits,
+  });
+}

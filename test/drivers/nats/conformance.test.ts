@@ -3,6 +3,7 @@ import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/d
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/suite-network.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite.js';
 import { NatsServer } from '../../support/nats-server.js';
+import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 
 /** The promises of NATS while no connection breaks. When one does, fewer hold (docs/driver-nats.md). */
@@ -23,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-for (const { name, connect } of CLIENTS) {
+for (const { name, connect } of variants(CLIENTS)) {
   const networkOf = async (connectionOfDriver: (stranger: NatsConnectionLike) => Promise<NatsConnectionLike>) => {
     const stranger = await connect({ servers: server.url });
     const opened = new Set<NatsConnectionLike>([stranger]);

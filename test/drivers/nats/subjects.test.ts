@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type BroadcastKind, ClusterSubjects, type DirectKind } from '../../../src/drivers/nats/subjects.js';
 import { parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
+import { rounds } from '../../support/rounds.js';
 
 const BROADCAST: readonly BroadcastKind[] = ['heartbeat', 'voteRequest', 'preVoteRequest'];
 const DIRECT: readonly DirectKind[] = ['voteResponse', 'heartbeatResponse', 'timeoutNow'];
@@ -47,7 +48,7 @@ describe('ClusterSubjects (docs/design.md, section 4)', () => {
       fc.property(anyUse, anyUse, (one, other) => {
         expect(one.subject === other.subject).toBe(one.use === other.use);
       }),
-      { numRuns: 20_000 },
+      { numRuns: rounds({ quick: 2_000, all: 20_000 }) },
     );
   });
 
@@ -69,7 +70,7 @@ describe('ClusterSubjects (docs/design.md, section 4)', () => {
       fc.property(cluster, fc.oneof(broadcastUse, directUse), (own, { of, subject }) => {
         expect(new ClusterSubjects(own, { interop: false }).covers(subject)).toBe(own === of);
       }),
-      { numRuns: 5_000 },
+      { numRuns: rounds({ quick: 1_000, all: 5_000 }) },
     );
   });
 
@@ -99,7 +100,7 @@ describe('ClusterSubjects (docs/design.md, section 4)', () => {
         for (const [subject, use] of own) expect([matches(subject), subjects.useOf(subject)]).toEqual([true, use]);
         if (matches(other.subject)) expect(subjects.useOf(other.subject)).toEqual(own.get(other.subject));
       }),
-      { numRuns: 5_000 },
+      { numRuns: rounds({ quick: 1_000, all: 5_000 }) },
     );
   });
 

@@ -6,7 +6,7 @@ import { rounds } from '../../support/rounds.js';
 import { CoreWorld, type CoreWorldOptions } from './core-world.js';
 import { DELIBERATE_BUGS } from './deliberate-bugs.js';
 
-const SEEDS = rounds({ quick: 100, all: 20_000 });
+const SEEDS = rounds({ quick: 40, all: 20_000 });
 const STEPS = 400;
 
 /** Runs a world, and returns the number of entries that were committed in it. */

@@ -2,7 +2,8 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { ApplyQueue } from '../../../src/replica/node/apply-queue.js';
 import { ReplicaLog } from '../../../src/replica/node/replica-log.js';
-import * as state from '../../../src/replica/wire/state.js';
+import { ReplicatedState } from '../../../src/replica/node/replicated-state.js';
+import { decodeStateHeader, encodeStateHeader } from '../../../src/replica/wire/state.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -71,11 +72,11 @@ test('each command has an index of its own, the same on a replica that has start
 });
 
 test('twin: if a snapshot lacks the last index, the replicas count differently', async () => {
-  const { decodeStateHeader } = state;
-  vi.spyOn(state, 'decodeStateHeader').mockImplementation((chunk) => ({
-    ...decodeStateHeader(chunk),
-    commandIndex: 0,
-  }));
+  const { capture } = ReplicatedState.prototype;
+  vi.spyOn(ReplicatedState.prototype, 'capture').mockImplementation(function (...args) {
+    const [header, ...chunks] = capture.apply(this, args);
+    return [encodeStateHeader({ ...decodeStateHeader(header), commandIndex: 0 }), ...chunks].values();
+  });
   expect(await indexesAfterSnapshot()).toEqual([12, 3]);
 });
 

@@ -8,7 +8,7 @@ import { rounds } from '../../support/rounds.js';
 test('a map is linearizable in every world, and works again when all faults are over', {
   timeout: 600_000,
 }, async () => {
-  const seeds = rounds({ quick: 10, all: 100 });
+  const seeds = rounds({ quick: 4, all: 100 });
   const sum = new Map<string, number>();
   for (let seed = 1; seed <= seeds; seed++) {
     const report = await runReplicaWorld(seed);

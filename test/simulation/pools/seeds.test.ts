@@ -29,7 +29,7 @@ describe('one seed', () => {
     expect(meanings).toMatchSnapshot();
   });
 
-  const first = rounds({ quick: 40, all: 400 });
+  const first = rounds({ quick: 10, all: 400 });
   test(`the first ${first} keep every invariant`, { timeout: 120_000 }, async () => {
     const failed = [];
     for (let seed = 1; seed <= first; seed++) {
@@ -42,10 +42,9 @@ describe('one seed', () => {
 
 test('worlds with shards keep every invariant too', { timeout: 120_000 }, async () => {
   const seeds = Array.from({ length: 200 }, (_, index) => 1_001 + index);
-  const withShards = seeds
-    .filter((seed) => drawPoolPlan(seed).shards !== undefined)
-    .slice(0, rounds({ quick: 8, all: 40 }));
-  expect(withShards.length).toBeGreaterThanOrEqual(8);
+  const count = rounds({ quick: 2, all: 40 });
+  const withShards = seeds.filter((seed) => drawPoolPlan(seed).shards !== undefined).slice(0, count);
+  expect(withShards.length).toBeGreaterThanOrEqual(Math.min(count, 8));
   for (const seed of withShards) expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
 });
 

@@ -46,7 +46,7 @@ describe('one seed', () => {
     expect((await digestOf(1)).digest).not.toBe((await digestOf(2)).digest);
   });
 
-  const first = rounds({ quick: 40, all: 150 });
+  const first = rounds({ quick: 15, all: 150 });
   test(`the first ${first} keep every invariant`, { timeout: 120_000 }, async () => {
     const failed = [];
     for (let seed = 1; seed <= first; seed++) {

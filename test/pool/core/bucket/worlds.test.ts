@@ -10,7 +10,7 @@ import { BUCKET_FAULTS } from './world/faults.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
-const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : 80));
+const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 20, all: 80 })));
 const shards = Number(process.env['GRAFT_SHARDS'] ?? 0);
 /** Small enough for a test to be a matter of seconds. */
 const BATCH = 20;
@@ -41,7 +41,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
 });
 
 test('shards are led when healed, evenly within one', () => {
-  const worlds = asked ? 0 : rounds({ quick: 10, all: 100 });
+  const worlds = asked ? 0 : rounds({ quick: 4, all: 100 });
   for (let seed = 1; seed <= worlds; seed++) {
     const report = new BucketWorld({ seed, shards: 12 }).run();
     expect.soft(report.violation, describeBucketFailure(report)).toBeUndefined();
