@@ -68,8 +68,14 @@ const expensive = [
   'test/support/wall-clock.test.ts',
   'test/thread/{end,hooks,renewed-credentials}.test.ts',
 ];
-/** These run only with `--all` too, and need the machine for themselves. */
+/** These run only with `--all` too. Most of their time is waiting, so two files run at a time. */
 const long = 'test/**/*.long.test.ts';
+/** Long tests with leases so short that another test's load would end them. They run one at a time. */
+const longAlone = [
+  'test/bench/*.long.test.ts',
+  'test/node/real-clock.long.test.ts',
+  'test/processes/{short-lease,thread}.long.test.ts',
+];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/interop/**';
 
@@ -148,10 +154,14 @@ export default defineConfig({
           ...common,
           name: 'long',
           include: [long],
-          exclude: [withGo],
+          exclude: [withGo, ...longAlone],
           sequence: { groupOrder: 3 },
-          maxWorkers: 1,
+          maxWorkers: 2,
         },
+      },
+      {
+        plugins,
+        test: { ...common, name: 'long, alone', include: longAlone, sequence: { groupOrder: 4 }, maxWorkers: 1 },
       },
     ],
   },

@@ -9,8 +9,8 @@ import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './ensure-nats-server.m
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const given = process.argv.slice(2);
 const runsAll = given.includes('--all');
-// `long` is a project in vitest.config.ts.
-const args = runsAll ? given.filter((one) => one !== '--all') : ['--project=!long', ...given];
+// `long` and `long, alone` are projects in vitest.config.ts.
+const args = runsAll ? given.filter((one) => one !== '--all') : ['--project=!long*', ...given];
 
 try {
   ensureDependencies();

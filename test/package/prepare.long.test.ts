@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { scratchDirectory } from '../storage/scratch.js';
 
@@ -63,6 +63,9 @@ async function stage(): Promise<Stage> {
     git init; git add .; ${COMMIT}`);
   return { clone, sh, builds: async () => (await readFile(log, 'utf8')).length };
 }
+
+// Each test runs npm several times, which can take minutes on a busy machine.
+vi.setConfig({ testTimeout: 300_000 });
 
 test('installing the dependencies of a clone builds nothing', async () => {
   const { sh, builds } = await stage();
