@@ -11,6 +11,7 @@ const SEATS: ClassAt = { module: 'src/replica/core/seats/seat-lists', className:
 const COMMANDS: ClassAt = { module: 'src/replica/core/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/node/replica-log', className: 'ReplicaLog' };
 const ROUTER: ClassAt = { module: 'src/replica/node/requests/request-router', className: 'RequestRouter' };
+const ELIGIBILITY: ClassAt = { module: 'src/node/work/eligibility', className: 'Eligibility' };
 
 const HERE = 'test/simulation/replica-bugs';
 const TWINS = 'test/replica/core/twins/without';
@@ -108,8 +109,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
   {
     name: 'H51: never stands for its entries',
     rule: '25',
-    replaces: REPLICATOR,
-    by: { module: `${HERE}/replicators`, className: 'NeverStandsForItsEntries' },
+    replaces: ELIGIBILITY,
+    by: { module: `${HERE}/eligibilities`, className: 'NeverStandsForItsEntries' },
     breaks: ['all is well after healing'],
     withinSeeds: 1000,
   },

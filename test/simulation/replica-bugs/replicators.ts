@@ -21,10 +21,3 @@ export class ServesBeforeItsFirstCommit extends Replicator {
     return leads ? this.commitIndex : undefined;
   }
 }
-
-/** Without rule 25 (transfer): a replica whose work has failed never stands, though the others lack its entries. */
-export class NeverStandsForItsEntries extends Replicator {
-  override isAhead(): boolean {
-    return false;
-  }
-}
