@@ -55,9 +55,12 @@ export type GraftErrorCode =
   | 'VOTER_DISK_LOST'
   | 'VOTER_REPLACED'
   | 'VOTERS_SILENT'
+  | 'FOREIGN_VOTER'
   | 'BUCKET_UNFIT'
   | 'BUCKET_ONE_REPLICA'
   | 'BUCKET_SILENT'
+  | 'BUCKET_DIFFERS'
+  | 'BUCKET_RECREATED'
   | 'TIMINGS_TOO_TIGHT'
   | 'TIMINGS_SLACK'
   // This process.
@@ -69,6 +72,8 @@ export type GraftErrorCode =
   // The user's own hooks.
   | 'HANDLER_FAILED'
   | 'WORK_FAILED'
+  | 'STATE_MACHINE_FAILED'
+  | 'INVALID_VALUE'
   // Ours: a broken assertion. Please report it.
   | 'INTERNAL'
   // Deprecated, and never raised. Use LOG_WRITE_HANGS and INVALID_OPTION.
