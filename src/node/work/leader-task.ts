@@ -10,11 +10,22 @@ import type { BackOff } from './back-off.js';
 export interface Leadership {
   /** The term that this node leads. It is the fencing token. */
   readonly term: Term;
-  /** Aborts when this leadership ends, or is about to be handed over. Finish then, and return. */
+  /**
+   * Aborts when the work has to end: leadership is lost, or is about to be handed over. Start nothing new then. Work in
+   * progress may finish only until {@link lost} aborts.
+   */
   readonly signal: AbortSignal;
   /**
+   * Aborts when another copy may start the work: at once when leadership is lost, and in a planned handover only when
+   * `drainTimeoutMs` is over or the lease runs out. Use it to cancel work in progress. Like any event it comes late
+   * in a blocked process, whereas {@link isLeader} does not.
+   *
+   * Always present. The type allows its absence only so that a `Leadership` built in a test needs none.
+   */
+  readonly lost?: AbortSignal;
+  /**
    * Tells whether this leadership holds at this instant, by the clock. Ask before every step that must not be done
-   * twice. Stays true while leadership waits to be handed over, so that work can finish what it has begun.
+   * twice. Stays true while leadership waits to be handed over, so that work in progress can finish.
    */
   readonly isLeader: () => boolean;
   /**
@@ -50,6 +61,7 @@ export class LeaderTask {
   readonly #pauses: BackOff | undefined;
   #settle: (failure: GraftError | undefined) => void = () => undefined;
   #abort: AbortController | undefined;
+  #lost: AbortController | undefined;
   #running: Promise<void> | undefined;
   #wanted: Term | undefined;
   /** The last term in which work returned by itself. It is not started again in that term. */
@@ -115,6 +127,11 @@ export class LeaderTask {
     await this.#running;
   }
 
+  /** Tells the present run, if any, that another copy may start the work from now on. */
+  cutOff(reason: GraftError): void {
+    this.#lost?.abort(reason);
+  }
+
   /**
    * Stops the task for good. Settles `over` once the work has returned, and rejects it with `failure` if the node has
    * failed.
@@ -128,11 +145,13 @@ export class LeaderTask {
   #run(term: Term): void {
     const abort = new AbortController();
     this.#abort = abort;
+    this.#lost = new AbortController();
     this.#isFailing = false;
     const begunMs = this.#ports.nowMs();
-    this.#running = this.#attempt(term, abort.signal).then((failure) => {
+    this.#running = this.#attempt(term, abort.signal, this.#lost.signal).then((failure) => {
       this.#running = undefined;
       this.#abort = undefined;
+      this.#lost = undefined;
       if (!abort.signal.aborted) this.#doneIn = term;
       if (failure !== undefined && !this.#stopped) void this.#fail(failure, this.#ports.nowMs() - begunMs);
       const next = this.#wanted;
@@ -170,7 +189,7 @@ export class LeaderTask {
     void this.#ports.changed();
   }
 
-  async #attempt(term: Term, signal: AbortSignal): Promise<GraftError | undefined> {
+  async #attempt(term: Term, signal: AbortSignal, lost: AbortSignal): Promise<GraftError | undefined> {
     // The work starts after the listeners of the change have been called. It may block before its first await, and if
     // it asks for a handover, the handover must find it running.
     await undefined;
@@ -179,15 +198,15 @@ export class LeaderTask {
       await this.#work({
         term,
         signal,
+        lost,
         isLeader: () => this.#ports.isLeader(term),
         setFailing: (isFailing) => this.#setFailing(isFailing, signal),
       });
       return undefined;
     } catch (cause) {
       // Work that stops because its `signal` has aborted usually throws the abort, which is no failure.
-      if (signal.aborted && (cause === signal.reason || (isError(cause) && cause.name === 'AbortError'))) {
-        return undefined;
-      }
+      const isAbort = cause === signal.reason || (lost.aborted && cause === lost.reason);
+      if (signal.aborted && (isAbort || (isError(cause) && cause.name === 'AbortError'))) return undefined;
       const text = `work under lead() threw in term ${term}: ${causeText(cause)}`;
       const failure = new GraftError('WORK_FAILED', text, { cause });
       if (!signal.aborted) return failure;

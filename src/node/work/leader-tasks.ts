@@ -101,6 +101,7 @@ export class LeaderTasks {
    */
   abort(why: string): void {
     const reason = new GraftError('NOT_LEADER', why);
+    this.#cutOff(reason);
     const ends = [...this.#tasks].map((task) => task.halt(reason));
     if (this.#draining === undefined && this.state === 'stopping') void this.#awaitEnd(ends);
   }
@@ -127,14 +128,22 @@ export class LeaderTasks {
    */
   stop(why: string, failure?: GraftError): Promise<void> {
     const reason = new GraftError('NOT_LEADER', why);
+    if (failure !== undefined) this.#cutOff(reason);
     const ends = [...this.#tasks].map((task) => task.stop(reason, failure));
     this.#draining ??= this.#awaitEnd(ends);
     return this.#draining;
   }
 
+  #cutOff(reason: GraftError): void {
+    for (const task of this.#tasks) task.cutOff(reason);
+  }
+
   async #awaitEnd(ends: readonly Promise<void>[]): Promise<void> {
     const { timers, drainTimeoutMs, report } = this.#ports;
     if (await within(timers, drainTimeoutMs, Promise.all(ends))) return;
+    const overdue = new GraftError('NOT_LEADER', `drainTimeoutMs (${drainTimeoutMs}) is over`);
+    // Other work may run in a newer leadership by now.
+    for (const task of this.#tasks) if (task.state === 'stopping') task.cutOff(overdue);
     report(
       new GraftError(
         'WORK_FAILED',
