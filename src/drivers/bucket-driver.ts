@@ -32,7 +32,7 @@ export type BucketReply =
 export interface BucketContext {
   /** The name of the owner, for logs. */
   readonly id: NodeId;
-  /** The name of the bucket. The driver creates it if it does not exist. */
+  /** The name of the bucket. The driver creates it whenever it does not exist. */
   readonly bucket: string;
   /** The beginning of all keys that the owner uses: tokens with dots between them. */
   readonly scope: string;
@@ -54,6 +54,10 @@ export interface BucketContext {
 
 /** An open bucket. None of the methods throws or rejects. A request that cannot be sent is lost. */
 export interface OpenBucket {
+  /** The name of the bucket, and its JetStream domain if it has one. The same for all users of one bucket. */
+  readonly location?: string;
+  /** The reason why the bucket's settings have become unsafe, while they are. Requests are dropped meanwhile. */
+  readonly misfit?: string | undefined;
   /** Asks for a key. */
   read(request: number, key: string): void;
   write(request: number, write: BucketWrite): void;

@@ -17,6 +17,10 @@ const member = (options: Partial<PoolOptions>): Promise<Member> =>
   joinAndLead({ name: 'orders', jetstream: { servers: server.urls }, promiseMs: 600, ...options }, 'nightly');
 
 test('of three members one leads; when it closes, another one leads at once, with a greater token', async () => {
+  // The very first election of a pool waits for a promise, so a member with a short one holds it.
+  const founder = await member({ name: 'closing' });
+  await vi.waitFor(() => expect(founder.pool.isLeader('nightly')).toBe(true), LIMIT);
+  await founder.pool.close();
   const members = await Promise.all([1, 2, 3].map(() => member({ name: 'closing', promiseMs: 60_000 })));
   const leaders = () => members.filter(({ pool }) => pool.isLeader('nightly'));
   await vi.waitFor(() => expect(leaders()).toHaveLength(1), LIMIT);

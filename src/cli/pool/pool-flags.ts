@@ -4,7 +4,7 @@ import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
 import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
 import type { CommandCall } from '../command.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
-import { NATS_FLAGS, natsSource } from '../flags/nats/nats-flags.js';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource } from '../flags/nats/nats-flags.js';
 import { TLS_FLAGS } from '../flags/tls-flags.js';
 import { durationText } from '../text/time-text.js';
 
@@ -16,6 +16,8 @@ export const POOL_FLAGS = {
 export const JETSTREAM_FLAGS = {
   jetstream: { help: 'a bucket of JetStream keeps the votes; no voters are needed' },
   bucket: { value: 'NAME', help: 'the bucket, on JetStream', default: DEFAULT_BUCKET },
+  'js-domain': { value: 'NAME', help: "the bucket's JetStream domain, such as that of a hub" },
+  'js-api-prefix': { value: 'PREFIX', help: 'the prefix of a JetStream API from another account' },
 } as const satisfies Flags;
 
 /** The options for the connection. Pools use NATS only. */
@@ -35,7 +37,7 @@ export async function createPoolDriver({ given, env }: CommandCall, name: string
 /** Does the same as {@link createPoolDriver}, for a pool on JetStream. */
 export async function createBucketDriver({ given, env }: CommandCall, name: string): Promise<JetstreamBucketDriver> {
   const limits = { openTimeoutMs: LONGEST_TIMER_MS, closeTimeoutMs: 1_000 };
-  return new JetstreamBucketDriver(await natsSource(given, env, name), limits);
+  return new JetstreamBucketDriver(await natsSource(given, env, name), limits, await jetstreamApiPrefix(given, env));
 }
 
 const DEFAULT_TIMEOUT_MS = 1_000;

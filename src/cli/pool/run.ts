@@ -110,8 +110,8 @@ async function keeperOf(call: CommandCall, connection: string): Promise<KeeperOp
   const { given } = call;
   const [bucket, promiseMs] = [given.text('bucket'), given.durationMs('promise')];
   if (given.switch('jetstream')) return { jetstream: await createBucketDriver(call, connection), bucket, promiseMs };
-  if (bucket !== undefined) throw new UsageError('--bucket is for pools on JetStream: give --jetstream too');
-  if (promiseMs !== undefined) throw new UsageError('--promise is for pools on JetStream: give --jetstream too');
+  const unused = ['bucket', 'promise', 'js-domain', 'js-api-prefix'].find((flag) => given.text(flag) !== undefined);
+  if (unused !== undefined) throw new UsageError(`--${unused} is for pools on JetStream: give --jetstream too`);
   return { rpc: await createPoolDriver(call, connection) };
 }
 

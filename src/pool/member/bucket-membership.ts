@@ -15,10 +15,12 @@ import { MachineLoop } from '../machine-loop.js';
 import {
   decodeElectionRecord,
   decodeHeardWrite,
+  decodeIdentity,
   decodeNotice,
   decodeSessionRecord,
   electionKey,
   encodeRecord,
+  IDENTITY_KEY,
   MEMBERS_EAR,
   type RollCall,
   sessionKey,
@@ -86,7 +88,7 @@ export class BucketMembership implements Membership {
         answered: (number, reply) => this.#hearAnswer(number, reply),
         heard: (key, value) => {
           const write = decodeHeardWrite(key.slice(scope.length), value);
-          if (write !== undefined) this.#loop.post({ kind: 'heard', write });
+          if (write !== undefined) this.#postIfOpen({ kind: 'heard', write });
         },
         told: (payload) => this.#hearNotice(payload),
         report,
@@ -171,6 +173,11 @@ export class BucketMembership implements Membership {
     return outcome;
   }
 
+  /** Drops messages that arrive while the bucket is being opened. They would start a timer that a failed join leaks. */
+  #postIfOpen(happening: Happening): void {
+    if (this.#bucket !== undefined) this.#loop.post(happening);
+  }
+
   #hearAnswer(number: number, reply: BucketReply): void {
     this.#askedMs = undefined;
     this.#isSilenceReported = false;
@@ -180,14 +187,15 @@ export class BucketMembership implements Membership {
     }
     const { revision, value } = reply;
     const [session, election] = [decodeSessionRecord(value), decodeElectionRecord(value)];
-    this.#loop.post({ kind: 'answer', number, answer: { kind: 'value', revision, session, election } });
+    const bucket = decodeIdentity(value, this.#bucket?.location ?? this.#keeper.bucket);
+    this.#loop.post({ kind: 'answer', number, answer: { kind: 'value', revision, session, election, bucket } });
   }
 
   #hearNotice(payload: Uint8Array): void {
     const notice = decodeNotice(payload);
     if (notice === undefined) return;
     if (notice.kind === 'rollCall') this.#answerRollCall(notice);
-    else if (notice.kind !== 'stepDown') this.#loop.post({ kind: 'notice', notice });
+    else if (notice.kind !== 'stepDown') this.#postIfOpen({ kind: 'notice', notice });
     else if (notice.session === this.#rules.session) this.#ports.stepDownAsked(notice.election);
   }
 
@@ -195,7 +203,8 @@ export class BucketMembership implements Membership {
     const { name: member, session, elections: all } = this.status();
     const elections = all.map(({ election, term, leaseLeftMs }) => ({ election, term, leaseLeftMs }));
     const groups = [...this.#shards].map(([group, shards]) => ({ group, shards }));
-    this.#bucket?.tell(asker, encodeRecord({ kind: 'report', session, member, elections, groups }));
+    const [bucket, trouble] = [this.#rules.bucket, this.#bucket?.misfit ?? this.#rules.conflict];
+    this.#bucket?.tell(asker, encodeRecord({ kind: 'report', session, member, elections, groups, bucket, trouble }));
   }
 
   // ------------------------------------------------------------ effects
@@ -233,8 +242,8 @@ export class BucketMembership implements Membership {
   #ask(number: number, action: BucketAction): void {
     this.#watchSilence();
     const { pool } = this.#settings;
-    const key = `${pool}.${'session' in action ? sessionKey(action.session) : electionKey(action.election)}`;
-    if (action.kind === 'readSession' || action.kind === 'readElection') {
+    const key = `${pool}.${keyOf(action)}`;
+    if (!('record' in action)) {
       this.#bucket?.read(number, key);
       return;
     }
@@ -246,6 +255,8 @@ export class BucketMembership implements Membership {
   /** Reports a silence of the bucket, once. Nobody would notice it otherwise: members would wait for ever. */
   #watchSilence(): void {
     const nowMs = this.#settings.clock.nowMs();
+    // The driver sends nothing to an unsafe bucket, and has reported why.
+    if (this.#bucket?.misfit !== undefined) this.#askedMs = undefined;
     this.#askedMs ??= nowMs;
     if (this.#isSilenceReported || nowMs - this.#askedMs < SILENCE_MS) return;
     this.#isSilenceReported = true;
@@ -265,4 +276,9 @@ export class BucketMembership implements Membership {
     const { clock } = this.#settings;
     return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
   }
+}
+
+function keyOf(action: BucketAction): string {
+  if ('session' in action) return sessionKey(action.session);
+  return 'election' in action ? electionKey(action.election) : IDENTITY_KEY;
 }

@@ -1,9 +1,13 @@
 import type { BucketDriver } from '../../drivers/bucket-driver.js';
 import type { ChannelDriver } from '../../drivers/channel-driver.js';
-import { checkSource, type NatsSource } from '../../drivers/nats/check-options.js';
+import { checkLimit, checkSource, type NatsSource } from '../../drivers/nats/check-options.js';
+import { isNatsConnection } from '../../drivers/nats/connection/connection-like.js';
+import { parseApiPrefix } from '../../drivers/nats/jetstream/api-prefix.js';
 import { JetstreamBucketDriver } from '../../drivers/nats/jetstream/jetstream-bucket-driver.js';
+import { warnIgnored } from '../../drivers/warnings.js';
 import { LONGEST_MS } from '../../election/options.js';
 import { GraftError } from '../../protocol/errors.js';
+import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
 import { describe, parseNodeId } from '../../protocol/names.js';
 import { parseDriver } from '../transport/parse-driver.js';
 
@@ -30,6 +34,18 @@ export interface KeeperOptions {
    * session). 250 to 600000, default 3000. In a pool with voters, an option of these decides it.
    */
   readonly promiseMs?: number | undefined;
+  /**
+   * The JetStream domain that holds the bucket, for example that of the hub for a member on a leaf node. Default: the
+   * JetStream of the server that this member is connected to.
+   */
+  readonly jetstreamDomain?: string | undefined;
+  /** The prefix under which the JetStream API of another account is imported. Excludes `jetstreamDomain`. */
+  readonly jetstreamApiPrefix?: string | undefined;
+  /**
+   * Milliseconds for which `Pool.join` waits for NATS and the bucket before it rejects. 1 to 2^31 - 1, for which
+   * `Infinity` may be given. Default 5000. In a pool with voters, this is an option of the driver.
+   */
+  readonly initTimeoutMs?: number | undefined;
 }
 
 /** The bucket that keeps the votes of a pool. */
@@ -46,12 +62,31 @@ export type KeeperSettings = BucketSettings | { readonly kind: 'voters'; readonl
 export const DEFAULT_BUCKET = 'graft-pools';
 export const DEFAULT_PROMISE_MS = 3_000;
 const SHORTEST_PROMISE_MS = 250;
-const LIMITS = Object.freeze({ openTimeoutMs: 5_000, closeTimeoutMs: 1_000 });
+const DEFAULT_INIT_TIMEOUT_MS = 5_000;
+const CLOSE_TIMEOUT_MS = 1_000;
+/** The options that configure the JetStream driver. */
+const DRIVER_OPTIONS = ['jetstreamDomain', 'jetstreamApiPrefix', 'initTimeoutMs'] as const;
+/** Names that people put among the connection options, where the NATS clients ignore them, and the options they mean. */
+const MISPLACED = {
+  domain: 'jetstreamDomain',
+  jetstreamDomain: 'jetstreamDomain',
+  apiPrefix: 'jetstreamApiPrefix',
+  jetstreamApiPrefix: 'jetstreamApiPrefix',
+  bucket: 'bucket',
+  promiseMs: 'promiseMs',
+} as const;
 
 /** @throws GraftError `MISSING_DRIVER`, `INVALID_OPTION`, `INVALID_ID`. */
-export function parseKeeper({ rpc, jetstream, bucket, promiseMs }: KeeperOptions): KeeperSettings {
+export function parseKeeper(options: KeeperOptions): KeeperSettings {
+  const { rpc, jetstream, bucket, promiseMs } = options;
   if (jetstream === undefined) {
-    const unused = bucket !== undefined ? 'bucket' : promiseMs !== undefined ? 'promiseMs' : undefined;
+    const unused = (['bucket', 'promiseMs', ...DRIVER_OPTIONS] as const).find((name) => options[name] !== undefined);
+    if (unused === 'initTimeoutMs') {
+      throw new GraftError(
+        'INVALID_OPTION',
+        'initTimeoutMs has no meaning without jetstream: give it to the driver in rpc',
+      );
+    }
     if (unused !== undefined) throw new GraftError('INVALID_OPTION', `${unused} has no meaning without jetstream`);
     return { kind: 'voters', driver: parseDriver(rpc) };
   }
@@ -63,7 +98,7 @@ export function parseKeeper({ rpc, jetstream, bucket, promiseMs }: KeeperOptions
   }
   return {
     kind: 'bucket',
-    driver: parseBucketDriver(jetstream),
+    driver: parseBucketDriver(jetstream, options),
     bucket: parseNodeId(bucket ?? DEFAULT_BUCKET, 'bucket'),
     promiseMs: parsePromise(promiseMs ?? DEFAULT_PROMISE_MS),
   };
@@ -75,7 +110,38 @@ function parsePromise(promiseMs: number): number {
   throw new GraftError('INVALID_OPTION', `promiseMs is ${describe(promiseMs)}: it is a number from ${range}`);
 }
 
-function parseBucketDriver(jetstream: NatsSource | BucketDriver): BucketDriver {
-  if (typeof jetstream === 'object' && jetstream !== null && 'openBucket' in jetstream) return jetstream;
-  return new JetstreamBucketDriver(checkSource(jetstream), LIMITS);
+function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: KeeperOptions): BucketDriver {
+  if (typeof jetstream === 'object' && jetstream !== null && 'openBucket' in jetstream) {
+    const unused = DRIVER_OPTIONS.find((name) => options[name] !== undefined);
+    if (unused === undefined) return jetstream;
+    throw new GraftError('INVALID_OPTION', `${unused} has no meaning when jetstream is a bucket driver`);
+  }
+  const source = checkSource(jetstream);
+  const nestedTimeoutMs = readNestedOptions(source);
+  const { initTimeoutMs = nestedTimeoutMs ?? DEFAULT_INIT_TIMEOUT_MS } = options;
+  const openTimeoutMs =
+    initTimeoutMs === Number.POSITIVE_INFINITY ? LONGEST_TIMER_MS : checkLimit('initTimeoutMs', initTimeoutMs);
+  const apiPrefix = parseApiPrefix(
+    { name: 'jetstreamDomain', value: options.jetstreamDomain },
+    { name: 'jetstreamApiPrefix', value: options.jetstreamApiPrefix },
+  );
+  return new JetstreamBucketDriver(source, { openTimeoutMs, closeTimeoutMs: CLOSE_TIMEOUT_MS }, apiPrefix);
+}
+
+/**
+ * Looks for options of the pool among the connection options. Release 03c27d7 ignored them there. Those that select a
+ * bucket or a lease only get a warning, because honouring them would split a pool in the middle of an upgrade.
+ * @returns `initTimeoutMs`, if it is there and valid.
+ */
+function readNestedOptions(source: NatsSource): number | undefined {
+  if (typeof source === 'function' || isNatsConnection(source)) return undefined;
+  const ignore = (text: string): void => warnIgnored(new GraftError('INVALID_OPTION', text));
+  for (const [name, meant] of Object.entries(MISPLACED)) {
+    if (Reflect.get(source, name) === undefined) continue;
+    ignore(`jetstream.${name} is not an option of a NATS connection: give ${meant} to Pool.join`);
+  }
+  const timeoutMs: unknown = Reflect.get(source, 'initTimeoutMs');
+  if (typeof timeoutMs === 'number' && timeoutMs >= 1) return Math.min(timeoutMs, LONGEST_TIMER_MS);
+  if (timeoutMs !== undefined) ignore(`jetstream.initTimeoutMs is ${describe(timeoutMs)}: give milliseconds, from 1`);
+  return undefined;
 }

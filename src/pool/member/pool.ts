@@ -44,7 +44,8 @@ export class Pool implements AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   /**
-   * Connects to the voters. Resolves when this member can hear them, even if none is running yet.
+   * Connects to the voters. Resolves when this member can hear them, even if none is running yet. On
+   * JetStream, resolves when the bucket answers, and waits `initTimeoutMs` for that.
    *
    * Rejects, and leaves nothing running, when an option is wrong (`INVALID_*`, `MISSING_DRIVER`), when the driver
    * cannot listen (`DRIVER_*`), or with the reason of `options.signal` when that aborts.

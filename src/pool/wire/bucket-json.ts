@@ -3,6 +3,8 @@ import { isNodeId, type NodeId } from '../../protocol/names.js';
 import type {
   ElectionRecord,
   HeardWrite,
+  IdentityRecord,
+  KnownBucket,
   Notice,
   ReleasedElection,
   SessionRecord,
@@ -35,6 +37,10 @@ export interface MemberReport {
   readonly elections: readonly MemberElectionReport[];
   /** The shard groups in which it takes part. Of their elections, it lists only those that it has taken. */
   readonly groups: readonly ShardGroup[];
+  /** The bucket that the member uses; `undefined` until it has read the id, and in release 03c27d7. */
+  readonly bucket?: KnownBucket | undefined;
+  /** The member's `BUCKET_DIFFERS` or `BUCKET_UNFIT`, while that lasts. */
+  readonly trouble?: string | undefined;
 }
 
 export interface MemberElectionReport {
@@ -53,6 +59,10 @@ export interface StepDownWish {
 }
 
 const LONGEST_PROMISE_MS = 600_000;
+const LONGEST_TEXT = 1_000;
+
+/** The key that identifies the bucket, below that of the pool. */
+export const IDENTITY_KEY = 'bucket';
 
 /** The key of a session, below that of its pool. */
 export function sessionKey(session: Session): string {
@@ -65,9 +75,15 @@ export function electionKey(election: ElectionName): string {
 }
 
 export function encodeRecord(
-  value: SessionRecord | ElectionRecord | Notice | StepDownWish | RollCall | MemberReport,
+  value: IdentityRecord | SessionRecord | ElectionRecord | Notice | StepDownWish | RollCall | MemberReport,
 ): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));
+}
+
+/** Reads the value of {@link IDENTITY_KEY}; `undefined` if it is none. */
+export function decodeIdentity(value: Uint8Array | undefined, location: string): KnownBucket | undefined {
+  const record = parse(value);
+  return record && readBucket({ ...record, location });
 }
 
 /** Reads the value of a session's key; `undefined` if it is none. */
@@ -102,7 +118,8 @@ export function decodeHeardWrite(key: string, value: Uint8Array): HeardWrite | u
 
 /** Reads a message from one member to all; `undefined` if it is none, or of a kind that this version does not know. */
 export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollCall | undefined {
-  const { kind, session, member, everyMs, renewal, groups, election, elections, asker } = parse(payload) ?? {};
+  const fields = parse(payload) ?? {};
+  const { kind, session, member, everyMs, renewal, groups, election, elections, asker } = fields;
   if (kind === 'rollCall') return isNodeId(asker) ? { kind, asker } : undefined;
   if (kind === 'released') {
     const released = Array.isArray(elections) ? elections.flatMap((one) => readReleased(one) ?? []) : [];
@@ -112,6 +129,11 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
   if (kind === 'absent') return { kind, session };
   if (kind === 'confirmed' && isCount(renewal)) return { kind, session, renewal };
   if (kind === 'stepDown' && isElectionName(election)) return { kind, session, election };
+  if (kind === 'bucket' && isNodeId(member) && isPromise(everyMs)) {
+    const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
+    if (bucket === undefined || typeof isLeading !== 'boolean' || !isPromise(promiseMs)) return undefined;
+    return { kind, session, member, bucket, isLeading, promiseMs, everyMs };
+  }
   if (kind === 'present' && isNodeId(member) && isPromise(everyMs)) {
     const known = Array.isArray(groups) ? groups.slice(0, MAX_GROUPS).flatMap((one) => readShardCount(one) ?? []) : [];
     return { kind, session, member, everyMs, groups: known };
@@ -121,10 +143,29 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
 
 /** Reads a member's answer to a {@link RollCall}; `undefined` if it is none. */
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections, groups } = parse(payload) ?? {};
+  const { kind, session, member, elections, groups, bucket, trouble } = parse(payload) ?? {};
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
   const known = Array.isArray(groups) ? groups.slice(0, MAX_GROUPS).flatMap((one) => readGroup(one) ?? []) : [];
-  return { kind, session, member, elections: elections.flatMap((one) => readElectionReport(one) ?? []), groups: known };
+  return {
+    kind,
+    session,
+    member,
+    elections: elections.flatMap((one) => readElectionReport(one) ?? []),
+    groups: known,
+    bucket: readBucket(bucket),
+    trouble: readText(trouble),
+  };
+}
+
+function readBucket(value: unknown): KnownBucket | undefined {
+  const { id, createdMs, location: text } = fieldsOf(value) ?? {};
+  const location = readText(text);
+  return isCount(id) && isCount(createdMs) && location !== undefined ? { id, createdMs, location } : undefined;
+}
+
+/** Reads a string that ends up in logs and terminals, so it is cut short and loses its control characters. */
+function readText(value: unknown): string | undefined {
+  return typeof value === 'string' ? value.slice(0, LONGEST_TEXT).replace(/\p{Cc}/gu, '?') : undefined;
 }
 
 function readGroup(value: unknown): ShardGroup | undefined {
@@ -152,9 +193,10 @@ function readReleased(value: unknown): ReleasedElection | undefined {
 
 function readElectionRecord(record: Fields | undefined): ElectionRecord | undefined {
   if (record === undefined) return undefined;
-  const { session, member, term, promiseMs, isFree } = record;
+  const { session, member, term, promiseMs, isFree, bucket } = record;
   if (!isCount(session) || !isNodeId(member) || !isCount(term) || !isPromise(promiseMs)) return undefined;
-  return typeof isFree === 'boolean' ? { session, member, term, promiseMs, isFree } : undefined;
+  if (typeof isFree !== 'boolean') return undefined;
+  return { session, member, term, promiseMs, isFree, ...(isCount(bucket) && { bucket }) };
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -3,7 +3,19 @@ import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { UsageError } from '../../failure.js';
 
-const FIELDS = ['url', 'user', 'password', 'token', 'creds', 'nkey', 'cert', 'key', 'ca'] as const;
+const FIELDS = [
+  'url',
+  'user',
+  'password',
+  'token',
+  'creds',
+  'nkey',
+  'cert',
+  'key',
+  'ca',
+  'jetstream_domain',
+  'jetstream_api_prefix',
+] as const;
 
 /**
  * The fields that are paths. Only in these are `~` and variables replaced: a password may contain such characters

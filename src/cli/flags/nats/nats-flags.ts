@@ -1,12 +1,13 @@
 import { access, constants } from 'node:fs/promises';
 import { checkSource } from '../../../drivers/nats/check-options.js';
 import type { NatsConnectOptions } from '../../../drivers/nats/connection/connection-like.js';
+import { parseApiPrefix } from '../../../drivers/nats/jetstream/api-prefix.js';
 import { tolerantOptions } from '../../../drivers/nats/tolerant-options.js';
 import { warnIgnoredOnce } from '../../../drivers/warnings.js';
 import { UsageError } from '../../failure.js';
 import type { Flags, FlagValues } from '../flags.js';
 import type { TLS_FLAGS } from '../tls-flags.js';
-import { findNatsContext, type NatsContext, readNatsContext } from './nats-context.js';
+import { type ContextFile, findNatsContext, type NatsContext, readNatsContext } from './nats-context.js';
 
 /** The NATS options. They and their variables have the names that the `nats` command line uses. */
 export const NATS_FLAGS = {
@@ -41,9 +42,7 @@ export async function natsSource(
   env: NodeJS.ProcessEnv,
   name: string,
 ): Promise<() => Promise<NatsConnectOptions>> {
-  const named = given.text('context');
-  const mayUseSelected = given.text('server') === undefined;
-  const file = named !== undefined || mayUseSelected ? await findNatsContext(named, env) : undefined;
+  const file = await findContext(given, env);
   const warn = warnIgnoredOnce();
   const read = async (): Promise<NatsConnectOptions> => {
     const context = file === undefined ? {} : await readNatsContext(file, env);
@@ -53,6 +52,30 @@ export async function natsSource(
   checkSource(options);
   await checkFiles(options);
   return read;
+}
+
+/**
+ * Reads the prefix of the JetStream API from `--js-domain` or `--js-api-prefix`. Without either, it comes from the
+ * context that {@link natsSource} uses.
+ * @throws UsageError; GraftError `INVALID_OPTION`.
+ */
+export async function jetstreamApiPrefix(given: FlagValues, env: NodeJS.ProcessEnv): Promise<string> {
+  const [domain, prefix] = [given.text('js-domain'), given.text('js-api-prefix')];
+  if ((domain ?? prefix) !== undefined) {
+    return parseApiPrefix({ name: '--js-domain', value: domain }, { name: '--js-api-prefix', value: prefix });
+  }
+  const file = await findContext(given, env);
+  const context = file === undefined ? {} : await readNatsContext(file, env);
+  return parseApiPrefix(
+    { name: 'jetstream_domain of the nats context', value: context.jetstream_domain },
+    { name: 'jetstream_api_prefix of the nats context', value: context.jetstream_api_prefix },
+  );
+}
+
+async function findContext(given: FlagValues, env: NodeJS.ProcessEnv): Promise<ContextFile | undefined> {
+  const named = given.text('context');
+  const mayUseSelected = given.text('server') === undefined;
+  return named !== undefined || mayUseSelected ? await findNatsContext(named, env) : undefined;
 }
 
 function optionsFrom(given: FlagValues, context: NatsContext): NatsConnectOptions {

@@ -1,4 +1,6 @@
-import { isRecord, JETSTREAM_ERROR, type JetstreamAnswer } from './jetstream-api.js';
+import { describeNoJetstream } from './api-prefix.js';
+import { isRecord, isWithoutJetstream, JETSTREAM_ERROR, type JetstreamAnswer } from './jetstream-api.js';
+import { isInCluster } from './stream-settings.js';
 
 /** The servers that keep a bucket. */
 export interface BucketServers {
@@ -16,24 +18,29 @@ export interface BucketServer {
 }
 
 /** Reads JetStream's description of a bucket's stream. */
-export function readBucketServers(bucket: string, answer: JetstreamAnswer | undefined): BucketServers {
-  if (answer?.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer)}` };
+export function readBucketServers(
+  bucket: string,
+  answer: JetstreamAnswer | undefined,
+  apiPrefix: string,
+): BucketServers {
+  if (answer?.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}` };
   const { cluster } = answer.body;
   // Servers before 2.10 do not name themselves if they stand alone.
   if (!isRecord(cluster)) return { servers: [], trouble: undefined };
-  const { name, leader, replicas } = cluster;
+  const { leader, replicas } = cluster;
   const followers = (Array.isArray(replicas) ? replicas : []).filter(isRecord);
   const servers = followers.map((each) => {
     return { server: String(each['name']), leads: false, answers: each['offline'] !== true };
   });
   if (typeof leader === 'string') servers.push({ server: leader, leads: true, answers: true });
   servers.sort((one, other) => (one.server < other.server ? -1 : 1));
-  return { servers, trouble: findTrouble(bucket, servers, { isClustered: name !== undefined }) };
+  return { servers, trouble: findTrouble(bucket, servers, { isClustered: isInCluster(answer.body) }) };
 }
 
-function obstacle(answer: JetstreamAnswer | undefined): string {
+function obstacle(answer: JetstreamAnswer | undefined, apiPrefix: string): string {
   if (answer === undefined) return 'does not answer: nobody can be elected';
   if (answer.kind === 'error' && answer.code === JETSTREAM_ERROR.noSuchStream) return 'does not exist yet';
+  if (isWithoutJetstream(answer)) return `cannot be used: ${describeNoJetstream(apiPrefix)}`;
   return `cannot be used: ${answer.kind === 'error' ? answer.text : ''}`;
 }
 

@@ -1,4 +1,5 @@
 import { causeText } from '../../../protocol/cause.js';
+import { DEFAULT_API_PREFIX } from './api-prefix.js';
 
 /** The numbers of those errors of JetStream that are handled here. */
 export const JETSTREAM_ERROR = {
@@ -10,6 +11,15 @@ export const JETSTREAM_ERROR = {
   noSuchStream: 10_059,
   wrongRevision: 10_071,
   notClustered: 10_074,
+  noSuitablePeers: 10_005,
+  insufficientResources: 10_023,
+  insufficientStorage: 10_047,
+  /** Somebody else has just created the stream, with other settings. */
+  nameInUse: 10_058,
+  maxBytesRequired: 10_113,
+  /** The account has no limits for streams with this number of replicas. */
+  noTier: 10_120,
+  maxBytesTooLarge: 10_122,
   /** Another write to the same key is under way. */
   writeUnderWay: 10_164,
 } as const;
@@ -21,16 +31,20 @@ export type JetstreamAnswer =
 
 /** The subjects of a key-value bucket, and of the stream that keeps it. */
 export class BucketSubjects {
+  /** The prefix of the keys, as the stream stores them. */
   readonly keys: string;
+  /** The prefix to which writes are published. `$KV` subjects do not cross into another domain or account. */
+  readonly writes: string;
   readonly info: string;
   readonly create: string;
   readonly read: string;
 
-  constructor(bucket: string) {
+  constructor(bucket: string, apiPrefix = DEFAULT_API_PREFIX) {
     this.keys = `$KV.${bucket}.`;
-    this.info = `$JS.API.STREAM.INFO.KV_${bucket}`;
-    this.create = `$JS.API.STREAM.CREATE.KV_${bucket}`;
-    this.read = `$JS.API.STREAM.MSG.GET.KV_${bucket}`;
+    this.writes = apiPrefix === DEFAULT_API_PREFIX ? this.keys : `${apiPrefix}.${this.keys}`;
+    this.info = `${apiPrefix}.STREAM.INFO.KV_${bucket}`;
+    this.create = `${apiPrefix}.STREAM.CREATE.KV_${bucket}`;
+    this.read = `${apiPrefix}.STREAM.MSG.GET.KV_${bucket}`;
   }
 }
 

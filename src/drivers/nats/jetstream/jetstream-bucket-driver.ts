@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto';
 import type { BucketContext, BucketDriver, OpenBucket } from '../../bucket-driver.js';
 import { NatsChannels, type NatsChannelsLimits, type SharedChannel } from '../channels/nats-channels.js';
 import type { NatsSource } from '../check-options.js';
+import { DEFAULT_API_PREFIX } from './api-prefix.js';
 import { type BucketServers, readBucketServers } from './bucket-servers.js';
 import { BucketSetup } from './bucket-setup.js';
+import { watchBucket } from './bucket-watch.js';
 import { JetstreamBucket } from './jetstream-bucket.js';
 
 /** A bucket that is only asked about. */
@@ -17,8 +19,11 @@ export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
  */
 export class JetstreamBucketDriver implements BucketDriver {
   readonly #channels: NatsChannels;
+  readonly #apiPrefix: string;
 
-  constructor(source: NatsSource, limits: NatsChannelsLimits) {
+  /** @param apiPrefix the result of `parseApiPrefix`. */
+  constructor(source: NatsSource, limits: NatsChannelsLimits, apiPrefix = DEFAULT_API_PREFIX) {
+    this.#apiPrefix = apiPrefix;
     this.#channels = new NatsChannels(source, limits);
   }
 
@@ -27,24 +32,41 @@ export class JetstreamBucketDriver implements BucketDriver {
    * @throws GraftError `BUCKET_UNFIT` if two members could lead by this bucket; `DRIVER_FAILED` with what to do.
    */
   async openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket> {
-    const bucket = new JetstreamBucket(context, randomUUID());
-    const { close } = await this.#open(bucket, context, new BucketSetup(bucket, context), signal);
+    const bucket = new JetstreamBucket(context, randomUUID(), this.#apiPrefix);
+    const setup = new BucketSetup(bucket, context);
+    const { close } = await this.#open(bucket, context, setup, signal).catch((error: unknown) => {
+      bucket.stop();
+      throw error;
+    });
+    const closing = new AbortController();
+    void watchBucket({ bucket, setup, report: context.report, signal: closing.signal });
     return {
+      get location() {
+        return bucket.location;
+      },
+      get misfit() {
+        return bucket.misfit;
+      },
       read: (request, key) => bucket.read(request, key),
       write: (request, write) => bucket.write(request, write),
       tell: (ear, payload) => bucket.tell(ear, payload),
-      close,
+      close: () => {
+        closing.abort();
+        bucket.stop();
+        return close();
+      },
     };
   }
 
   /** Opens a bucket for somebody who only asks questions. Creates and writes nothing. */
   async observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket> {
-    const bucket = new JetstreamBucket(context, randomUUID());
+    const bucket = new JetstreamBucket(context, randomUUID(), this.#apiPrefix);
     const { close, channel } = await this.#open(bucket, context, undefined, signal);
     bucket.use(channel);
     return {
       tell: (ear, payload) => bucket.tell(ear, payload),
-      describe: async () => readBucketServers(context.bucket, await bucket.ask(bucket.subjects.info, {})),
+      describe: async () =>
+        readBucketServers(context.bucket, await bucket.ask(bucket.subjects.info, {}), this.#apiPrefix),
       close,
     };
   }

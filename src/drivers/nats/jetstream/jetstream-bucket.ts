@@ -3,6 +3,7 @@ import type { BucketContext, BucketReply, BucketWrite } from '../../bucket-drive
 import { pause } from '../../time-limit.js';
 import { EncodedHeaders } from '../channels/encoded-headers.js';
 import type { NatsChannel, SubjectListener } from '../channels/nats-channel.js';
+import { DEFAULT_API_PREFIX, describeNoJetstream } from './api-prefix.js';
 import {
   BucketSubjects,
   isRecord,
@@ -22,35 +23,50 @@ export class JetstreamBucket {
   readonly subjects: BucketSubjects;
   /** False if the servers would refuse a write with `keepSeconds`. They keep every key then. */
   allowsExpiry = false;
+  /** See `OpenBucket.location`. */
+  location: string;
+  /** See `OpenBucket.misfit`. */
+  misfit: string | undefined;
+  /** Called when a request has failed in a way that an inspection of the stream may explain or repair. */
+  onFailure: () => void = () => undefined;
+  readonly apiPrefix: string;
   readonly #context: BucketContext;
   /** The beginning of the subjects on which this bucket gets its answers. */
   readonly #answers: string;
-  readonly #questions = new Map<string, (answer: JetstreamAnswer) => void>();
+  readonly #questions = new Map<string, (answer: JetstreamAnswer | undefined) => void>();
   #asked = 0;
   #channel: NatsChannel | undefined;
   #lastComplaint: string | undefined;
 
   /** @param nonce a token that nobody else uses. */
-  constructor(context: BucketContext, nonce: string) {
-    this.subjects = new BucketSubjects(context.bucket);
+  constructor(context: BucketContext, nonce: string, apiPrefix: string) {
+    this.subjects = new BucketSubjects(context.bucket, apiPrefix);
+    this.apiPrefix = apiPrefix;
+    this.location = context.bucket;
     this.#context = context;
     this.#answers = `${context.subject}.answer.${nonce}.`;
   }
 
   get listeners(): readonly SubjectListener[] {
     const { scope, subject: own, ear, heard, told } = this.#context;
-    const { keys } = this.subjects;
+    const { keys, writes } = this.subjects;
     return [
       { subject: `${this.#answers}*`, hear: ({ subject, data }) => this.#hear(subject, data) },
       { subject: `${own}.${ear}`, hear: ({ data }) => told(data) },
-      { subject: `${keys}${scope}.>`, hear: ({ subject, data }) => heard(subject.slice(keys.length), data) },
+      // A server of the bucket's own domain strips the API prefix from a write. Other servers do not.
+      ...[...new Set([keys, writes])].map((prefix): SubjectListener => {
+        return {
+          subject: `${prefix}${scope}.>`,
+          hear: ({ subject, data }) => heard(subject.slice(prefix.length), data),
+        };
+      }),
     ];
   }
 
   /** See `NatsChannelStart.kindOf`. */
   readonly kindOf = (subject: string): string | undefined => {
-    const { keys, info, create, read } = this.subjects;
-    if (subject.startsWith(`${keys}${this.#context.scope}.`)) return keys;
+    const { writes, info, create, read } = this.subjects;
+    if (subject.startsWith(`${writes}${this.#context.scope}.`)) return writes;
     if (subject.startsWith(`${this.#context.subject}.`)) return this.#context.subject;
     return [info, create, read].find((own) => own === subject);
   };
@@ -60,14 +76,25 @@ export class JetstreamBucket {
     this.#channel = channel;
   }
 
+  get isStopped(): boolean {
+    return this.#channel === undefined;
+  }
+
+  /** Sends nothing any more, and stops waiting for answers, so that no timer keeps the process alive. */
+  stop(): void {
+    this.#channel = undefined;
+    for (const end of this.#questions.values()) end(undefined);
+  }
+
   // ------------------------------------------------------------ requests, whose answers go to the context
 
   read(request: number, key: string): void {
+    if (this.misfit !== undefined) return;
     this.#send(`r${request}`, this.subjects.read, { last_by_subj: this.subjects.keys + key });
   }
 
   write(request: number, write: BucketWrite): void {
-    this.#publish(`w${request}`, write);
+    if (this.misfit === undefined) this.#publish(`w${request}`, write);
   }
 
   tell(ear: string, payload: Uint8Array): void {
@@ -87,6 +114,7 @@ export class JetstreamBucket {
   }
 
   async #answerTo(send: (token: string) => void): Promise<JetstreamAnswer | undefined> {
+    if (this.isStopped) return undefined;
     this.#asked += 1;
     const token = `q${this.#asked}`;
     const answered = new AbortController();
@@ -111,7 +139,7 @@ export class JetstreamBucket {
       'Nats-Expected-Last-Subject-Sequence': String(expected),
       ...(this.allowsExpiry && keepSeconds !== undefined && { 'Nats-TTL': `${keepSeconds}s` }),
     });
-    const subject = this.subjects.keys + key;
+    const subject = this.subjects.writes + key;
     this.#channel?.publish(subject, value, { what: 'a write', reply: this.#answers + token, headers });
   }
 
@@ -127,7 +155,15 @@ export class JetstreamBucket {
         ? readConfirmation(answer)
         : undefined;
     if (reply !== undefined) this.#context.answered(Number(token.slice(1)), reply);
-    else if (answer.kind === 'error' && !token.startsWith('q')) this.#complain(answer.text);
+    else if (answer.kind === 'error' && !token.startsWith('q')) this.#fail(answer);
+  }
+
+  #fail({ code, text }: Extract<JetstreamAnswer, { readonly kind: 'error' }>): void {
+    this.onFailure();
+    // A missing stream is created again, and the members report that.
+    if (code === JETSTREAM_ERROR.noSuchStream) return;
+    const isLinkDown = code === JETSTREAM_ERROR.nobodyThere && this.apiPrefix !== DEFAULT_API_PREFIX;
+    this.#complain(isLinkDown ? describeNoJetstream(this.apiPrefix) : text);
   }
 
   /** Reports an error that is neither a refusal nor a missing key. One that lasts comes with every answer. */

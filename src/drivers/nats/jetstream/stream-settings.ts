@@ -3,8 +3,11 @@ import { isRecord } from './jetstream-api.js';
 /** The settings of a stream, by their names in JetStream's API. */
 type StreamSettings = Readonly<Record<string, unknown>>;
 
+/** The size of the longest write with its headers, in bytes, without the name of the member. */
+const LONGEST_WRITE = 192;
+
 /** Returns the settings of a new bucket. Key-value clients open it like one of their own. */
-export function bucketSettings(bucket: string, replicas: number): StreamSettings {
+export function bucketSettings(bucket: string, replicas: number, maxBytes?: number): StreamSettings {
   return {
     name: `KV_${bucket}`,
     subjects: [`$KV.${bucket}.>`],
@@ -16,7 +19,29 @@ export function bucketSettings(bucket: string, replicas: number): StreamSettings
     allow_msg_ttl: true,
     allow_rollup_hdrs: true,
     allow_direct: true,
+    ...(maxBytes !== undefined && { max_bytes: maxBytes }),
   };
+}
+
+/** Returns the command that creates a bucket with {@link bucketSettings}. */
+export function creationCommand(bucket: string, replicas: number, maxBytes?: number): string {
+  return [
+    `nats stream add KV_${bucket} --subjects='$KV.${bucket}.>' --replicas=${replicas} --storage=file --retention=limits`,
+    '--discard=new --max-msgs-per-subject=1 --allow-rollup --allow-direct',
+    // Only replicated buckets need it, and a single server may be too old for it.
+    ...(replicas > 1 ? ['--allow-msg-ttl'] : []),
+    ...(maxBytes === undefined ? [] : [`--max-bytes=${maxBytes}`]),
+    '--defaults',
+  ].join(' ');
+}
+
+/**
+ * Tells from the description of a stream whether other servers could hold replicas of it. A standalone server names no
+ * cluster, unless it is a leaf node: then it gives its own name as that of the cluster.
+ */
+export function isInCluster({ cluster }: Readonly<Record<string, unknown>>): boolean {
+  if (!isRecord(cluster)) return false;
+  return Array.isArray(cluster['replicas']) || (cluster['name'] !== undefined && cluster['name'] !== cluster['leader']);
 }
 
 /**
@@ -26,32 +51,100 @@ export function allowsExpiry(settings: StreamSettings): boolean {
   return settings['allow_msg_ttl'] === true;
 }
 
+/** The circumstances in which settings are checked. */
+export interface BucketUse {
+  /** True if several servers keep the bucket. */
+  readonly isClustered: boolean;
+  /** The prefix of the subjects that the pool writes to, without the last dot. Default: subjects are not checked. */
+  readonly keys?: string;
+  /** The name of the member, which is part of every write. */
+  readonly member?: string;
+  /** The flags with which the `nats` command line reaches the bucket, each with a space before it. */
+  readonly flags?: string;
+}
+
 /**
- * Finds a setting with which two members could lead, or the bucket would grow without end.
- * @param options `isClustered`: true if several servers could keep the bucket.
+ * Finds a setting with which two members could lead, or none.
+ *
+ * The other settings of nats-server 2.12 are harmless. They concern consumers, placement, compression, republishing,
+ * direct reads, deduplication, delete markers, or features that a writer has to ask for with a header. Unknown settings
+ * of newer servers are accepted: if one of them loses keys, the id of the bucket is lost too (rule J11, identity).
+ *
  * @returns the problem and the remedy, to follow the name of the bucket; `undefined` if there is none.
  */
-export function findMisfit(
-  settings: StreamSettings,
-  { isClustered }: { readonly isClustered: boolean },
-): string | undefined {
-  const edit = (flag: string) => `run nats stream edit ${settings['name']} ${flag}`;
-  const isSet = (name: string) => Number(settings[name] ?? 0) > 0;
-  if (isClustered && !allowsExpiry(settings)) {
+export function findMisfit(settings: StreamSettings, use: BucketUse): string | undefined {
+  return findLostVotes(settings, use) ?? findRefusedWrites(settings, use);
+}
+
+/** Finds a setting with which the bucket is safe, but grows without end. Returns the same as {@link findMisfit}. */
+export function findGrowth(settings: StreamSettings, use: BucketUse): string | undefined {
+  if (isSet(settings['max_msgs_per_subject'])) return undefined;
+  return `keeps all old values: ${edit(settings, use, '--max-msgs-per-subject=1')}`;
+}
+
+function findLostVotes(settings: StreamSettings, use: BucketUse): string | undefined {
+  const run = (flag: string) => edit(settings, use, flag);
+  const { retention = 'limits', sources, metadata } = settings;
+  if (use.isClustered && !allowsExpiry(settings)) {
     // Clusters of older servers confirm two writes that expect the same revision, if both arrive within a millisecond.
-    const isNewServer = isRecord(settings['metadata']) && '_nats.level' in settings['metadata'];
+    const isNewServer = isRecord(metadata) && '_nats.level' in metadata;
     if (!isNewServer) return 'is kept by a cluster that may elect two leaders: it takes nats-server 2.11 or newer';
-    return `cannot remove single keys after a time: ${edit('--allow-msg-ttl')}`;
+    return `cannot remove single keys after a time: ${run('--allow-msg-ttl')}`;
   }
-  if (isSet('max_age')) return `forgets every key after a time, also that of a leader: ${edit('--max-age=0')}`;
-  if (settings['discard'] !== 'new' && (isSet('max_msgs') || isSet('max_bytes'))) {
-    return `drops its oldest keys when it is full, also that of a leader: ${edit('--discard=new')}`;
+  if (retention !== 'limits') {
+    return `has the retention "${retention}", which drops keys that no consumer needs: name another one`;
+  }
+  if (isSet(settings['max_age'])) return `forgets every key after a time, also that of a leader: ${run('--max-age=0')}`;
+  if (settings['discard'] !== 'new' && (isSet(settings['max_msgs']) || isSet(settings['max_bytes']))) {
+    return `drops its oldest keys when it is full, also that of a leader: ${run('--discard=new')}`;
   }
   if (settings['storage'] !== 'file') return 'is kept in memory, and lost when its servers restart: name another one';
   if (settings['persist_mode'] === 'async') return 'confirms writes before they are stored: name another one';
-  if (!isSet('max_msgs_per_subject')) return `keeps all old values: ${edit('--max-msgs-per-subject=1')}`;
-  if (settings['mirror'] !== undefined) return 'is a mirror, and takes no writes: name the bucket that it copies';
+  if (Array.isArray(sources) && sources.length > 0) {
+    return 'has sources, whose messages can overwrite the key of a leader: name another one';
+  }
+  const transform = settings['subject_transform'];
+  if (isRecord(transform) && matchKeys(String(transform['src'] || '>'), use.keys) !== 'none') {
+    return 'has a subject transform, which stores writes under other keys: name another one';
+  }
+  return undefined;
+}
+
+function findRefusedWrites(settings: StreamSettings, use: BucketUse): string | undefined {
+  const run = (flag: string) => edit(settings, use, flag);
+  const { subjects, max_msg_size: maxSize } = settings;
+  if (isRecord(settings['mirror'])) return 'is a mirror, and takes no writes: name the bucket that it copies';
   if (settings['sealed'] === true) return 'is sealed, and takes no writes: name another one';
   if (settings['no_ack'] === true) return 'does not confirm writes: name another one';
+  if (settings['allow_msg_counter'] === true) return 'holds counters, and takes no other writes: name another one';
+  if (settings['discard_new_per_subject'] === true) {
+    return `refuses to overwrite a key, so no lease can be renewed: ${run('--no-discard-per-subject')}`;
+  }
+  if (isSet(maxSize) && Number(maxSize) < LONGEST_WRITE + (use.member?.length ?? 0)) {
+    return `takes messages of ${maxSize} bytes at most, which is too small: ${run('--max-msg-size=1024')}`;
+  }
+  if (Array.isArray(subjects) && !subjects.some((subject) => matchKeys(String(subject), use.keys) === 'all')) {
+    return `does not store the subjects ${use.keys}.>: add them to the stream, or name another one`;
+  }
   return undefined;
+}
+
+/** Tells how many of the subjects below `keys` a subject with wildcards matches. */
+function matchKeys(pattern: string, keys: string | undefined): 'all' | 'some' | 'none' {
+  if (keys === undefined) return 'all';
+  const tokens = pattern.split('.');
+  const prefix = keys.split('.');
+  for (const [index, token] of prefix.entries()) {
+    if (tokens[index] === '>') return 'all';
+    if (tokens[index] !== '*' && tokens[index] !== token) return 'none';
+  }
+  return tokens[prefix.length] === '>' ? 'all' : 'some';
+}
+
+function edit(settings: StreamSettings, { flags = '' }: BucketUse, flag: string): string {
+  return `run nats stream edit ${settings['name']} ${flag}${flags}`;
+}
+
+function isSet(limit: unknown): boolean {
+  return Number(limit ?? 0) > 0;
 }

@@ -52,6 +52,10 @@ export class BucketElection {
   claim: ElectionClaim | undefined;
   /** The time at which to write that the election is free, if nobody has taken over by then (rule J6, handover). */
   freeMs = Number.POSITIVE_INFINITY;
+  /** The greatest term that this member has read, written or heard of. */
+  greatestTerm: Term = 0;
+  /** The greatest term of the buckets before this one. The next token has to exceed it (rule J8, token). */
+  formerTerm: Term = 0;
   /** The time of the last reading, or of the last write that counts. */
   #readMs: number | undefined;
   #entry: ElectionEntry = { revision: 0, record: undefined };
@@ -62,6 +66,15 @@ export class BucketElection {
   constructor(election: ElectionName, group: ElectionName | undefined) {
     this.election = election;
     this.group = group;
+  }
+
+  /** Returns the state with which this election starts in a new bucket. */
+  inNewBucket(): BucketElection {
+    const next = new BucketElection(this.election, this.group);
+    next.isWanted = this.isWanted;
+    next.greatestTerm = this.greatestTerm;
+    next.formerTerm = this.greatestTerm;
+    return next;
   }
 
   get entry(): ElectionEntry {
@@ -95,6 +108,7 @@ export class BucketElection {
   learn(entry: ElectionEntry, nowMs: number): 'same' | 'new' | 'lost' {
     if (this.#changedMs === Number.NEGATIVE_INFINITY) this.#changedMs = nowMs;
     this.#readMs = nowMs;
+    this.greatestTerm = Math.max(this.greatestTerm, entry.record?.term ?? 0);
     const order = compareEntries(entry, this.#entry);
     if (order < 0) {
       this.#olderSinceMs ??= nowMs;

@@ -5,9 +5,11 @@ import { MAX_CLAIMS } from '../messages.js';
 import { electionOf, type ShardGroup } from '../shards.js';
 import type { MemberElectionStatus } from '../status.js';
 import { BucketElection, type ElectionClaim, type ElectionEntry, type Turn } from './bucket-election.js';
+import type { BucketIdentity } from './bucket-identity.js';
 import type { BucketOutbox } from './bucket-outbox.js';
 import { BucketShares } from './bucket-shares.js';
 import { Holders, type MemberParts } from './holders.js';
+import type { OtherBuckets } from './other-buckets.js';
 import type { OtherSession } from './other-session.js';
 import type { OtherSessions } from './other-sessions.js';
 import { type OwnSession, renewEveryMs } from './own-session.js';
@@ -27,6 +29,8 @@ export interface BucketElectionsStart extends MemberParts {
   readonly outbox: BucketOutbox;
   readonly own: OwnSession;
   readonly others: OtherSessions;
+  readonly identity: BucketIdentity;
+  readonly otherBuckets: OtherBuckets;
 }
 
 /** The elections in which a member takes part: it leads them, waits for its turn, or hands them over. */
@@ -51,7 +55,18 @@ export class BucketElections {
 
   /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
-    return this.#elections.get(election)?.leads !== undefined && this.parts.own.leaseLeftMs(at) > 0;
+    return this.#elections.get(election)?.leads !== undefined && this.#leaseLeftMs(at) > 0;
+  }
+
+  /** True while this member leads any election. */
+  get isLeading(): boolean {
+    for (const { leads } of this.#elections.values()) if (leads !== undefined) return true;
+    return false;
+  }
+
+  /** The rest of the lease, which needs both a renewed session and a recent read of the bucket's id (rule J11). */
+  #leaseLeftMs(at: Instant): number {
+    return Math.min(this.parts.own.leaseLeftMs(at), this.parts.identity.leaseLeftMs(at));
   }
 
   /** True while some election that this member has given up may not be free for others yet. */
@@ -75,7 +90,7 @@ export class BucketElections {
    * after the other. A member to which the bucket is silent can take nothing.
    */
   get groups(): readonly ShardCount[] | undefined {
-    if (this.parts.requests.isSilent) return undefined;
+    if (this.parts.requests.isSilent || this.parts.otherBuckets.isBlocked) return undefined;
     const wanted = this.#shares.groups.filter(({ isPaused }) => isPaused !== true);
     if (wanted.length === 0) return undefined;
     return wanted.map(({ group }) => ({ group, led: this.#takenOf(group).length }));
@@ -89,7 +104,7 @@ export class BucketElections {
     });
     return wanted.map((one) => {
       const { election, leads } = one;
-      const leaseLeftMs = leads === undefined ? 0 : own.leaseLeftMs(at);
+      const leaseLeftMs = leads === undefined ? 0 : this.#leaseLeftMs(at);
       if (leaseLeftMs > 0) return { election, role: 'leading', term: leads, leaseLeftMs, standingBy: [] };
       const role = one.isElected(own.session) ? 'standing' : 'waiting';
       return { election, role, term: undefined, leaseLeftMs: 0, standingBy: [] };
@@ -176,6 +191,7 @@ export class BucketElections {
   hear({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
     const one = this.#elections.get(election);
     if (one === undefined || record.session === this.parts.own.session) return;
+    one.greatestTerm = Math.max(one.greatestTerm, record.term);
     // Taking over what this member has given up is as it should be. Taking over what it leads must never be.
     // Either way the key tells whether the write counts.
     if (one.leads !== undefined || one.freeMs !== Number.POSITIVE_INFINITY) one.forgetReading();
@@ -188,6 +204,8 @@ export class BucketElections {
     for (const { election, revision, record, isDrained } of released) {
       const one = this.#elections.get(election);
       if (one === undefined || record.session === this.parts.own.session) continue;
+      // The revisions of another bucket mean nothing in this one.
+      if (!this.parts.identity.owns(record)) continue;
       this.#learn(one, { revision, record: { ...record, isFree: true } }, at);
       if (isDrained === true) one.drainedTerm = record.term;
     }
@@ -197,8 +215,18 @@ export class BucketElections {
 
   /** Ends all leadership if the lease has run out. An answer that comes later does not revive it (rule J2, lease). */
   endLapsed(at: Instant): void {
-    if (this.parts.own.leaseLeftMs(at) > 0) return;
+    if (this.#leaseLeftMs(at) <= 0) this.resign();
+  }
+
+  /** Ends all leadership at once, without a handover. */
+  resign(): void {
     for (const one of this.#elections.values()) this.#lose(one, 'leaseExpired');
+  }
+
+  /** Ends all leadership, and forgets what the keys held (rule J12, new bucket). */
+  restart(): void {
+    this.resign();
+    for (const [election, one] of this.#elections) this.#elections.set(election, one.inNewBucket());
   }
 
   #lose(one: BucketElection, reason: LossReason): void {
@@ -229,9 +257,11 @@ export class BucketElections {
 
   /** Begins to lead where this member was elected, once its session has a lease that does not end soon. */
   #lead(one: BucketElection, at: Instant): void {
-    const { settings, own, outbox } = this.parts;
+    const { settings, identity, outbox } = this.parts;
     const { record } = one.entry;
-    if (record === undefined || own.leaseLeftMs(at) <= settings.promiseMs / 4) return;
+    // The claim may have gone to a bucket that was recreated a moment ago, and knows nothing of the present leader.
+    if (record === undefined || !identity.verifySince(one.changedMs)) return;
+    if (this.#leaseLeftMs(at) <= settings.promiseMs / 4) return;
     one.leads = record.term;
     one.claim = undefined;
     outbox.win(one.election, record.term);
@@ -250,7 +280,7 @@ export class BucketElections {
   }
 
   #advance(one: BucketElection, at: Instant): boolean {
-    const { requests, wake, own } = this.parts;
+    const { requests, wake, own, identity, otherBuckets } = this.parts;
     const isActive = one.claim !== undefined || (one.isWanted && one.isHeldBy(own.session));
     if (one.request?.isWaiting === true) return isActive;
     if (one.readMs === undefined || one.readMs < requests.resumedMs || at.nowMs >= one.readAgainMs) {
@@ -259,10 +289,13 @@ export class BucketElections {
     }
     wake.note(one.readAgainMs);
     if (one.leads !== undefined) return true;
+    // A new bucket reuses revisions, so a write based on old knowledge could overwrite its leader (rule J11).
+    if (identity.leaseLeftMs(at) <= 0) return isActive;
     if (!one.isWanted || at.nowMs < one.returnMs) {
       this.#handOver(one, at);
       return false;
     }
+    if (otherBuckets.isBlocked || !identity.hasWaited(at)) return false;
     if (!one.isElected(own.session)) return this.#takeOver(one, at);
     this.#lead(one, at);
     return true;
@@ -402,7 +435,7 @@ export class BucketElections {
     // The same claim is repeated, since the first one may count after all.
     if (one.claim?.expected !== revision || one.claim.record.session !== own.session) {
       // The wall clock makes tokens rise even if the servers have lost confirmed writes (rule J8, token).
-      const term = Math.max((record?.term ?? 0) + 1, Math.floor(at.wallMs));
+      const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, Math.floor(at.wallMs));
       if (term > Number.MAX_SAFE_INTEGER) {
         outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the greatest term: rename it`);
         return;
@@ -415,9 +448,10 @@ export class BucketElections {
     this.#write(one, one.claim, at);
   }
 
-  #write(one: BucketElection, { expected, record }: ElectionClaim, at: Instant): void {
-    const { requests } = this.parts;
+  #write(one: BucketElection, { expected, record: claimed }: ElectionClaim, at: Instant): void {
+    const { requests, identity } = this.parts;
     if (!requests.hasRoom) return;
+    const record = { ...claimed, bucket: identity.bucket?.id };
     const { election } = one;
     one.request = requests.ask({ kind: 'writeElection', election, expected, record }, at, (answer, now) => {
       if (answer.kind === 'written') this.#learn(one, { revision: answer.revision, record }, now);
@@ -426,6 +460,7 @@ export class BucketElections {
   }
 
   #learn(one: BucketElection, { revision, record }: ElectionEntry, { nowMs }: Instant): void {
+    if (record !== undefined) this.parts.identity.noteRecord(record);
     const news = one.learn({ revision, record }, nowMs);
     if (news === 'same' || one.leads === undefined) return;
     const text =

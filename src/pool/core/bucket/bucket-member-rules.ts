@@ -3,13 +3,15 @@ import type { Rng } from '../../../protocol/random.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { MemberStatus } from '../status.js';
 import { BucketElections, type BucketElectionsStart } from './bucket-elections.js';
+import { BucketIdentity, type BucketIdentityStart } from './bucket-identity.js';
 import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
 import { BucketOutbox } from './bucket-outbox.js';
 import { BucketRequests } from './bucket-requests.js';
 import type { MemberParts } from './holders.js';
+import { describeBucket, OtherBuckets } from './other-buckets.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
-import type { HeardWrite, Notice } from './records.js';
+import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
 import { WakeTime } from './wake-time.js';
 
 /** The longest wait for an answer before a request is repeated. It is a third of the promise if that is shorter. */
@@ -35,7 +37,13 @@ export class BucketMemberRules {
   readonly #own: OwnSession;
   readonly #others: OtherSessions;
   readonly #elections: BucketElections;
+  readonly #identity: BucketIdentity;
+  readonly #otherBuckets: OtherBuckets;
   #presentMs = Number.POSITIVE_INFINITY;
+  #everyMs: number;
+  /** The last announcement of the bucket; `undefined` if the next one is due. */
+  #announced: BucketNotice | undefined;
+  #isConflictReported = false;
   /** The earliest time of the next pass through all elections. */
   #passMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
@@ -49,17 +57,39 @@ export class BucketMemberRules {
     this.#requests = requests;
     this.#own = this.createOwnSession(parts, rng);
     this.#others = this.createOtherSessions(parts);
+    this.#identity = this.createIdentity({ ...parts, rng, replaced: () => this.#restart() });
+    this.#otherBuckets = this.createOtherBuckets();
+    this.#everyMs = renewEveryMs(settings.promiseMs);
     this.#elections = this.createElections({
       ...parts,
       outbox: this.#outbox,
       own: this.#own,
       others: this.#others,
+      identity: this.#identity,
+      otherBuckets: this.#otherBuckets,
     });
   }
 
   /** The present session of this member. Another one follows if others end it. */
   get session(): Session {
     return this.#own.session;
+  }
+
+  /** The bucket that this member uses; `undefined` until its id has been read. */
+  get bucket(): KnownBucket | undefined {
+    return this.#identity.bucket;
+  }
+
+  /** The text of `BUCKET_DIFFERS` while another member uses another bucket; `undefined` otherwise. */
+  get conflict(): string | undefined {
+    const [own, { conflict: other, isBlocked }] = [this.bucket, this.#otherBuckets];
+    if (own === undefined || other === undefined) return undefined;
+    const { name } = this.#settings;
+    return (
+      `${name} uses ${describeBucket(own)}, but ${other.member} uses ${describeBucket(other.bucket)}, so ` +
+      `${isBlocked ? name : other.member} does not campaign: give all members the same bucket and JetStream domain ` +
+      '(jetstreamDomain, --js-domain)'
+    );
   }
 
   /** True while some election that this member has given up may not be free for others yet. */
@@ -96,6 +126,14 @@ export class BucketMemberRules {
 
   protected createOtherSessions({ settings }: MemberParts): OtherSessions {
     return new OtherSessions(settings);
+  }
+
+  protected createIdentity(start: BucketIdentityStart): BucketIdentity {
+    return new BucketIdentity(start);
+  }
+
+  protected createOtherBuckets(): OtherBuckets {
+    return new OtherBuckets();
   }
 
   protected createElections(start: BucketElectionsStart): BucketElections {
@@ -154,6 +192,7 @@ export class BucketMemberRules {
 
   /** Takes in that somebody writes to a key. The write may be refused. */
   #hear(write: HeardWrite, { nowMs }: Instant): void {
+    this.#identity.notePromise(write.record.promiseMs);
     if (write.kind === 'writeElection') this.#elections.hear(write);
     else if (write.session !== this.session) this.#others.hear(write.session, write.record, nowMs);
   }
@@ -166,6 +205,10 @@ export class BucketMemberRules {
         break;
       case 'absent':
         this.#others.noteAbsence(notice.session);
+        this.#otherBuckets.forget(notice.session);
+        break;
+      case 'bucket':
+        if (notice.session !== this.session) this.#noteBucket(notice, at);
         break;
       case 'confirmed':
         this.#others.get(notice.session)?.confirm(notice.renewal, nowMs);
@@ -174,6 +217,29 @@ export class BucketMemberRules {
         this.#elections.hearReleased(notice.elections, at);
         break;
     }
+  }
+
+  #noteBucket(notice: BucketNotice, { nowMs }: Instant): void {
+    this.#identity.notePromise(notice.promiseMs);
+    if (!this.#otherBuckets.hear(notice, this.bucket, nowMs)) return;
+    // Either the sender has to learn of this bucket before it is elected, or this bucket has been recreated.
+    this.#announced = undefined;
+    this.#identity.verifySince(nowMs);
+  }
+
+  /** Starts over in a new bucket (rule J12, new bucket). */
+  #restart(): void {
+    this.#elections.restart();
+    this.#outbox.tell({ kind: 'absent', session: this.session });
+    this.#own.restart();
+    this.#others.clear();
+    this.#requests.clear();
+    this.#announced = undefined;
+    this.#presentMs = Number.NEGATIVE_INFINITY;
+    const text =
+      `bucket ${this.bucket?.location} has lost its keys: it was deleted or purged, or NATS came back with an empty ` +
+      'store. Elections resume when the old leases have expired';
+    this.#outbox.report('BUCKET_RECREATED', text);
   }
 
   /** Ends the session. This one write frees all elections that the member led (rule J6, handover). */
@@ -206,12 +272,39 @@ export class BucketMemberRules {
       return;
     }
     this.#passMs = at.nowMs + this.pauseBetweenPassesMs();
+    const { bucket } = this;
+    if (bucket !== undefined) this.#goOnIn(bucket, at);
+    this.#identity.goOn(at);
+  }
+
+  #goOnIn(bucket: KnownBucket, at: Instant): void {
+    this.#heedOtherBuckets(bucket, at);
     const needsSession = this.#elections.goOn(at);
     if (needsSession) this.#own.renew(at);
     // The renewals of a session are notices of presence too. They name no groups.
     const isSilent = needsSession && !this.#elections.hasGroups;
     if (at.nowMs >= this.#presentMs) this.#sayPresent(at, { aloud: !isSilent });
     this.#wake.note(this.#presentMs);
+    this.#announce(bucket, at);
+  }
+
+  /** Applies rule J13 (one bucket), and reports a conflict once. */
+  #heedOtherBuckets(bucket: KnownBucket, { nowMs }: Instant): void {
+    this.#otherBuckets.update(bucket, nowMs);
+    if (this.#otherBuckets.mustResign) this.#elections.resign();
+    const { conflict } = this;
+    if (conflict !== undefined && !this.#isConflictReported) this.#outbox.report('BUCKET_DIFFERS', conflict);
+    this.#isConflictReported = conflict !== undefined;
+  }
+
+  /** Announces the bucket, unless it may be gone. Members of its successor would be blocked for nothing. */
+  #announce(bucket: KnownBucket, at: Instant): void {
+    const { isLeading } = this.#elections;
+    if (this.#announced?.isLeading === isLeading || this.#identity.leaseLeftMs(at) <= 0) return;
+    const { name: member, promiseMs } = this.#settings;
+    const { session } = this;
+    this.#announced = { kind: 'bucket', session, member, bucket, isLeading, promiseMs, everyMs: this.#everyMs };
+    this.#outbox.tell(this.#announced);
   }
 
   #goOnClosing(at: Instant): void {
@@ -229,6 +322,8 @@ export class BucketMemberRules {
     this.#others.forgetAbsent(nowMs, this.#elections.holders);
     const everyMs = Math.max(renewEveryMs(promiseMs), (this.#others.countPresent(nowMs) + 1) * PRESENT_EVERY_MS);
     this.#presentMs = nowMs + everyMs;
+    this.#everyMs = everyMs;
+    this.#announced = undefined;
     if (!aloud) return;
     const { groups } = this.#elections;
     this.#outbox.tell({ kind: 'present', session: this.session, member, everyMs, groups });

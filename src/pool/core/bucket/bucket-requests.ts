@@ -92,6 +92,12 @@ export class BucketRequests {
     for (const request of this.#sent.values()) this.#endWaiting(request);
   }
 
+  /** Drops all requests. Their answers are ignored, since they may come from a bucket that is gone. */
+  clear(): void {
+    for (const request of this.#sent.values()) this.#endWaiting(request);
+    this.#sent.clear();
+  }
+
   /** Ends the waiting of requests that have taken too long. */
   expire(nowMs: number): void {
     for (const [number, request] of this.#sent) {

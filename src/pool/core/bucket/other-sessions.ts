@@ -7,7 +7,7 @@ import type { Notice, SessionRecord } from './records.js';
 /** The greatest number of sessions that are remembered for their presence. Holders of elections come on top. */
 const MOST_PRESENT = 10_000;
 /** The number of missing notices after which a member counts as gone. */
-const NOTICES_MISSED = 3;
+export const NOTICES_MISSED = 3;
 
 /** Facts that decide the order of an election. */
 interface OrderQuestion {
@@ -64,6 +64,11 @@ export class OtherSessions {
     for (const [session, { presentUntilMs }] of this.#sessions) {
       if (nowMs >= presentUntilMs && !holders.has(session)) this.#sessions.delete(session);
     }
+  }
+
+  /** Forgets all sessions, since their keys were in a bucket that is gone. */
+  clear(): void {
+    this.#sessions.clear();
   }
 
   protected create(start: OtherSessionStart): OtherSession {

@@ -6,7 +6,7 @@ import type { OpenRequest } from './bucket-requests.js';
 import type { MemberParts } from './holders.js';
 import type { BucketAnswer, ReadValue, Revision } from './records.js';
 
-const LARGEST_SESSION = 2 ** 48 - 1;
+const LARGEST_ID = 2 ** 48 - 1;
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
 
 /**
@@ -18,8 +18,13 @@ export function renewEveryMs(promiseMs: number): number {
 }
 
 /** The wait before a renewal that is not confirmed is followed by the next one: a ninth of the promise, a second at most. */
-function retryAfterMs(promiseMs: number): number {
+export function retryAfterMs(promiseMs: number): number {
   return Math.min(promiseMs / 9, 1_000);
+}
+
+/** Draws the random number that names a session or a bucket. */
+export function drawId(rng: Rng): number {
+  return 1 + Math.floor(rng.next() * LARGEST_ID);
 }
 
 /** A renewal that the bucket has not confirmed yet. */
@@ -50,7 +55,7 @@ export class OwnSession {
   constructor(parts: MemberParts, rng: Rng) {
     this.#parts = parts;
     this.#rng = rng;
-    this.#session = this.#draw();
+    this.#session = drawId(rng);
   }
 
   get session(): Session {
@@ -141,21 +146,18 @@ export class OwnSession {
     if (revision === this.#revision) return;
     const landed = this.#unconfirmed.find(({ renewal }) => renewal === record?.renewal);
     if (record?.isOver === false && landed !== undefined) this.#confirm(landed, revision, at);
-    else this.#beginAnew();
+    else this.restart();
   }
 
-  #beginAnew(): void {
+  /** Abandons the session and its lease, and starts another one. */
+  restart(): void {
     this.#isOver = this.#isEnding;
-    this.#session = this.#draw();
+    this.#session = drawId(this.#rng);
     this.#revision = 0;
     this.#renewal = 0;
     this.#confirmed = 0;
     this.#unconfirmed = [];
     this.#lease = OVER;
     this.#dueMs = Number.NEGATIVE_INFINITY;
-  }
-
-  #draw(): Session {
-    return 1 + Math.floor(this.#rng.next() * LARGEST_SESSION);
   }
 }

@@ -33,10 +33,28 @@ export interface ElectionRecord {
   readonly promiseMs: number;
   /** True if the session has given the election up. */
   readonly isFree: boolean;
+  /** The id of the bucket that the writer meant to write to (rule J11, identity). Release 03c27d7 leaves it out. */
+  readonly bucket?: number | undefined;
+}
+
+/** The value of the key that identifies a pool's bucket (rule J11, identity). It is written once. */
+export interface IdentityRecord {
+  /** A random number. */
+  readonly id: number;
+  /** The wall time of the writer. */
+  readonly createdMs: number;
+}
+
+/** The identity of a bucket, with the place where it was read. */
+export interface KnownBucket extends IdentityRecord {
+  /** The name of the bucket, and its JetStream domain if it has one. */
+  readonly location: string;
 }
 
 /** A request of a member to the bucket. */
 export type BucketAction =
+  | { readonly kind: 'readIdentity' }
+  | { readonly kind: 'writeIdentity'; readonly expected: Revision; readonly record: IdentityRecord }
   | { readonly kind: 'readSession'; readonly session: Session }
   | { readonly kind: 'readElection'; readonly election: ElectionName }
   | {
@@ -58,6 +76,7 @@ export interface ReadValue {
   readonly revision: Revision;
   readonly session: SessionRecord | undefined;
   readonly election: ElectionRecord | undefined;
+  readonly bucket: KnownBucket | undefined;
 }
 
 /** An answer of the bucket. It may come seconds later, or never. A write may count all the same. */
@@ -87,8 +106,21 @@ export interface ShardCount {
   readonly led: number;
 }
 
+/** The announcement of the bucket that a member uses (rule J13, one bucket). The next one follows after `everyMs`. */
+export interface BucketNotice {
+  readonly kind: 'bucket';
+  readonly session: Session;
+  readonly member: NodeId;
+  readonly bucket: KnownBucket;
+  /** True if the member leads any election. */
+  readonly isLeading: boolean;
+  readonly promiseMs: number;
+  readonly everyMs: number;
+}
+
 /** A message of a member to all others, past the bucket. It may get lost. */
 export type Notice =
+  | BucketNotice
   /** The session takes part (rule J7, order). The next notice follows after `everyMs`. */
   | {
       readonly kind: 'present';

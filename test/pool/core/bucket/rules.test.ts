@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/pool/core/ids.js';
 import { BucketStage, ELECTION } from './stage.js';
 
-test('one of three members leads within milliseconds of the first start', () => {
+test('one of three members leads within milliseconds of their start', () => {
   const stage = new BucketStage().start('m1', 'm2', 'm3').run(20);
   expect(stage.leaders()).toHaveLength(1);
   expect(stage.violation).toBeUndefined();

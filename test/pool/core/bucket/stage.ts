@@ -1,3 +1,4 @@
+import type { IdentityRecord } from '../../../../src/pool/core/bucket/records.js';
 import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.js';
 import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.js';
 import { parseNodeId } from '../../../../src/protocol/names.js';
@@ -26,6 +27,10 @@ export interface BucketStageOptions {
   readonly elections?: readonly ElectionName[];
   /** The shards of which every member wants its share, in place of elections. */
   readonly group?: ShardGroup;
+  /** True for a bucket that the pool has never used. By default, an earlier process has led the first election. */
+  readonly isNew?: boolean;
+  /** The codes that members may report. */
+  readonly mayReport?: readonly string[];
 }
 
 /** Carries each message in a millisecond. Links can be cut, and messages can be held back. */
@@ -79,13 +84,24 @@ export class BucketStage {
 
   constructor(options: BucketStageOptions = {}) {
     const { promiseMs = 3_000, group, elections = group === undefined ? [ELECTION] : shardsOf(group) } = options;
-    const weather = new Weather<BucketFault>([]);
-    weather.calmDown();
-    this.bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random });
     this.promiseMs = promiseMs;
     this.#options = options;
     this.#elections = elections;
     this.#invariants.watch(elections, this.#machines);
+    this.bucket = this.addBucket(options.isNew === true ? undefined : { id: 1, createdMs: 0 });
+  }
+
+  /** Makes a bucket. With an `identity`, the pool has used it before. */
+  addBucket(identity?: IdentityRecord): SimulatedBucket {
+    const weather = new Weather<BucketFault>([]);
+    weather.calmDown();
+    const bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random });
+    if (identity === undefined) return bucket;
+    const [election = ELECTION] = this.#elections;
+    const former = { session: 1, member: parseNodeId('former'), term: 0, promiseMs: this.promiseMs };
+    bucket.seed({ kind: 'readIdentity' }, identity);
+    bucket.seed({ kind: 'readElection', election }, { ...former, isFree: true, bucket: identity.id });
+    return bucket;
   }
 
   /** The first violation of an invariant. */
@@ -98,9 +114,9 @@ export class BucketStage {
     return this;
   }
 
-  /** Starts a member with a promise of its own. */
-  startWith(name: string, promiseMs: number): this {
-    const { timeline, links, bucket } = this;
+  /** Starts a member with a promise of its own, and perhaps a bucket of its own. */
+  startWith(name: string, promiseMs: number, bucket = this.bucket): this {
+    const { timeline, links } = this;
     const surroundings = {
       timeline,
       links,
@@ -108,6 +124,7 @@ export class BucketStage {
       random: this.#random,
       invariants: this.#invariants,
       makeMember: this.#options.makeMember,
+      mayReport: this.#options.mayReport ?? [],
       machines: this.#machines,
     };
     const start = { name: parseNodeId(name), ...this.#wishes(), rate: 1, promiseMs };
@@ -153,6 +170,10 @@ export class BucketStage {
     this.timeline.runUntil(sinceMs + 60_000, isLed);
     if (!isLed()) throw new Error(`nobody but ${former} leads ${election} within a minute`);
     return this.timeline.nowMs - sinceMs;
+  }
+
+  has(name: string): boolean {
+    return this.#machines.some((machine) => machine.name === name);
   }
 
   machine(name: string): BucketMachine {

@@ -1,8 +1,10 @@
 import type { ElectionClaim } from '../../../../src/pool/core/bucket/bucket-election.js';
 import { BucketElections, type BucketElectionsStart } from '../../../../src/pool/core/bucket/bucket-elections.js';
+import { BucketIdentity, type BucketIdentityStart } from '../../../../src/pool/core/bucket/bucket-identity.js';
 import type { BucketMemberInput, BucketMemberOutcome } from '../../../../src/pool/core/bucket/bucket-member-io.js';
 import { BucketMemberRules } from '../../../../src/pool/core/bucket/bucket-member-rules.js';
 import type { MemberParts } from '../../../../src/pool/core/bucket/holders.js';
+import { OtherBuckets } from '../../../../src/pool/core/bucket/other-buckets.js';
 import { OtherSession, type OtherSessionStart } from '../../../../src/pool/core/bucket/other-session.js';
 import { OtherSessions } from '../../../../src/pool/core/bucket/other-sessions.js';
 import { OwnSession } from '../../../../src/pool/core/bucket/own-session.js';
@@ -165,5 +167,59 @@ export class WithCountedTokens extends BucketMemberRules {
 export class WithPassAfterEachInput extends BucketMemberRules {
   protected override pauseBetweenPassesMs(): number {
     return 0;
+  }
+}
+
+/** Makes a member that tracks its bucket with the given class. */
+function identifyingAs(Identity: typeof BucketIdentity): typeof BucketMemberRules {
+  return class extends BucketMemberRules {
+    protected override createIdentity(start: BucketIdentityStart): BucketIdentity {
+      return new Identity(start);
+    }
+  };
+}
+
+/** Without rule J11 (identity): a confirmed claim is enough to lead, whichever bucket has confirmed it. */
+export const WithUnverifiedClaims = identifyingAs(
+  class extends BucketIdentity {
+    override verifySince(): boolean {
+      return true;
+    }
+  },
+);
+
+/** Without rule J11 (identity): an id that was read once is trusted for ever. */
+export const WithIdentityForEver = identifyingAs(
+  class extends BucketIdentity {
+    override leaseLeftMs(): number {
+      return Number.POSITIVE_INFINITY;
+    }
+  },
+);
+
+/** Without rule J12 (new bucket): members campaign at once in an empty bucket. */
+export const WithoutWaitInNewBucket = identifyingAs(
+  class extends BucketIdentity {
+    override hasWaited(): boolean {
+      return true;
+    }
+  },
+);
+
+/** Without rule J12 (new bucket): a member waits for its own promise, although it knows of a longer one. */
+export const WithOwnPromiseInNewBucket = identifyingAs(
+  class extends BucketIdentity {
+    override notePromise(): void {}
+  },
+);
+
+/** Without rule J13 (one bucket): announcements of other buckets are ignored. */
+export class WithOtherBucketsIgnored extends BucketMemberRules {
+  protected override createOtherBuckets(): OtherBuckets {
+    return new (class extends OtherBuckets {
+      override hear(): boolean {
+        return false;
+      }
+    })();
   }
 }

@@ -1,5 +1,6 @@
 import type { BucketMemberEffect, BucketMemberInput } from '../../../../../src/pool/core/bucket/bucket-member-io.js';
 import { BucketMemberRules, type BucketMemberStart } from '../../../../../src/pool/core/bucket/bucket-member-rules.js';
+import type { BucketAnswer } from '../../../../../src/pool/core/bucket/records.js';
 import type { ElectionName } from '../../../../../src/pool/core/ids.js';
 import type { ShardGroup } from '../../../../../src/pool/core/shards.js';
 import type { Instant } from '../../../../../src/protocol/instants.js';
@@ -22,6 +23,8 @@ export interface BucketSurroundings {
   readonly random: () => number;
   readonly invariants: PoolInvariants;
   readonly makeMember: MakeBucketMember | undefined;
+  /** The codes that members may report. Any other is a violation. */
+  readonly mayReport?: readonly string[];
   /** All machines, which hear each other's notices and writes. */
   readonly machines: readonly BucketMachine[];
 }
@@ -41,6 +44,8 @@ export class BucketMachine {
   readonly name: NodeId;
   /** The elections in which it takes part whenever it runs. */
   readonly wants: Set<ElectionName>;
+  /** The codes that its processes have reported. */
+  readonly reported: string[] = [];
   readonly #group: ShardGroup | undefined;
   readonly #promiseMs: number;
   readonly #surroundings: BucketSurroundings;
@@ -145,17 +150,19 @@ export class BucketMachine {
         invariants.onChange(this, effect);
         break;
       case 'report':
-        invariants.fail(`nothing to report: ${name} says ${effect.code}, ${effect.text}`);
+        this.reported.push(effect.code);
+        if (this.#surroundings.mayReport?.includes(effect.code)) invariants.note(effect.code);
+        else invariants.fail(`nothing to report: ${name} says ${effect.code}, ${effect.text}`);
         break;
       case 'ask': {
         const { action, number } = effect;
-        links.carry(name, 'bucket', () => {
-          bucket.take(action, (answer) => {
-            links.carry('bucket', name, () => {
-              if (this.#member === member) this.take({ kind: 'answer', number, answer });
-            });
+        const sentMs = timeline.nowMs;
+        const reply = (answer: BucketAnswer) => {
+          links.carry('bucket', name, () => {
+            if (this.#member === member) this.take({ kind: 'answer', number, answer });
           });
-        });
+        };
+        links.carry(name, 'bucket', () => bucket.take(action, reply, sentMs));
         if (action.kind !== 'writeSession' && action.kind !== 'writeElection') break;
         // All members hear a write when it is published, also one that the bucket refuses.
         for (const other of machines) links.carry(name, other.name, () => other.take({ kind: 'heard', write: action }));

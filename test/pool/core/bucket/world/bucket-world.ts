@@ -16,7 +16,7 @@ export interface BucketWorldOptions {
   readonly makeMember?: MakeBucketMember;
   /** The time with faults, in milliseconds. Default 30 s. */
   readonly faultyMs?: number;
-  /** The faults of this world. Default: all. */
+  /** The faults of this world. Default: see {@link faultsOf}. */
   readonly faults?: readonly BucketFault[];
   /** The number of shards of which every member wants its share, in place of some elections. Default 0. */
   readonly shards?: number;
@@ -42,6 +42,11 @@ const HEALING_MS = 8_000;
 const STEADY_MS = 3_000;
 const MOST_EVENTS = 400_000;
 
+/** Every third world loses its bucket now and then. In the others, wall clocks are set. */
+function faultsOf(seed: number): readonly BucketFault[] {
+  return BUCKET_FAULTS.filter((fault) => fault !== (seed % 3 === 0 ? 'wallStep' : 'bucketLost'));
+}
+
 /**
  * The rules of several members of a pool on JetStream, with faults of clocks, network and bucket. Only the world knows
  * true time. It first checks safety under faults. Then everything heals, and each election has to have a lasting
@@ -63,8 +68,12 @@ export class BucketWorld {
   readonly #invariants = new PoolInvariants();
 
   constructor(options: BucketWorldOptions) {
-    const { seed, makeMember, faults = BUCKET_FAULTS, faultyMs = 30_000, shards = 0 } = options;
+    const { seed, makeMember, faults = faultsOf(seed), faultyMs = 30_000, shards = 0 } = options;
     const random = seededRandom(seed);
+    // A process that starts on an empty bucket knows neither the old tokens nor the old promises. Rules J8 and J12 then
+    // rely on wall clocks that agree, and on equal promises.
+    const losesBucket = faults.includes('bucketLost');
+    const drift = losesBucket ? 0 : 0.05;
     const upTo = (most: number) => 1 + Math.floor(random() * most);
     const [members, elections] = [upTo(5), upTo(3)];
     const promises = [3_000, 1_000, 500, 500];
@@ -87,7 +96,7 @@ export class BucketWorld {
         : Array.from({ length: shards }, (_, shard) => electionOf(group.group, shard));
     const rates: string[] = [];
     for (let index = 1; index <= members; index++) {
-      const rate = 1 + 0.05 * (random() < 0.5 ? Math.sign(random() - 0.5) : random() * 2 - 1);
+      const rate = 1 + drift * (random() < 0.5 ? Math.sign(random() - 0.5) : random() * 2 - 1);
       rates.push(rate.toFixed(3));
       const start = {
         name: parseNodeId(`m${index}`),
@@ -95,7 +104,7 @@ export class BucketWorld {
         group,
         rate,
         // Two versions of a service may run side by side, with different options.
-        promiseMs: random() < 0.1 ? promiseMs * 2 : promiseMs,
+        promiseMs: random() < 0.1 && !losesBucket ? promiseMs * 2 : promiseMs,
       };
       this.#machines.push(
         new BucketMachine(start, {
@@ -105,6 +114,8 @@ export class BucketWorld {
           random,
           invariants: this.#invariants,
           makeMember,
+          // A late announcement of a lost bucket cannot be told from that of a second one.
+          mayReport: losesBucket ? ['BUCKET_RECREATED', 'BUCKET_DIFFERS'] : [],
           machines: this.#machines,
         }),
       );
@@ -203,6 +214,11 @@ export class BucketWorld {
         break;
       case 'streamFrozen':
         this.#bucket.freeze(random() * 4_000);
+        break;
+      case 'bucketLost':
+        this.#bucket.lose(random() * random() * this.#promiseMs);
+        // The leader may be the last to notice, for example while it reconnects.
+        if (random() < 0.5) leader.block(random() * longMs);
         break;
       case 'memberCrash':
         victim.kill();

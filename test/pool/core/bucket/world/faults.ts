@@ -12,6 +12,8 @@ export const BUCKET_FAULTS = [
   'streamFrozen',
   /** A server that has been replaced, and does not know it yet, answers with an old state. */
   'staleRead',
+  /** The bucket is deleted, or its servers come back with an empty store. */
+  'bucketLost',
   /** A member's process dies, and another one starts with the same name. */
   'memberCrash',
   /** An event loop is blocked: messages pile up, then come before the timers. */

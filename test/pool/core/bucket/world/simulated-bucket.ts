@@ -2,6 +2,7 @@ import type {
   BucketAction,
   BucketAnswer,
   ElectionRecord,
+  IdentityRecord,
   Revision,
   SessionRecord,
 } from '../../../../../src/pool/core/bucket/records.js';
@@ -9,7 +10,7 @@ import type { Weather } from '../../../../election/world/faults.js';
 import type { Timeline } from '../../../../election/world/timeline.js';
 import type { BucketFault } from './faults.js';
 
-type StoredRecord = SessionRecord | ElectionRecord;
+type StoredRecord = IdentityRecord | SessionRecord | ElectionRecord;
 
 interface Version {
   readonly revision: Revision;
@@ -72,23 +73,36 @@ export class SimulatedBucket {
     this.#newest = Math.max(0, ...[...this.#keys.values()].map((versions) => versions.at(-1)?.revision ?? 0));
   }
 
+  /** The bucket is deleted, and an empty one replaces it after `forMs`. Its revisions start from 1 again. */
+  lose(forMs: number): void {
+    this.#keys.clear();
+    this.#inProcess.clear();
+    this.#newest = 0;
+    this.#downUntilMs = this.#options.timeline.nowMs + forMs;
+  }
+
+  /** Stores a record as if an earlier process had written it. */
+  seed(action: BucketAction, record: StoredRecord): void {
+    this.#store(keyOf(action), record);
+  }
+
   heal(): void {
     this.#downUntilMs = 0;
   }
 
   /** Takes a request, and answers it now, later or never. */
-  take(action: BucketAction, answer: (answer: BucketAnswer) => void): void {
+  take(action: BucketAction, answer: (answer: BucketAnswer) => void, sentMs = this.#options.timeline.nowMs): void {
     const { timeline } = this.#options;
     if (timeline.nowMs < this.#downUntilMs) return;
     if (timeline.nowMs < this.#frozenUntilMs) {
-      timeline.in(this.#frozenUntilMs - timeline.nowMs, () => this.take(action, answer));
+      timeline.in(this.#frozenUntilMs - timeline.nowMs, () => this.take(action, answer, sentMs));
       return;
     }
-    if (action.kind === 'readSession' || action.kind === 'readElection') answer(this.#read(action));
-    else this.#write(action, answer);
+    if ('record' in action) this.#write(action, answer, sentMs);
+    else answer(this.#read(action));
   }
 
-  #read(action: Extract<BucketAction, { readonly kind: 'readSession' | 'readElection' }>): BucketAnswer {
+  #read(action: BucketAction): BucketAnswer {
     const { timeline, weather, random } = this.#options;
     const isStale = weather.brings('staleRead') && random() < STALE_RATE;
     const asOfMs = isStale ? timeline.nowMs - random() * STALE_MS : timeline.nowMs;
@@ -99,17 +113,22 @@ export class SimulatedBucket {
       revision,
       session: record !== undefined && 'renewal' in record ? record : undefined,
       election: record !== undefined && 'term' in record ? record : undefined,
+      bucket: record !== undefined && 'id' in record ? { ...record, location: 'graft-pools' } : undefined,
     };
   }
 
   #write(
-    action: Extract<BucketAction, { readonly kind: 'writeSession' | 'writeElection' }>,
+    action: Extract<BucketAction, { readonly record: unknown }>,
     answer: (answer: BucketAnswer) => void,
+    sentMs: number,
   ): void {
     const { timeline, weather, random } = this.#options;
     const key = keyOf(action);
-    const revision = this.#keys.get(key)?.at(-1)?.revision ?? 0;
-    if (this.#inProcess.has(key) || revision !== action.expected) {
+    const { revision = 0, sinceMs = 0 } = this.#keys.get(key)?.at(-1) ?? {};
+    // A write that is older than the revision that it expects has been in flight since a former bucket, and matches by
+    // chance. Real servers would take it. The rules do not cover that (docs/jetstream-design.md, rule J12).
+    const matchesByChance = sinceMs > sentMs;
+    if (this.#inProcess.has(key) || revision !== action.expected || matchesByChance) {
       answer({ kind: 'refused' });
       return;
     }
@@ -133,5 +152,6 @@ export class SimulatedBucket {
 }
 
 function keyOf(action: BucketAction): string {
-  return 'session' in action ? `session ${action.session}` : `election ${action.election}`;
+  if ('session' in action) return `session ${action.session}`;
+  return 'election' in action ? `election ${action.election}` : 'identity';
 }
