@@ -92,7 +92,7 @@ function findLostVotes(settings: StreamSettings, use: BucketUse): string | undef
     return `cannot remove single keys after a time: ${run('--allow-msg-ttl')}`;
   }
   if (retention !== 'limits') {
-    return `has the retention "${retention}", which drops keys that no consumer needs: name another one`;
+    return `has the retention "${retention}", which drops keys that no consumer needs: use one with "limits"`;
   }
   if (isSet(settings['max_age'])) return `forgets every key after a time, also that of a leader: ${run('--max-age=0')}`;
   if (settings['discard'] !== 'new' && (isSet(settings['max_msgs']) || isSet(settings['max_bytes']))) {

@@ -52,6 +52,8 @@ export class BucketElection {
   claim: ElectionClaim | undefined;
   /** The time at which to write that the election is free, if nobody has taken over by then (rule J6, handover). */
   freeMs = Number.POSITIVE_INFINITY;
+  /** The time at which another session was found to hold what this member led, until that is reported. */
+  takenMs: number | undefined;
   /** The greatest term that this member has read, written or heard of. */
   greatestTerm: Term = 0;
   /** The greatest term of the buckets before this one. The next token has to exceed it (rule J8, token). */

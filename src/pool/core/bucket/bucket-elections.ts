@@ -281,6 +281,7 @@ export class BucketElections {
 
   #advance(one: BucketElection, at: Instant): boolean {
     const { requests, wake, own, identity, otherBuckets } = this.parts;
+    this.#reportTaken(one);
     const isActive = one.claim !== undefined || (one.isWanted && one.isHeldBy(own.session));
     if (one.request?.isWaiting === true) return isActive;
     if (one.readMs === undefined || one.readMs < requests.resumedMs || at.nowMs >= one.readAgainMs) {
@@ -409,7 +410,7 @@ export class BucketElections {
     if (this.mayCount(one.claim)) one.freeMs = Math.min(one.freeMs, at.nowMs);
     if (one.freeMs === Number.POSITIVE_INFINITY) {
       if (one.isWanted) wake.note(one.returnMs);
-      else this.#elections.delete(one.election);
+      else if (one.takenMs === undefined) this.#elections.delete(one.election);
     } else if (at.nowMs < one.freeMs) {
       wake.note(one.freeMs);
     } else {
@@ -463,11 +464,18 @@ export class BucketElections {
     if (record !== undefined) this.parts.identity.noteRecord(record);
     const news = one.learn({ revision, record }, nowMs);
     if (news === 'same' || one.leads === undefined) return;
+    one.takenMs = nowMs;
+    this.#lose(one, 'leaseExpired');
+  }
+
+  /** Reports a second leader, once the id shows that the bucket has not simply been recreated (rule J11, identity). */
+  #reportTaken(one: BucketElection): void {
+    if (one.takenMs === undefined || !this.parts.identity.verifySince(one.takenMs)) return;
+    one.takenMs = undefined;
     const text =
       `election ${one.election} was taken while this member led it: the servers have lost what they had confirmed, or ` +
       'somebody has changed the bucket';
     this.parts.outbox.report('SECOND_LEADER', text);
-    this.#lose(one, 'leaseExpired');
   }
 
   /** Reads one key after the other, seldom. A notice of a change may have been lost. */

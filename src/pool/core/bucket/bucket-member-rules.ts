@@ -281,6 +281,8 @@ export class BucketMemberRules {
     this.#heedOtherBuckets(bucket, at);
     const needsSession = this.#elections.goOn(at);
     if (needsSession) this.#own.renew(at);
+    // The id is read with every renewal. Out of step, the two would leave a leader less time to ride out an outage.
+    this.#identity.verifySince(this.#own.sentMs);
     // The renewals of a session are notices of presence too. They name no groups.
     const isSilent = needsSession && !this.#elections.hasGroups;
     if (at.nowMs >= this.#presentMs) this.#sayPresent(at, { aloud: !isSilent });

@@ -48,6 +48,7 @@ export class OwnSession {
   #unconfirmed: readonly SentRenewal[] = [];
   #lease: LeaseEnd = OVER;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #sentMs = Number.NEGATIVE_INFINITY;
   #isEnding = false;
   #isOver = false;
   #reading: OpenRequest | undefined;
@@ -65,6 +66,11 @@ export class OwnSession {
   /** The number of the newest confirmed renewal; 0 before the first one. */
   get confirmed(): number {
     return this.#confirmed;
+  }
+
+  /** The time at which the newest renewal was sent. */
+  get sentMs(): number {
+    return this.#sentMs;
   }
 
   /** The rest of the lease in milliseconds; 0 once either clock has ended it. */
@@ -102,6 +108,7 @@ export class OwnSession {
     const { name: member, promiseMs } = settings;
     const [session, expected, isOver] = [this.#session, this.#revision, this.#isEnding];
     this.#renewal += 1;
+    this.#sentMs = at.nowMs;
     const sent = { renewal: this.#renewal, sentAt: at };
     this.#unconfirmed = [...this.#unconfirmed.filter(({ sentAt }) => at.nowMs < sentAt.nowMs + promiseMs), sent];
     this.#dueMs = at.nowMs + retryAfterMs(promiseMs);

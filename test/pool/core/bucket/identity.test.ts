@@ -102,6 +102,15 @@ describe('a lost bucket', () => {
     expect(tell()).toEqual([]);
   });
 
+  test('is not reported as a second leader when a member that has not noticed it claims the empty key', () => {
+    const stage = ledByM1().start('m2').run(100).tell('m2', { kind: 'leave', election: ELECTION }).run(100);
+    stage.bucket.lose(0);
+    stage.links.hold('m2', 'm1');
+    stage.tell('m2', { kind: 'join', election: ELECTION }).run(50).links.release('m2', 'm1');
+    expect(stage.run(10_000).leaders()).toHaveLength(1);
+    expect(stage.violation).toBeUndefined();
+  });
+
   test('twin: the simulated worlds find two leaders without the wait', () => {
     let violation: string | undefined;
     for (let seed = 3; !OVERLAP.test(violation ?? '') && seed <= 90; seed += 3) {
