@@ -29,7 +29,7 @@ describe('the code of the pages for users', () => {
     for (const { page, line, language, mark = '' } of programs) {
       expect(language, `${page}:${line}`).toMatch(/^[jt]s$/);
       expect(mark, `${page}:${line}`).toMatch(
-        /^(?:checked: .*|runs: three processes|runs: three copies that vote|runs: any number of copies|runs: copies on JetStream|runs: three replicas|runs: as printed below)$/,
+        /^(?:checked: .*|runs: three processes|runs: three copies that vote|runs: any number of copies|runs: copies on JetStream|runs: while NATS is away|runs: three replicas|runs: as printed below)$/,
       );
     }
   });
