@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseFlags } from '../../src/cli/flags/flags.js';
-import { NATS_FLAGS, natsSource } from '../../src/cli/flags/nats/nats-flags.js';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource } from '../../src/cli/flags/nats/nats-flags.js';
 import { TLS_FLAGS } from '../../src/cli/flags/tls-flags.js';
 import { recordWarnings } from '../support/warnings.js';
 
@@ -24,6 +24,7 @@ beforeAll(async () => {
       key: '~/k',
     },
     dev: { description: 'development', url: 'nats://dev:4222,nats://dev:4223', token: 't' },
+    leaf: { url: 'nats://leaf:4222', jetstream_domain: 'hub' },
     nsc: { url: 'nats://x', nsc: 'nsc://o/a/u' },
   };
   for (const [name, context] of Object.entries(contexts)) {
@@ -127,4 +128,13 @@ describe('connecting', () => {
   test('to an address that cannot be used is refused before it begins', async () => {
     await expect(connect(['-s', 'n1:99999'])).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   });
+});
+
+test("a context's JetStream domain gets a warning, since applying it could split a pool during an upgrade", async () => {
+  const warnings = recordWarnings();
+  const flags = { ...NATS_FLAGS, 'js-domain': { value: 'NAME', help: '' }, 'js-api-prefix': { value: 'X', help: '' } };
+  const prefixOf = (...args) => jetstreamApiPrefix(parseFlags(flags, args, {}), { HOME: home });
+  expect(await prefixOf('--context', 'leaf', '--js-domain', 'hub')).toBe('$JS.hub.API');
+  expect(await prefixOf('--context', 'leaf')).toBe('$JS.API');
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('give --js-domain to every member') }]);
 });

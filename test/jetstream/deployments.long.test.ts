@@ -82,7 +82,7 @@ describe('a hub and a leaf node', () => {
       for (const flags of [
         ['--server', edge.url, '--js-domain', 'hub'],
         ['--server', edge.url, '--js-api-prefix', '$JS.hub.API'],
-        ['--context', context],
+        ['--context', context, '--js-domain', 'hub'],
       ]) {
         await vi.waitFor(async () => {
           expect(await status(...flags)).toMatchObject({ code: 0, stdout: expect.stringContaining('2 members') });

@@ -3,7 +3,9 @@ import { checkSource } from '../../../drivers/nats/check-options.js';
 import type { NatsConnectOptions } from '../../../drivers/nats/connection/connection-like.js';
 import { parseApiPrefix } from '../../../drivers/nats/jetstream/api-prefix.js';
 import { tolerantOptions } from '../../../drivers/nats/tolerant-options.js';
-import { warnIgnoredOnce } from '../../../drivers/warnings.js';
+import { warnIgnored, warnIgnoredOnce } from '../../../drivers/warnings.js';
+import { GraftError } from '../../../protocol/errors.js';
+import { describe } from '../../../protocol/names.js';
 import { UsageError } from '../../failure.js';
 import type { Flags, FlagValues } from '../flags.js';
 import type { TLS_FLAGS } from '../tls-flags.js';
@@ -55,22 +57,27 @@ export async function natsSource(
 }
 
 /**
- * Reads the prefix of the JetStream API from `--js-domain` or `--js-api-prefix`. Without either, it comes from the
- * context that {@link natsSource} uses.
+ * Reads the prefix of the JetStream API from `--js-domain` or `--js-api-prefix`. The same fields of a context only get a
+ * warning. Release 03c27d7 ignored them, so applying them could move an upgraded member to a second bucket, where it
+ * would lead beside the members that are not upgraded yet.
  * @throws UsageError; GraftError `INVALID_OPTION`.
  */
 export async function jetstreamApiPrefix(given: FlagValues, env: NodeJS.ProcessEnv): Promise<string> {
   const [domain, prefix] = [given.text('js-domain'), given.text('js-api-prefix')];
-  if ((domain ?? prefix) !== undefined) {
-    return parseApiPrefix({ name: '--js-domain', value: domain }, { name: '--js-api-prefix', value: prefix });
-  }
-  const file = await findContext(given, env);
+  const file = (domain ?? prefix) === undefined ? await findContext(given, env) : undefined;
   const context = file === undefined ? {} : await readNatsContext(file, env);
-  return parseApiPrefix(
-    { name: 'jetstream_domain of the nats context', value: context.jetstream_domain },
-    { name: 'jetstream_api_prefix of the nats context', value: context.jetstream_api_prefix },
-  );
+  for (const [field, flag] of CONTEXT_JETSTREAM_FLAGS) {
+    if (context[field] === undefined) continue;
+    const text = `the nats context has ${field} ${describe(context[field])}: to use it, give ${flag} to every member`;
+    warnIgnored(new GraftError('INVALID_OPTION', text));
+  }
+  return parseApiPrefix({ name: '--js-domain', value: domain }, { name: '--js-api-prefix', value: prefix });
 }
+
+const CONTEXT_JETSTREAM_FLAGS = [
+  ['jetstream_domain', '--js-domain'],
+  ['jetstream_api_prefix', '--js-api-prefix'],
+] as const;
 
 async function findContext(given: FlagValues, env: NodeJS.ProcessEnv): Promise<ContextFile | undefined> {
   const named = given.text('context');

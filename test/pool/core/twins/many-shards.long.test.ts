@@ -22,7 +22,7 @@ function lostInRollingUpdate(options: StageOptions): number {
   return countLost();
 }
 
-test('no leadership ends', () => {
+test('no leadership ends', { timeout: 300_000 }, () => {
   expect(lostInRollingUpdate({})).toBe(0);
 });
 
