@@ -1,5 +1,6 @@
 /** The signal `lost` of work in a pool, for an election and for a shard. */
 import { describe, expect, test } from 'vitest';
+import type { Leadership } from '../../../src/pool/index.js';
 import { PoolSim } from './pool-sim.js';
 
 describe.each([['report'], [{ shards: 1 }]])('work for %j', (what) => {
@@ -7,7 +8,7 @@ describe.each([['report'], [{ shards: 1 }]])('work for %j', (what) => {
     const sim = new PoolSim();
     await sim.startVoters();
     const { pool } = await sim.join('one');
-    let leadership;
+    let leadership: Leadership | undefined;
     void pool.lead(what, (given) => {
       leadership = given;
       return new Promise(() => undefined);
