@@ -121,8 +121,13 @@ export interface HeartbeatResponse {
   readonly incarnation: Incarnation;
   /** The voter's priority as an heir, 0 to 255 (rule 10). */
   readonly priority: number;
-  /** The voter may have lost a log with a later term. Its promise prolongs a lease, and begins none (rule 7). */
+  /**
+   * The voter may have lost a log with a later term. Its promise prolongs a lease, and begins none (rule 7). From a
+   * replica it means that its directory has no seat, and the response does not count at all (rule 22).
+   */
   readonly newLog: boolean;
+  /** The directory of a replica (rule 22, lost disk). Absent from other nodes, and from replicas of release 03c27d7. */
+  readonly storageId?: number | undefined;
 }
 
 /** The leader of `term` has given up its lease and asks the receiver to campaign at once (rule 9, diss. 3.10). */

@@ -71,6 +71,7 @@ function toFields(message: Message): Record<string, unknown> {
         incarnation: message.incarnation,
         priority: message.priority,
         new_log: message.newLog,
+        storage_id: message.storageId,
       };
     case 'timeoutNow':
       return { term, leader_id: message.leader };
@@ -142,6 +143,7 @@ export function decodeJson(kind: MessageKind, text: string): Message {
         incarnation: fields.integer('incarnation'),
         priority: readPriority(kind, fields.integer('priority')),
         newLog: fields.flag('new_log'),
+        ...(fields.integer('storage_id') !== 0 && { storageId: fields.integer('storage_id') }),
       };
     case 'timeoutNow':
       return {

@@ -196,6 +196,7 @@ function fromHeartbeatResponse(fields: wire.HeartbeatResponse): HeartbeatRespons
     incarnation: readInteger(kind, 'Incarnation', fields.Incarnation),
     priority: readPriority(kind, fields.Priority),
     newLog: fields.NewLog,
+    ...(fields.StorageId !== 0 && { storageId: readInteger(kind, 'StorageId', fields.StorageId) }),
   };
 }
 

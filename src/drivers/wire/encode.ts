@@ -141,6 +141,7 @@ function toHeartbeatResponse(message: HeartbeatResponse): wire.HeartbeatResponse
     Incarnation: message.incarnation,
     Priority: message.priority,
     NewLog: message.newLog,
+    StorageId: message.storageId ?? 0,
   };
 }
 

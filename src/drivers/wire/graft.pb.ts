@@ -250,10 +250,11 @@ export interface HeartbeatResponse {
   Incarnation: WireInteger;
   Priority: number;
   NewLog: boolean;
+  StorageId: WireInteger;
 }
 
 function noHeartbeatResponse(): HeartbeatResponse {
-  return { Term: 0, Voter: '', Round: 0, Incarnation: 0, Priority: 0, NewLog: false };
+  return { Term: 0, Voter: '', Round: 0, Incarnation: 0, Priority: 0, NewLog: false, StorageId: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -278,6 +279,9 @@ export function readHeartbeatResponse(reader: WireReader, fields = noHeartbeatRe
         break;
       case 48:
         fields.NewLog = reader.bool();
+        break;
+      case 56:
+        fields.StorageId = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -304,6 +308,9 @@ export function writeHeartbeatResponse(writer: WireWriter, fields: HeartbeatResp
   }
   if (fields.NewLog) {
     writer.tag(48).bool(fields.NewLog);
+  }
+  if (fields.StorageId) {
+    writer.tag(56).integer(fields.StorageId);
   }
 }
 

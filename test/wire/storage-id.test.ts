@@ -1,0 +1,14 @@
+// Rule 22, lost disk: the leader can only check the directory of a heartbeat response if the encoding carries it.
+import { expect, test } from 'vitest';
+import { decodeJson, encodeJson } from '../../src/drivers/http/json-body.js';
+import { decodeFrame, encodeFrame } from '../../src/drivers/wire/codec.js';
+import { heartbeatResponse } from '../election/electors.js';
+
+test.each([
+  ['protobuf', (message) => decodeFrame(encodeFrame(message))],
+  ['JSON', (message) => decodeJson(message.kind, encodeJson(message))],
+])('%s carries the storage id of a replica, and adds none for a node', (_name, carry) => {
+  const ofNode = heartbeatResponse({ term: 3 });
+  const ofReplica = { ...ofNode, storageId: 2 ** 48 - 1 };
+  expect([carry(ofNode), carry(ofReplica)]).toStrictEqual([ofNode, ofReplica]);
+});
