@@ -12,6 +12,7 @@ import { LeaderState } from './leader/leader-state.js';
 import type { TransferRequest } from './leader/transfer-request.js';
 import type { Settings } from './options.js';
 import { Outbox } from './outbox.js';
+import type { Seats } from './seats.js';
 import { DuplicateId } from './voter/duplicate-id.js';
 import { SurplusVoters } from './voter/surplus-voters.js';
 import { type Recovered, VoterState } from './voter/voter-state.js';
@@ -81,8 +82,8 @@ export class ElectionState {
   transfer: TransferRequest | undefined;
   /** False while the application cannot do a leader's work (rule 10, heir). */
   canLead = true;
-  /** True while the owner of the log says that it may replace a lost one (rule 7, stickiness). */
-  hasNewLog = false;
+  /** The directories that count, if this node belongs to a replica (rule 22, lost disk). */
+  seats: Seats | undefined;
   /** Number of the last question for votes. */
   round: number;
   /** The leader that was heard in this term. It stays known when it falls silent. */

@@ -19,6 +19,7 @@ import type { Input, InputContext } from './inputs.js';
 import { LeaderDuties } from './leader/leader-duties.js';
 import { FOR_EVER, type LeaseEnd, leaseLeftMs } from './leader/lease.js';
 import type { Settings } from './options.js';
+import { isSeatTaken, type Seats } from './seats.js';
 import { SenderCheck } from './sender-check.js';
 import { VoterDuties } from './voter/voter-duties.js';
 
@@ -236,8 +237,8 @@ export class Elector {
       case 'canLead':
         this.#onCanLead(input.canLead, input);
         break;
-      case 'newLog':
-        this.#election.hasNewLog = input.isNew;
+      case 'seats':
+        this.#onSeats(input.seats, input);
         break;
       case 'close':
         this.#onClose(input);
@@ -320,6 +321,17 @@ export class Elector {
     if (canLead) return;
     if (this.#election.role === 'leader') this.#leader.handOver(undefined, at, 'unfit');
     else this.#election.standBack('unfit', at);
+  }
+
+  #onSeats(seats: Seats, { nowMs }: Instant): void {
+    const election = this.#election;
+    const wasTaken = isSeatTaken(election.seats);
+    election.seats = seats;
+    if (wasTaken === isSeatTaken(seats)) return;
+    // The leader counted the former directory until it appended this list, so its lease may still rest on a promise of
+    // that directory. The promise passes on with the seat (rule 22, lost disk).
+    if (wasTaken) election.voterState.standByLeader(nowMs);
+    else election.deadlines.set(DUE.presence, nowMs);
   }
 
   #onClose(at: Instant): void {

@@ -106,15 +106,19 @@ export class FollowerDuties {
   }
 
   #answer(leader: NodeId, round: number): void {
-    const { voterState, hasNewLog, incarnation, outbox, priority, settings } = this.state;
+    const { voterState, seats, incarnation, outbox, priority, settings } = this.state;
+    const lacksSeat = seats?.isSeated === false;
     outbox.send(leader, {
       kind: 'heartbeatResponse',
       term: voterState.term,
       voter: settings.id,
-      round,
+      // A replica without a seat promises nothing: the process that it replaces may still vote (rule 22, lost disk). This
+      // also protects a leader of release 03c27d7, which would count the promise.
+      round: lacksSeat ? 0 : round,
       incarnation,
       priority,
-      newLog: hasNewLog || voterState.leastTerm > 0,
+      newLog: lacksSeat || voterState.leastTerm > 0,
+      storageId: seats?.storageId,
     });
   }
 }

@@ -3,6 +3,7 @@ import type { Message } from '../protocol/messages.js';
 import type { NodeId } from '../protocol/names.js';
 import type { WriteNumber } from '../protocol/write-number.js';
 import type { Elector } from './elector.js';
+import type { Seats } from './seats.js';
 
 /** The time of an input, and what the application says of itself then. */
 export interface InputContext extends Instant {
@@ -42,10 +43,7 @@ export type Input = InputContext &
      * not stand for election, and a leader transfers leadership (rule 10, heir).
      */
     | { readonly kind: 'canLead'; readonly canLead: boolean }
-    /**
-     * The log may replace a lost one, or no longer does. A replica knows this by its seat, where other nodes go by
-     * `firstTerm` (rule 7, stickiness).
-     */
-    | { readonly kind: 'newLog'; readonly isNew: boolean }
+    /** A replica has started, or has learned of other seats (rule 22, lost disk). */
+    | { readonly kind: 'seats'; readonly seats: Seats }
     | { readonly kind: 'close' }
   );

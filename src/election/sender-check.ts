@@ -2,6 +2,7 @@ import type { Instant } from '../protocol/instants.js';
 import type { Heartbeat, Incarnation, Presence, ProcessLocation, VoteResponse } from '../protocol/messages.js';
 import { describe, type NodeId } from '../protocol/names.js';
 import type { ElectionState } from './election-state.js';
+import { isSeatTaken } from './seats.js';
 
 /**
  * Decides whose messages count: those of this cluster's voters, each with an id of its own (rules 2, 3, 4 and 15). What
@@ -63,9 +64,11 @@ export class SenderCheck {
 
   /** Tells other processes with this id, if there are any, that this one is alive (rule 4, identity). */
   sayPresence(at: Instant): void {
-    const { voterState, duplicateId } = this.#state;
+    const { voterState, duplicateId, seats } = this.#state;
+    // A leader ignores the responses of a replica without a seat, so it cannot notice that two processes share the id.
+    const untilMs = isSeatTaken(seats) ? Number.POSITIVE_INFINITY : voterState.waitEndsAtMs;
     // The second process may have promised something to a leader in this id's name until it went.
-    if (duplicateId.speak(voterState.term, voterState.waitEndsAtMs, at)) voterState.awaitOtherPromises(at.nowMs);
+    if (duplicateId.speak(voterState.term, untilMs, at)) voterState.awaitOtherPromises(at.nowMs);
   }
 
   #hearOwnId({ incarnation, heard, host, pid }: OwnIdHeard, at: Instant): void {

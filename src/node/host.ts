@@ -1,5 +1,6 @@
 import type { Elector } from '../election/elector.js';
 import type { Settings } from '../election/options.js';
+import type { Seats } from '../election/seats.js';
 import type { GraftError } from '../protocol/errors.js';
 import type { NodeId } from '../protocol/names.js';
 import type { ReplicaStatus } from '../protocol/replica-status.js';
@@ -31,8 +32,8 @@ export interface HostedNode {
    * have to learn from it first. When it no longer may, it hands over.
    */
   readonly setNeeded: (isNeeded: boolean) => void;
-  /** Notes whether the log may replace a lost one. If so, this node helps nobody to a first lease (rule 7, stickiness). */
-  readonly setNewLog: (isNew: boolean) => void;
+  /** Notes which directories of the replicas count. A lease rests on these alone (rule 22, lost disk). */
+  readonly setSeats: (seats: Seats) => void;
   /** Lists the voters that could take over from this leader, the best first. */
   readonly heirs: () => readonly NodeId[];
   /** Has each planned handover wait until the host has made an heir ready. */

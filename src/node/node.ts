@@ -215,7 +215,7 @@ export class Node implements ElectionNode {
       settings: this.#settings,
       setHostAlive: (isAlive) => this.#eligibility.setHostAlive(isAlive),
       setNeeded: (isNeeded) => this.#eligibility.setNeeded(isNeeded),
-      setNewLog: (isNew) => this.#loop.post({ kind: 'newLog', isNew }),
+      setSeats: (seats) => this.#loop.post({ kind: 'seats', seats }),
       heirs: () => this.#elector.heirs(),
       prepareHeirsBy: (prepare) => this.#leadershipTransfer.prepareHeirsBy(prepare),
       noteWork: (work) => this.#eligibility.noteWork(work),

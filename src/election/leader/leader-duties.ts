@@ -60,11 +60,20 @@ export class LeaderDuties {
         state.adoptTerm(response.term, at);
       return;
     }
-    // A lost log may have elected a later leader since this node won. Only an unbroken lease rules that out (rule 7).
-    if (response.newLog && !state.leading) return;
+    if (!this.countsForLease(response)) return;
     const finding = leaderState.answer(response, at);
     if (finding === 'counts') this.#showLease(at);
     else if (finding === 'twins') this.#tellTwins(response.voter);
+  }
+
+  /** Tells whether the lease may rest on the promise of the process that has sent `response`. */
+  countsForLease({ newLog, storageId }: HeartbeatResponse): boolean {
+    const { seats, leading } = this.state;
+    // A lost log may have elected a later leader since this node won. Only an unbroken lease rules that out (rule 7).
+    if (seats === undefined) return !newLog || leading;
+    // Among replicas, only the directory that has the seat can promise, since it is the one that could vote (rule 22,
+    // lost disk). Release 03c27d7 does not name its directory.
+    return !newLog && (storageId === undefined || seats.listed.includes(storageId));
   }
 
   /**

@@ -109,7 +109,7 @@ export class Replicator {
   }
 
   /** The directories that count (rule 22, lost disk). */
-  get seats(): KnownSeats {
+  get seats(): KnownSeats & Pick<SeatLists, 'newest'> {
     return this.#state.voters;
   }
 

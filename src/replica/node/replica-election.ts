@@ -9,6 +9,7 @@ import type { TermLog } from '../../storage/term-log.js';
 import type { ElectionFacts } from '../core/inputs.js';
 import { decodeCandidate, encodeCandidate } from '../core/position.js';
 import type { Replicator } from '../core/replicator.js';
+import type { SeatList } from '../log/log-storage.js';
 import { HeirWait } from './heir-wait.js';
 import type { ReplicaSettings } from './options.js';
 
@@ -47,8 +48,8 @@ export class ReplicaElection {
   readonly #early = new Map<string, GraftError>();
   /** True after a candidate was refused since its log lacks entries that this one has. */
   #isNeeded = false;
-  /** True if the node was last told that its log is new. */
-  #hasNewLog = false;
+  /** The seats that the node was last told of. */
+  #told: { readonly list: SeatList | undefined; readonly isSeated: boolean } | undefined;
   /** The time at which this node last began to lead. */
   #leadsSinceMs = 0;
 
@@ -80,7 +81,7 @@ export class ReplicaElection {
   /** Joins the election. The log has to be open. Rejects as `Node.start` does. */
   async start(): Promise<void> {
     this.#hosted = await Node.startInside(this.#options);
-    this.#noteSeat();
+    this.#noteSeats();
     this.#hosted.showReplica(() => this.#status());
     this.#hosted.node.on('leaderChange', () => this.#ports.leaderChanged());
     const heirWait = new HeirWait({
@@ -125,7 +126,7 @@ export class ReplicaElection {
   update(): void {
     const replicator = this.#ports.replicator();
     this.#hosted?.setHostAlive(replicator?.mayLead === true);
-    this.#noteSeat();
+    this.#noteSeats();
     this.#heirWait?.look();
     if (!this.#isNeeded) return;
     const { node } = this;
@@ -145,12 +146,19 @@ export class ReplicaElection {
     return heir !== undefined && this.#ports.replicator()?.isCopiedTo(heir) === true;
   }
 
-  /** Tells the node when its directory has no seat. A lost one may have had a later term (rule 22, lost disk). */
-  #noteSeat(): void {
-    const isNew = this.#ports.replicator()?.isSeated !== true;
-    if (this.#hosted === undefined || this.#hasNewLog === isNew) return;
-    this.#hasNewLog = isNew;
-    this.#hosted.setNewLog(isNew);
+  /**
+   * Tells the node which directories count (rule 22, lost disk). While the log is closed after a failed write, the node
+   * keeps what it knew, so a follower with a full disk still extends the lease.
+   */
+  #noteSeats(): void {
+    const replicator = this.#ports.replicator();
+    if (this.#hosted === undefined || (replicator === undefined && this.#told !== undefined)) return;
+    const list = replicator?.seats.newest;
+    const isSeated = replicator?.isSeated === true;
+    if (this.#told?.isSeated === isSeated && this.#told.list === list) return;
+    this.#told = { list, isSeated };
+    const { storageIds: listed } = replicator?.candidate ?? NO_CANDIDATE;
+    this.#hosted.setSeats({ storageId: replicator?.seats.own.storageId ?? 0, isSeated, listed });
   }
 
   #setNeeded(isNeeded: boolean): void {

@@ -46,7 +46,12 @@ test('a replica that has lost its directory helps no winner of an older term to 
 test('twin: if its answer counts like any other, the fencing token falls', async () => {
   const { onHeartbeatResponse } = LeaderDuties.prototype;
   vi.spyOn(LeaderDuties.prototype, 'onHeartbeatResponse').mockImplementation(function (this: LeaderDuties, answer, at) {
-    onHeartbeatResponse.call(this, { ...answer, newLog: false }, at);
+    const round = this.state.leaderState?.rounds.newest ?? 0;
+    onHeartbeatResponse.call(
+      this,
+      answer.newLog ? { ...answer, round, newLog: false, storageId: undefined } : answer,
+      at,
+    );
   });
   expect(await leadsWithOlderToken()).toBe(true);
 });
