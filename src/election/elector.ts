@@ -204,6 +204,17 @@ export class Elector {
     return { effects: this.#effects(input, shownAs(role, leading), term, leader), nextDeadlineMs };
   }
 
+  /**
+   * Drops leadership without running any rule, because one has thrown and the state cannot be trusted. No input may follow.
+   */
+  abandon(): void {
+    const election = this.#election;
+    election.role = 'follower';
+    election.leading = false;
+    election.leaderState = undefined;
+    election.isLed = false;
+  }
+
   #take(input: Input): void {
     switch (input.kind) {
       case 'message':

@@ -44,4 +44,8 @@ export interface HostedNode {
   readonly showReplica: (status: () => ReplicaStatus) => void;
   /** Reports an error as if it were the node's own. */
   readonly report: (error: GraftError) => void;
+  /** Ends leadership at once, without a handover, and closes the node. `error` is reported, and `lead()` rejects with it. */
+  readonly fail: (error: GraftError) => void;
+  /** Calls `listener` when the node has begun to close by itself. It has reported the error by then. */
+  readonly onFailure: (listener: (error: GraftError) => void) => void;
 }

@@ -77,6 +77,11 @@ export class Node implements ElectionNode {
   #listening = false;
   #replicaStatus: (() => ReplicaStatus) | undefined;
   #closing: Promise<void> | undefined;
+  /** The error for which this node closes by itself. */
+  #failure: GraftError | undefined;
+  #onFailure: ((error: GraftError) => void) | undefined;
+  /** The term of the leadership that listeners were told of, until they are told of its end. */
+  #ledTerm: Term | undefined;
 
   /**
    * Opens the log, connects, and joins the cluster. Resolves once this node hears the others.
@@ -166,6 +171,11 @@ export class Node implements ElectionNode {
         this.#trace.before(input, this.#measurements.before(input));
       },
       after: (input) => this.#trace.after(input),
+      failed: (error) => {
+        this.#elector.abandon();
+        host?.shown(this.#elector, this.#delay);
+        this.#onLoopFailed(error);
+      },
     });
     this.#leaderTasks = new LeaderTasks({
       timers: this.#loop,
@@ -223,6 +233,11 @@ export class Node implements ElectionNode {
         this.#replicaStatus = status;
       },
       report: (error) => this.#notifier.report(error),
+      fail: (error) => this.#loop.fail(error),
+      onFailure: (listener) => {
+        this.#onFailure = listener;
+        if (this.#failure !== undefined) listener(this.#failure);
+      },
     };
   }
 
@@ -258,6 +273,10 @@ export class Node implements ElectionNode {
     }
     this.#listening = true;
     this.#loop.post({ kind: 'start' });
+    if (this.#failure?.code === 'INTERNAL') {
+      await this.#closing;
+      throw this.#failure;
+    }
     this.#leaderWatch.note(undefined);
     this.#delay.watch(this.#node.clock, (lateMs) => this.#loop.wake(lateMs));
     this.#warmUps?.goOn();
@@ -368,7 +387,7 @@ export class Node implements ElectionNode {
    *   is closing.
    * @throws GraftError `NODE_CLOSED` when the node has closed already; `WORK_FAILED`, unless `retry` is given;
    *   `DRIVER_CLOSED` when the node has closed because its driver was given a connection that is closed for good;
-   *   `INVALID_OPTION`.
+   *   `INTERNAL` when it has closed because of a bug in this library; `INVALID_OPTION`.
    */
   async lead(work: Work, options: LeadOptions = {}): Promise<void> {
     const settings = parseLead(work, options, this.#notifier.warnIgnored);
@@ -444,16 +463,28 @@ export class Node implements ElectionNode {
   }
 
   /**
-   * Closes the node because its driver has failed for good. A node that went on would look alive, and could neither
-   * vote nor lead (rule 16, only a person ends a node).
+   * Closes the node because its driver or its election has failed for good. A node that went on would look alive, and
+   * could neither vote nor lead (rule 16, only a person ends a node).
    */
   #endBy(failure: GraftError): void {
     if (this.#closing !== undefined) return;
     this.#notifier.report(failure);
+    this.#failure = failure;
     this.#closing ??= this.#close(failure);
+    this.#onFailure?.(failure);
   }
 
-  /** @param failure the error that ended the driver. Without a driver, leadership cannot be handed over. */
+  /** Closes the node, and tells of the end of its leadership, which the elector no longer can. */
+  #onLoopFailed(error: GraftError): void {
+    if (this.#closing === undefined) this.#endBy(error);
+    else this.#notifier.report(error);
+    const term = this.#ledTerm;
+    if (term === undefined) return;
+    this.#tell({ kind: 'stateChange', from: 'LEADER', to: 'FOLLOWER', term, reason: 'closed' });
+    this.#tell({ kind: 'leaderChange', leader: undefined, term });
+  }
+
+  /** @param failure the error that ended the driver or the election. Leadership cannot be handed over then. */
   async #close(failure: GraftError | undefined): Promise<void> {
     this.#warmUps?.stop();
     await this.#leaderTasks.stop(`node ${this.id} is closing`, failure);
@@ -562,6 +593,7 @@ export class Node implements ElectionNode {
         return;
       case 'stateChange': {
         const { from, to, term, reason } = effect;
+        this.#ledTerm = to === 'LEADER' ? term : undefined;
         // close() reports CLOSED itself, after the log was released: a listener may start a new node on the same log.
         if (to === 'CLOSED') return;
         if (from === 'LEADER') {

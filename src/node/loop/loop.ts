@@ -1,7 +1,8 @@
 import type { Effect, Persist, Sending } from '../../election/effects.js';
 import type { Elector } from '../../election/elector.js';
 import type { Input, InputContext } from '../../election/inputs.js';
-import type { GraftError } from '../../protocol/errors.js';
+import { causeText } from '../../protocol/cause.js';
+import { GraftError } from '../../protocol/errors.js';
 import type { Instant } from '../../protocol/instants.js';
 import type { Message } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
@@ -38,6 +39,8 @@ export interface LoopPorts {
   readonly before: (input: Input) => void;
   /** Called once its effects are carried out, except those that wait for a write to the log. */
   readonly after: (input: Input) => void;
+  /** The loop takes no more inputs and sends nothing more. Called once, and never in the middle of an input. */
+  readonly failed: (error: GraftError) => void;
 }
 
 /**
@@ -59,6 +62,7 @@ export class Loop implements Timers {
   readonly #timer: DeadlineTimer;
   #busy = false;
   #stopped = false;
+  #failure: GraftError | undefined;
   #nextDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
@@ -88,12 +92,16 @@ export class Loop implements Timers {
       this.#waiting.push(posted);
       return;
     }
-    this.#busy = true;
-    this.#take(posted);
-    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) this.#take(next);
-    this.#busy = false;
+    if (this.#failure === undefined) this.#takeAll(posted);
     this.#timer.arm();
     if (this.#onFinished.length > 0 && this.#writer.isIdle) for (const resolve of this.#onFinished.splice(0)) resolve();
+  }
+
+  /** Ends the election for good, as an exception in the elector does. Alarms still ring, since closing relies on them. */
+  fail(error: GraftError): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    if (!this.#busy) this.#halt(error);
   }
 
   /** {@inheritDoc DeadlineTimer.setTimer} */
@@ -125,6 +133,27 @@ export class Loop implements Timers {
   }
 
   // ---------------------------------------------------------------- inputs
+
+  /** Takes an input, and those that are posted meanwhile. */
+  #takeAll(first: LoopInput): void {
+    this.#busy = true;
+    try {
+      let next: LoopInput | undefined = first;
+      for (; next !== undefined && this.#failure === undefined; next = this.#waiting.shift()) this.#take(next);
+    } catch (cause) {
+      // The elector may be half changed, for example with a vote that was never written. So it must not go on.
+      const text = `the election of node ${this.#elector.settings.id} has failed, and the node closes: ${causeText(cause)}`;
+      this.#failure ??= new GraftError('INTERNAL', text, { cause });
+    }
+    this.#busy = false;
+    if (this.#failure !== undefined) this.#halt(this.#failure);
+  }
+
+  #halt(error: GraftError): void {
+    this.#waiting.length = 0;
+    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+    this.#ports.failed(error);
+  }
 
   #take(posted: LoopInput): void {
     const input = this.#stamp(posted);
@@ -173,6 +202,7 @@ export class Loop implements Timers {
   }
 
   #carry(sending: Sending): void {
+    if (this.#failure !== undefined) return;
     if (sending.kind === 'send') this.#ports.send(sending.to, sending.message);
     else this.#ports.broadcast(sending.message);
   }

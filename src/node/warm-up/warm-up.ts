@@ -118,6 +118,8 @@ export class WarmUp {
       delayed: () => undefined,
       before: () => undefined,
       after: () => undefined,
+      // The warm-up then runs out of steps. The real election reports the same fault if it meets it.
+      failed: () => undefined,
     });
     return { id, elector, loop };
   }

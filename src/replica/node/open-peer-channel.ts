@@ -1,4 +1,5 @@
 import type { PeerChannel } from '../../drivers/peer-channel-driver.js';
+import { causeText } from '../../protocol/cause.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { ClusterName, NodeId } from '../../protocol/names.js';
 import type { ReplicaMessage } from '../core/messages.js';
@@ -25,7 +26,17 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
       report(cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause }));
     }
   };
-  if ('openPeerChannel' in driver) return driver.openPeerChannel(take);
+  const carry = guardSending(report);
+  if ('openPeerChannel' in driver) {
+    const direct = await driver.openPeerChannel(take);
+    return {
+      get longestPayload() {
+        return direct.longestPayload;
+      },
+      send: (to, payload) => carry(() => direct.send(to, payload)),
+      close: () => direct.close(),
+    };
+  }
   const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
   const broadcast = broadcastOf(cluster, id);
   const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
@@ -36,9 +47,27 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
     get longestPayload() {
       return channel.longestPayload;
     },
-    send: (to, payload) => channel.publish(inboxOf(cluster, to), payload),
-    sendToAll: (payload) => channel.publish(broadcast, payload),
+    send: (to, payload) => carry(() => channel.publish(inboxOf(cluster, to), payload)),
+    sendToAll: (payload) => carry(() => channel.publish(broadcast, payload)),
     close: () => channel.close(),
+  };
+}
+
+/**
+ * Drivers must not throw while sending. If one does, the message is lost, which every rule allows for. That is reported
+ * once, and again after the driver has worked in between.
+ */
+function guardSending(report: (error: GraftError) => void): (send: () => void) => void {
+  let isFailing = false;
+  return (send) => {
+    try {
+      send();
+      isFailing = false;
+    } catch (cause) {
+      if (isFailing) return;
+      isFailing = true;
+      report(new GraftError('DRIVER_FAILED', `the driver threw while sending: ${causeText(cause)}`, { cause }));
+    }
   };
 }
 

@@ -24,6 +24,8 @@ export interface ReplicaElectionPorts {
   /** The node has begun or ceased to lead, or follows another one. */
   readonly changed: () => void;
   readonly leaderChanged: () => void;
+  /** The node closes by itself, and has reported this error. */
+  readonly failed: (error: GraftError) => void;
 }
 
 /** The log of a replica whose disk has failed. Nobody votes for it. */
@@ -94,6 +96,7 @@ export class ReplicaElection {
     this.#hosted.prepareHeirsBy((heirs, handOver) => heirWait.prepare(heirs, handOver));
     for (const error of this.#early.values()) this.#hosted.report(error);
     this.#early.clear();
+    this.#hosted.onFailure(this.#ports.failed);
   }
 
   /** The node, as soon as it has joined. */
@@ -171,6 +174,11 @@ export class ReplicaElection {
   report(error: GraftError): void {
     if (this.#hosted !== undefined) this.#hosted.report(error);
     else if (this.#early.size < MOST_EARLY) this.#early.set(error.message, error);
+  }
+
+  /** {@inheritDoc HostedNode.fail} */
+  fail(error: GraftError): void {
+    this.#hosted?.fail(error);
   }
 
   /** Hands leadership over if this node leads, and leaves. */

@@ -94,6 +94,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       },
       report: (cause, what) => this.#report(cause, what),
       failed: (error) => this.#endBy(error),
+      crashed: (cause) => this.#onCrash(cause),
     });
     this.#election = new ReplicaElection(settings, {
       log: this.#replication.termLog,
@@ -101,6 +102,10 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       replicator,
       changed: () => this.#replication.electionChanged(),
       leaderChanged: () => this.#requests.leaderChanged(),
+      failed: (error) => {
+        this.#failure ??= error;
+        void this.close();
+      },
     });
   }
 
@@ -123,8 +128,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       await this.#election.start();
       if (this.#failure !== undefined) throw this.#failure;
     } catch (error) {
-      await this.#election.close();
-      await this.#release();
+      await this.close();
       throw error;
     }
     this.#replication.electionChanged();
@@ -240,6 +244,14 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     if (this.#election.node === undefined) return;
     this.#election.report(this.#failure);
     void this.close();
+  }
+
+  /** Stops leading at once. Waiting for work to end would keep the lease on a node that commits nothing. */
+  #onCrash(cause: unknown): void {
+    const text = `the replication of replica ${this.id} has failed, and the replica closes: ${causeText(cause)}`;
+    const error = new GraftError('INTERNAL', text, { cause });
+    if (this.#election.node === undefined) this.#endBy(error);
+    else this.#election.fail(error);
   }
 
   #report(cause: unknown, what: string): void {

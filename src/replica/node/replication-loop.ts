@@ -20,6 +20,8 @@ export interface ReplicationLoopPorts {
   readonly carryOut: (effect: ReplicatorEffect) => void;
   /** Called when an input and its effects are done. */
   readonly after: () => void;
+  /** Something has thrown while an input was taken. The loop has stopped for good. */
+  readonly crashed: (cause: unknown) => void;
 }
 
 /** Feeds inputs to a {@link Replicator}, one at a time, and has the effects carried out. */
@@ -31,6 +33,7 @@ export class ReplicationLoop {
   #replicator: Replicator | undefined;
   #nextDeadlineMs = Number.POSITIVE_INFINITY;
   #isBusy = false;
+  #isStopped = false;
 
   constructor(ports: ReplicationLoopPorts) {
     this.#ports = ports;
@@ -48,6 +51,7 @@ export class ReplicationLoop {
 
   /** Begins with the content of a log that was opened. Everything that was known before is forgotten (rule 18). */
   begin(start: ReplicatorStart): void {
+    if (this.#isStopped) return;
     this.#waiting.length = 0;
     this.#replicator = new Replicator(start);
     this.post({ kind: 'look' });
@@ -60,7 +64,9 @@ export class ReplicationLoop {
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
   }
 
+  /** Takes no more inputs, even if the log is opened again. */
   stop(): void {
+    this.#isStopped = true;
     this.end();
     this.#timer.stop();
   }
@@ -69,8 +75,15 @@ export class ReplicationLoop {
     this.#waiting.push(input);
     if (this.#isBusy) return;
     this.#isBusy = true;
-    for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) this.#take(next);
-    this.#isBusy = false;
+    try {
+      for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) this.#take(next);
+    } catch (cause) {
+      // The replicator may be half changed, for example with an entry that it never gave to the disk.
+      this.stop();
+      this.#ports.crashed(cause);
+    } finally {
+      this.#isBusy = false;
+    }
     this.#timer.arm();
   }
 

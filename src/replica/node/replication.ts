@@ -31,6 +31,8 @@ export interface ReplicationPorts<Result> {
   readonly report: (cause: unknown, what: string) => void;
   /** This node cannot go on. */
   readonly failed: (error: unknown) => void;
+  /** The replicator has thrown. This node cannot go on, and cannot hand leadership over either. */
+  readonly crashed: (cause: unknown) => void;
 }
 
 const READ_BYTES = 1_048_576;
@@ -80,6 +82,7 @@ export class Replication<Command, Result> {
       election,
       carryOut: (effect) => this.#carryOut(effect),
       after: ports.taken,
+      crashed: ports.crashed,
     });
     this.#snapshots = new Snapshots({
       id,

@@ -65,6 +65,8 @@ export type FromWorker =
   | { readonly kind: 'stateChange'; readonly change: StateChange }
   | { readonly kind: 'leaderChange'; readonly leader: NodeId | undefined; readonly term: Term }
   | { readonly kind: 'error'; readonly error: PackedError }
+  /** The node closes by itself, and has reported this error. Answered by the call `close`. */
+  | { readonly kind: 'failed'; readonly error: PackedError }
   /** The number of errors of each code, with those that were not sent. */
   | { readonly kind: 'errorCounts'; readonly counts: NodeStatus['errors'] }
   /** The delays that the node has measured so far. */

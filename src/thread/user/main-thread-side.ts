@@ -40,11 +40,14 @@ export class MainThreadSide {
   readonly leaderTasks: LeaderTasks;
   /** Resolves when the node has joined. Rejects when it cannot join; nothing is left running then. */
   readonly started: Promise<WorkerNodeFacts>;
+  /** Resolves with the reason when the worker's node closes by itself. The thread runs on until it is told to close. */
+  readonly failed: Promise<GraftError>;
   readonly #sinks: MainThreadSinks;
   readonly #sharedStatus = new SharedStatus();
   readonly #link: WorkerLink;
   readonly #pulse: Pulse;
   #starting: StartWaiting = { resolve: () => undefined, reject: () => undefined };
+  #fail: (error: GraftError) => void = () => undefined;
   #workerErrors: NodeStatus['errors'] = {};
   #measured: NodeStatus['measured'] = NOTHING_MEASURED;
   /**
@@ -70,6 +73,9 @@ export class MainThreadSide {
     });
     this.started = new Promise((resolve, reject) => {
       this.#starting = { resolve, reject };
+    });
+    this.failed = new Promise((resolve) => {
+      this.#fail = resolve;
     });
     const { handler, mainThreadTimeoutMs, positionMaxAgeMs } = settings;
     const hooks = { currentState: Boolean(handler.currentState), grantVote: Boolean(handler.grantVote) };
@@ -196,6 +202,9 @@ export class MainThreadSide {
         return;
       case 'error':
         this.notifier.pass(unpackGraftError(message.error));
+        return;
+      case 'failed':
+        this.#fail(unpackGraftError(message.error));
         return;
       case 'trace':
         this.#sinks.relay(message.channel, message.message);

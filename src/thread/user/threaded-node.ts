@@ -72,6 +72,9 @@ export class ThreadedNode implements ElectionNode {
     this.id = facts.settings.id;
     this.#mainThreadSide = mainThreadSide;
     this.#facts = facts;
+    void mainThreadSide.failed.then((failure) => {
+      this.#closing ??= this.#close(failure);
+    });
   }
 
   // ---------------------------------------------------------------- questions
@@ -185,7 +188,7 @@ export class ThreadedNode implements ElectionNode {
 
   /** Closes the node as `Node.close` does, then ends the worker thread. */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close(undefined);
     return this.#closing;
   }
 
@@ -193,8 +196,9 @@ export class ThreadedNode implements ElectionNode {
     return this.close();
   }
 
-  async #close(): Promise<void> {
-    await this.#mainThreadSide.leaderTasks.stop(`node ${this.id} is closing`);
+  /** @param failure the error for which the worker's node closes by itself. `lead()` rejects with it. */
+  async #close(failure: GraftError | undefined): Promise<void> {
+    await this.#mainThreadSide.leaderTasks.stop(`node ${this.id} is closing`, failure);
     // If the thread has ended by itself, that was reported, and nothing is left to close.
     await this.#mainThreadSide.call({ what: 'close' }).catch(() => undefined);
     await this.#mainThreadSide.end();

@@ -82,7 +82,9 @@ export class WorkerSide {
     node.on('leaderChange', ({ leader, term }) => this.#outbox.post({ kind: 'leaderChange', leader, term }));
     this.#outbox.post({ kind: 'started', settings, incarnation, startedAtMs: processClock.nowMs() - uptimeMs });
     this.#watch.start();
-    if (!settings.observer) await node.lead((leadership) => this.#lendLeadership(leadership));
+    this.#hosted.onFailure((error) => this.#outbox.post({ kind: 'failed', error: packError(error) }));
+    // This rejects only when the node closes by itself, which the main thread has been told then.
+    if (!settings.observer) await node.lead((leadership) => this.#lendLeadership(leadership)).catch(() => undefined);
   }
 
   take(message: ToWorker): void {
