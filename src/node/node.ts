@@ -12,6 +12,7 @@ import { type NodeId, parseNodeId } from '../protocol/names.js';
 import type { ReplicaStatus } from '../protocol/replica-status.js';
 import type { State } from '../protocol/roles.js';
 import type { DurableState } from '../storage/term-log.js';
+import { checkRecovered } from './check-recovered.js';
 import type { ElectionNode, TransferOptions, Waiting } from './election-node.js';
 import { EventLogger } from './events/event-logger.js';
 import type { Listener, NodeEvents } from './events/events.js';
@@ -115,8 +116,9 @@ export class Node implements ElectionNode {
     const { log, signal } = settings;
     signal?.throwIfAborted();
     // The log is closed only after it was opened here. One that could not be opened may belong to another node.
-    const recovered = await log.open();
+    const opened = await log.open();
     try {
+      const recovered = checkRecovered(opened);
       signal?.throwIfAborted();
       const node = new Node(settings, recovered, host);
       await node.#join(recovered);

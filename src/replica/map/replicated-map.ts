@@ -1,17 +1,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { untilAborted } from '../../drivers/until-aborted.js';
 import type { Waiting } from '../../node/election-node.js';
 import { GraftError } from '../../protocol/errors.js';
 import { describe } from '../../protocol/names.js';
+import { JsonCheck } from '../node/json-check.js';
+import { jsonCodec } from '../node/json-codec.js';
 import type { ReplicationOptions } from '../node/options.js';
 import { Replica } from '../node/replica.js';
+import { isThenable } from '../node/returned-values.js';
 import { ChangeFeeds } from './change-feeds.js';
 import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from './map-machine.js';
 
 /**
  * A map that several processes share. Each has all of it in memory. A change counts once a majority has it on disk.
  *
- * Keys are texts. Values are whatever JSON keeps, but not `null` or `undefined`. They come back frozen.
+ * Keys are texts. Values are whatever JSON keeps, but not `null` or `undefined`. They come back frozen. A value
+ * whose content JSON would lose, such as a `Map` or a promise, is refused with `INVALID_VALUE`.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
@@ -19,12 +24,15 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   readonly #replica: Replica<MapCommand<Value>, boolean, MapMachine<Value>>;
   readonly #machine: MapMachine<Value>;
   readonly #feeds: ChangeFeeds<MapChange<Value>>;
+  readonly #json = new JsonCheck('value');
 
   /** Starts a replica of the map, as {@link Replica.start} does. */
   static async start<Value>(options: ReplicationOptions): Promise<ReplicatedMap<Value>> {
     const feeds = new ChangeFeeds<MapChange<Value>>();
     const machine = new MapMachine<Value>((change) => feeds.push(change));
-    const replica = await Replica.start<MapCommand<Value>, boolean, MapMachine<Value>>({ ...options, machine });
+    // The map checks each value itself, before it waits for a leader.
+    const codec = jsonCodec<MapCommand<Value>>(JSON);
+    const replica = await Replica.start<MapCommand<Value>, boolean, MapMachine<Value>>({ codec, ...options, machine });
     // The replica may also close by itself.
     replica.election.on('stateChange', ({ to }) => {
       if (to === 'CLOSED') feeds.close();
@@ -50,7 +58,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws GraftError as {@link Replica.propose} and {@link Replica.read}.
    */
   async set(key: string, value: Value, options?: Waiting): Promise<void> {
-    await this.#propose({ key: checkKey(key), value: checkValue(value) }, options);
+    await this.#propose({ key: checkKey(key), value: this.#checkValue(value) }, options);
   }
 
   /**
@@ -83,22 +91,29 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /**
    * Replaces a value by one that is made of it, so that no change by others is lost. `change` is called again with the
    * newest value whenever somebody else was quicker. It gets undefined for a key that is not there, and returns undefined
-   * to remove it. Nothing is written if it returns the same value.
+   * to remove it. Nothing is written if it returns the same value. It may be async.
    *
    * @returns the value that the key has now.
    * @throws GraftError as {@link Replica.propose} and {@link Replica.read}; whatever `change` throws.
    */
   async update(
     key: string,
-    change: (now: Value | undefined) => Value | undefined,
+    change: (now: Value | undefined) => Value | undefined | PromiseLike<Value | undefined>,
     options?: Waiting,
   ): Promise<Value | undefined> {
+    if (typeof change !== 'function') {
+      throw new GraftError(
+        'INVALID_OPTION',
+        'the second argument of update() is no function: use set() to give a value',
+      );
+    }
     for (;;) {
       const now = await this.#read(key, options);
-      const value = change(now?.value);
+      const changed = change(now?.value);
+      const value = isThenable(changed) ? await untilAborted(Promise.resolve(changed), options?.signal) : changed;
       if (value === now?.value) return value;
       const version = now?.version ?? 0;
-      const command = value === undefined ? { key, version } : { key, version, value: checkValue(value) };
+      const command = value === undefined ? { key, version } : { key, version, value: this.#checkValue(value) };
       if (await this.#propose(command, options)) return value;
     }
   }
@@ -123,6 +138,16 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /** Closes the map when an `await using` block ends. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #checkValue(value: Value): Value {
+    if (value === undefined || value === null) {
+      throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: use delete() to remove a key`);
+    }
+    // JSON leaves functions and symbols out, which would remove the key. It makes null of numbers like NaN.
+    const kept = this.#json.stringify(value);
+    if (kept !== undefined && kept !== 'null') return value;
+    throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: give one that JSON keeps`);
   }
 
   async #read(key: string, options: Waiting | undefined): Promise<VersionedValue<Value> | undefined> {
@@ -157,14 +182,4 @@ const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
 function checkKey(key: unknown): string {
   if (typeof key === 'string') return key;
   throw new GraftError('INVALID_OPTION', `the key is ${describe(key)}: a key is a text`);
-}
-
-function checkValue<Value>(value: Value): Value {
-  if (value === undefined || value === null) {
-    throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: use delete() to remove a key`);
-  }
-  // JSON leaves functions and symbols out, which would remove the key. It makes null of numbers like NaN.
-  const kept: string | undefined = JSON.stringify(value);
-  if (kept !== undefined && kept !== 'null') return value;
-  throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: give one that JSON keeps`);
 }

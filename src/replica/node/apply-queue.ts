@@ -30,7 +30,7 @@ export interface ApplyLimits {
 /** A state that replaces everything up to an entry. */
 interface Replacing {
   readonly index: LogIndex;
-  readonly restore: () => void;
+  readonly restore: () => Promise<unknown> | undefined;
   readonly done: () => void;
 }
 
@@ -43,6 +43,7 @@ export class ApplyQueue {
   readonly #waiting = new Set<WaitingForEntry>();
   #applied: LogIndex = 0;
   #restored: LogIndex = 0;
+  #restoring: LogIndex | undefined;
   #committed: LogIndex = 0;
   #isBusy = false;
   #turnEndsAtMs = 0;
@@ -66,6 +67,14 @@ export class ApplyQueue {
     return this.#restored;
   }
 
+  /**
+   * The last entry of the snapshot that is being restored; undefined if none is. The state is incomplete meanwhile, and stays
+   * so if restoring fails.
+   */
+  get restoring(): LogIndex | undefined {
+    return this.#restoring;
+  }
+
   /** Applies the entries up to `upTo` as soon as possible. */
   commit(upTo: LogIndex): void {
     this.#committed = Math.max(this.#committed, upTo);
@@ -73,10 +82,11 @@ export class ApplyQueue {
   }
 
   /**
-   * Calls `restore`, which brings the state to the entry `index` at once. It waits for its turn, and is left out if the
-   * state is already there. Resolves after that; never, if the queue has failed or is closed.
+   * Calls `restore`, which brings the state to the entry `index`. It waits for its turn, and is left out if the state is
+   * already there. Nothing is applied or captured until its promise, if any, has resolved. Resolves after that; never, if
+   * the queue has failed or is closed.
    */
-  async replace(index: LogIndex, restore: () => void): Promise<void> {
+  async replace(index: LogIndex, restore: Replacing['restore']): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#replacing.push({ index, restore, done: resolve });
       if (!this.#isBusy) void this.#run();
@@ -90,6 +100,7 @@ export class ApplyQueue {
    */
   async until(index: LogIndex, { timeoutMs, signal }: ApplyLimits): Promise<void> {
     if (index <= this.#applied) return;
+    if (this.#closed !== undefined) throw this.#closed.reason;
     let stop = (): void => undefined;
     const applied = new Promise<void>((resolve, reject) => {
       const waiting = { index, resolve, reject };
@@ -108,13 +119,13 @@ export class ApplyQueue {
   }
 
   /**
-   * Calls `look` when no entry is applied in part: now, or at the end of the present one. A snapshot from the middle of an
-   * entry would lose the rest of its commands (rule 32, batches).
+   * Calls `look` when no entry is applied in part and no snapshot is being restored: now, or when that has ended. A snapshot
+   * from the middle of an entry would lose the rest of its commands (rule 32, batches).
    * @throws the error of `look`; the error that {@link close} is given before.
    */
   async betweenEntries<Found>(look: () => Found): Promise<Found> {
     if (this.#closed !== undefined) throw this.#closed.reason;
-    if (this.#steps === undefined) return look();
+    if (this.#steps === undefined && this.#restoring === undefined) return look();
     return await new Promise((resolve, reject) => {
       this.#afterEntry.push({ run: () => resolve(this.betweenEntries(look)), reject });
     });
@@ -134,8 +145,14 @@ export class ApplyQueue {
     this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
     try {
       while (this.#replacing.length > 0 || this.#applied < this.#committed) {
-        this.#replace();
-        if (this.#applied >= this.#committed) continue;
+        const replacing = this.#replacing.shift();
+        if (replacing !== undefined) {
+          const restored = this.#beginRestore(replacing);
+          if (restored !== undefined) await restored;
+          if (this.#closed !== undefined) return;
+          this.#endRestore(replacing);
+          continue;
+        }
         // Entries behind this one can still be replaced by others while the disk is read.
         const upTo = this.#committed;
         const found = entries(this.#applied + 1);
@@ -155,16 +172,20 @@ export class ApplyQueue {
     }
   }
 
-  #replace(): void {
-    for (const { index, restore, done } of this.#replacing.splice(0)) {
-      if (index > this.#applied) {
-        restore();
-        this.#applied = index;
-        this.#restored = index;
-        this.#wake();
-      }
-      done();
+  #beginRestore({ index, restore }: Replacing): Promise<unknown> | undefined {
+    if (index <= this.#applied || this.#closed !== undefined) return undefined;
+    this.#restoring = index;
+    return restore();
+  }
+
+  #endRestore({ index, done }: Replacing): void {
+    if (this.#restoring !== undefined) {
+      this.#restoring = undefined;
+      this.#restored = index;
+      this.#endEntry(index);
+      this.#wake();
     }
+    done();
   }
 
   /**

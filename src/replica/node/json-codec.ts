@@ -1,12 +1,22 @@
+import { GraftError } from '../../protocol/errors.js';
+import { describe } from '../../protocol/names.js';
+import { JsonCheck } from './json-check.js';
 import type { CommandCodec } from './state-machine.js';
 
-/** Turns commands into JSON and back. It keeps what JSON keeps: no `undefined`, no `Map`, and a `Date` as a text. */
-export function jsonCodec<Command>(): CommandCodec<Command> {
+/**
+ * Turns commands into JSON and back.
+ * @param check refuses commands whose content JSON would lose. Give `JSON` itself for commands that were checked before.
+ */
+export function jsonCodec<Command>(
+  check: Pick<JsonCheck, 'stringify'> = new JsonCheck('command'),
+): CommandCodec<Command> {
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
   return {
     encode(command) {
+      const text = check.stringify(command);
       // Undefined has no JSON, and would be an error only when a node applies it.
-      return encoder.encode(JSON.stringify(command) ?? 'null');
+      if (text !== undefined || command === undefined) return encoder.encode(text ?? 'null');
+      throw new GraftError('INVALID_VALUE', `command is ${describe(command)}: JSON cannot store it. Give data`);
     },
     decode: (bytes) => JSON.parse(decoder.decode(bytes)),
     readsInPlace: true,

@@ -1,6 +1,7 @@
 import type { ChannelDriver } from '../../drivers/channel-driver.js';
 import type { PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
 import type { RpcDriver } from '../../drivers/rpc-driver.js';
+import { warn } from '../../drivers/warnings.js';
 import { CLUSTER_GROUP, parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../../election/options.js';
 import type { Handler } from '../../node/events/handlers/handler.js';
 import type { LoggerLike } from '../../node/events/logger.js';
@@ -12,7 +13,9 @@ import { checkNames, type OptionNames } from '../../protocol/option-names.js';
 import type { Rng } from '../../protocol/random.js';
 import { DirectoryLogStorage } from '../log/directory-log-storage.js';
 import type { LogStorage } from '../log/log-storage.js';
+import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
+import { tagOf } from './returned-values.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */
@@ -133,6 +136,7 @@ export function parseReplicaOptions<Command, Result>(
   if (missing !== undefined) {
     throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
   }
+  checkSynchronous(machine, codec);
   if (!['openChannel', 'openPeerChannel'].some((method) => typeof Object(rpc)[method] === 'function')) {
     const text =
       'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver or an HttpRpcDriver';
@@ -157,6 +161,22 @@ export function parseReplicaOptions<Command, Result>(
   return { ...options, name, id, codec, storage, timeoutMs, snapshotAfterBytes, clock, rng };
 }
 
+/** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */
+function checkSynchronous<Command>(machine: StateMachine<Command, unknown>, codec: CommandCodec<Command>): void {
+  const isAsync = (method: unknown): boolean => tagOf(method).startsWith('Async');
+  if (typeof codec?.decode !== 'function' || isAsync(codec.decode)) {
+    const text = `codec is ${describe(codec)}: it needs the methods encode() and decode(), and neither may be async`;
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  // A program with such a machine runs, and loses nothing that was acknowledged. So these are warnings.
+  const effects = { apply: 'every command will be rejected', snapshot: 'the log will never be compacted' } as const;
+  for (const name of ['apply', 'snapshot'] as const) {
+    if (!isAsync(machine[name])) continue;
+    const text = `${name}() of the state machine is async, so ${effects[name]}: only restore() may be async`;
+    warn(new GraftError('STATE_MACHINE_FAILED', text));
+  }
+}
+
 function checkReads({ reads = 'lease' }: ReplicationOptions): void {
   if (reads === 'lease' || reads === 'quorum') return;
   throw new GraftError('INVALID_OPTION', `reads is ${describe(reads)}: give 'lease' or 'quorum'`);
@@ -172,5 +192,6 @@ function parseStorage(
   if (storage !== undefined && typeof storage?.open !== 'function') {
     throw new GraftError('INVALID_OPTION', `storage is ${describe(storage)}: give a LogStorage, or a directory`);
   }
-  return storage ?? new DirectoryLogStorage({ directory: directory ?? '', owner });
+  if (storage !== undefined) return checkedStorage(storage);
+  return new DirectoryLogStorage({ directory: directory ?? '', owner });
 }

@@ -71,7 +71,8 @@ export class ReplicaElection {
         stateChange: (change) => {
           if (change.to === 'LEADER') this.#leadsSinceMs = clock.nowMs();
           ports.changed();
-          handler?.stateChange?.(change);
+          // The node reports the rejection of an async hook only if it gets the promise.
+          return handler?.stateChange?.(change);
         },
         currentState: () => encodeCandidate(ports.replicator()?.candidate ?? NO_CANDIDATE),
         grantVote: (position) => this.#grantsVote(position),

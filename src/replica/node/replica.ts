@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { untilAborted } from '../../drivers/until-aborted.js';
 import type { ElectionNode, Waiting } from '../../node/election-node.js';
 import { checkWaiting } from '../../node/waiting/check-waiting.js';
 import { within } from '../../node/waiting/within.js';
@@ -14,6 +15,7 @@ import { ReplicaChannel } from './replica-channel.js';
 import { ReplicaElection } from './replica-election.js';
 import { Replication } from './replication.js';
 import { RequestRouter } from './requests/request-router.js';
+import { describeRefused, toBytes } from './returned-values.js';
 import type { StateMachine } from './state-machine.js';
 
 // A replica is made of these parts:
@@ -53,8 +55,8 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    * moment later: {@link read} waits for it.
    *
    * Rejects, and leaves nothing running, when an option is wrong (`INVALID_*`, `CONTRADICTING_TIMINGS`, `MISSING_*`), when
-   * the log cannot be opened (`LOG_*`), when the driver cannot listen (`DRIVER_*`), or with the reason of `options.signal`
-   * when that aborts.
+   * the log cannot be opened (`LOG_*`), when its snapshot cannot be restored (`STATE_MACHINE_FAILED`), when the driver
+   * cannot listen (`DRIVER_*`), or with the reason of `options.signal` when that aborts.
    */
   static async start<Command, Result, Machine extends StateMachine<Command, Result>>(
     options: ReplicaOptions<Command, Result, Machine>,
@@ -114,6 +116,8 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     signal?.throwIfAborted();
     await this.#replication.start();
     try {
+      // A replica that joined before could be elected, and would apply nothing.
+      await untilAborted(this.#replication.untilRestored(), signal);
       this.#channel = await ReplicaChannel.open({
         driver: rpc,
         cluster: name,
@@ -147,15 +151,15 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    *
    * @returns the result of `apply` on this replica. Rejects with the error that `apply` throws.
    * @throws GraftError `NO_LEADER` or `BUSY` when the command will not be applied, so that it can be repeated;
-   *   `OUTCOME_UNKNOWN` when it may be applied later, or may have been; `COMMAND_TOO_LARGE`; `NODE_CLOSED`; the reason of
-   *   `options.signal` when that aborts, after which the command may be applied, too.
+   *   `OUTCOME_UNKNOWN` when it may be applied later, or may have been; `COMMAND_TOO_LARGE`; `INVALID_VALUE`;
+   *   `NODE_CLOSED`; the reason of `options.signal` when that aborts, after which the command may be applied, too.
    */
   propose(command: Command, options?: Waiting): Promise<Result> {
     // An async function would make a second promise for each command.
     try {
       if (options !== undefined) checkWaiting('propose', options);
       this.#node('propose');
-      return this.#requests.propose(this.#settings.codec.encode(command), options?.signal);
+      return this.#requests.propose(this.#encode(command), options?.signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -174,23 +178,31 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     this.#node('read');
     const signal = options?.signal;
     signal?.throwIfAborted();
-    if (this.#requests.canReadAtOnce()) return query(this.#machine);
+    if (this.#requests.canReadAtOnce() && this.#replication.restoring === undefined) return query(this.#machine);
     const { clock, timeoutMs } = this.#settings;
     const endsAtMs = clock.nowMs() + timeoutMs;
-    const index = await this.#requests.readIndex(signal);
-    const leftMs = Math.max(0, endsAtMs - clock.nowMs());
-    await this.#replication.untilApplied(index, { timeoutMs: leftMs, signal });
+    let index: number | undefined = await this.#requests.readIndex(signal);
+    // An async restore() may have begun meanwhile, and the state is incomplete until it ends.
+    for (; index !== undefined; index = this.#replication.restoring) {
+      await this.#replication.untilApplied(index, { timeoutMs: Math.max(0, endsAtMs - clock.nowMs()), signal });
+    }
     return query(this.#machine);
   }
 
   /**
    * Writes the state to the disk now, in place of the older part of the log. This happens by itself, too, when the log has
    * grown by `snapshotAfterBytes`.
-   * @throws GraftError `LOG_WRITE_FAILED`; `NODE_CLOSED`; whatever `snapshot()` of the state machine throws.
+   * @throws GraftError `LOG_WRITE_FAILED`; `NODE_CLOSED`; whatever `snapshot()` of the state machine throws;
+   *   `STATE_MACHINE_FAILED` when that returns something other than chunks of bytes.
    */
   async takeSnapshot(): Promise<void> {
     this.#node('takeSnapshot');
-    await this.#replication.takeSnapshot();
+    try {
+      await this.#replication.takeSnapshot();
+    } catch (error) {
+      // The caller gets the state machine's own error, as from propose().
+      throw error instanceof GraftError && error.code === 'STATE_MACHINE_FAILED' ? (error.cause ?? error) : error;
+    }
   }
 
   /** Runs `work` whenever this replica leads, as `Node.lead` does. */
@@ -218,6 +230,15 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     throw new GraftError('NODE_CLOSED', `${what} was called on replica ${this.id}, which is closed or closing`);
   }
 
+  /** @throws GraftError `INVALID_VALUE`. Anything but bytes would be committed as an entry that no replica can read. */
+  #encode(command: Command): Uint8Array {
+    const encoded: unknown = this.#settings.codec.encode(command);
+    const bytes = toBytes(encoded);
+    if (bytes !== undefined) return bytes;
+    const text = `encode() of the codec returned ${describeRefused(encoded)}: return a Uint8Array, without await`;
+    throw new GraftError('INVALID_VALUE', text);
+  }
+
   async #close(): Promise<void> {
     await this.#election.close();
     await this.#release();
@@ -239,9 +260,12 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   /** Closes the replica, since it cannot go on. While it starts, the start fails. */
   #endBy(cause: unknown): void {
     if (this.#failure !== undefined) return;
-    const text = `the state machine of replica ${this.id} cannot go on: ${causeText(cause)}`;
+    const text = `replica ${this.id} cannot go on: ${causeText(cause)}`;
     this.#failure = cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause });
-    if (this.#election.node === undefined) return;
+    if (this.#election.node === undefined) {
+      this.#replication.stop(this.#failure);
+      return;
+    }
     this.#election.report(this.#failure);
     void this.close();
   }

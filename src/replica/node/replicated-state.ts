@@ -5,6 +5,8 @@ import { RecentProposals } from '../core/recent-proposals.js';
 import type { LogEntry, LogIndex, SeatList } from '../log/log-storage.js';
 import { decodeCommandBatch } from '../wire/messages.js';
 import { decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/state.js';
+import { captureChunks, restoreChunks } from './machine-snapshots.js';
+import { describeRefused, isThenable } from './returned-values.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
 
 /** The end of a command. */
@@ -75,7 +77,10 @@ export class ReplicatedState<Command, Result> {
     ended({ id, outcome });
   }
 
-  /** Captures the state as it is now, which must be between two entries. The chunks are encoded when they are asked for. */
+  /**
+   * Captures the state as it is now, which must be between two entries. The chunks are encoded when they are asked for.
+   * @throws GraftError `STATE_MACHINE_FAILED`, now or when a chunk is asked for.
+   */
   capture(): Iterable<Uint8Array> {
     const header = {
       timeMs: this.#timeMs,
@@ -83,17 +88,15 @@ export class ReplicatedState<Command, Result> {
       recentProposals: this.#recent.all(),
       voters: this.#voters,
     };
-    const chunks = this.#machine.snapshot()[Symbol.iterator]();
-    // A generator function begins with this call. Later it would capture a later state.
-    const first = chunks.next();
+    const chunks = captureChunks(this.#machine);
     return (function* () {
       yield encodeStateHeader(header);
-      for (let chunk = first; !chunk.done; chunk = chunks.next()) yield chunk.value;
+      yield* chunks;
     })();
   }
 
-  /** Replaces the state by one that was captured. */
-  restore(state: Uint8Array): void {
+  /** Replaces the state by one that was captured. Returns and throws as {@link restoreChunks} does. */
+  restore(state: Uint8Array): Promise<unknown> | undefined {
     const chunks = splitChunks(state);
     const { timeMs, commandIndex, recentProposals, voters } = decodeStateHeader(
       chunks.next().value ?? new Uint8Array(),
@@ -102,7 +105,7 @@ export class ReplicatedState<Command, Result> {
     this.#commandIndex = commandIndex;
     this.#voters = voters;
     this.#recent = new RecentProposals(recentProposals);
-    this.#machine.restore(chunks);
+    return restoreChunks(this.#machine, chunks);
   }
 
   /**
@@ -135,21 +138,18 @@ export class ReplicatedState<Command, Result> {
 /** Decodes bytes of the entry `index`. @throws GraftError `COMMAND_UNREADABLE`. */
 function read<T>(codec: Pick<CommandCodec<T>, 'decode'>, bytes: Uint8Array, index: LogIndex): T {
   try {
-    return codec.decode(bytes);
+    const decoded = codec.decode(bytes);
+    if (isThenable(decoded))
+      throw new TypeError(`decode() returned ${describeRefused(decoded)}, and must not be async`);
+    return decoded;
   } catch (cause) {
     const text = `the command of entry ${index} cannot be read: ${causeText(cause)}. Start a version that can read it`;
     throw new GraftError('COMMAND_UNREADABLE', text, { cause });
   }
 }
 
-function isThenable(result: unknown): result is PromiseLike<unknown> {
-  return typeof result === 'object' && result !== null && 'then' in result && typeof result.then === 'function';
-}
-
 /** @throws GraftError, since `apply` is asynchronous: each node would change its state at another moment. */
 function refuse(result: PromiseLike<unknown>): never {
-  // Nobody waits for the promise, and an error that nobody hears of would end the process.
-  result.then(undefined, () => undefined);
-  const text = 'apply() of the state machine has returned a promise: it has to be done when it returns';
+  const text = `apply() of the state machine has returned ${describeRefused(result)}: it has to be done when it returns`;
   throw new GraftError('INVALID_OPTION', `${text}. Wait for what it needs before propose()`);
 }

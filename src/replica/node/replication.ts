@@ -106,6 +106,11 @@ export class Replication<Command, Result> {
     await this.#log.start();
   }
 
+  /** Resolves when the snapshot in the log, if any, is restored. Rejects with the reason that {@link stop} is given. */
+  async untilRestored(): Promise<void> {
+    await this.#queue.betweenEntries(() => undefined);
+  }
+
   /** Keeps term and vote of the election, in one log with the entries. */
   get termLog(): TermLog {
     return this.#log;
@@ -124,6 +129,11 @@ export class Replication<Command, Result> {
   /** {@inheritDoc ApplyQueue.restored} */
   get restored(): LogIndex {
     return this.#queue.restored;
+  }
+
+  /** {@inheritDoc ApplyQueue.restoring} */
+  get restoring(): LogIndex | undefined {
+    return this.#queue.restoring;
   }
 
   /** Resolves when this node has applied the entry `index`. Rejects as {@link ApplyQueue.until}. */

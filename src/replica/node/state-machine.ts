@@ -26,18 +26,23 @@ export interface StateMachine<Command, Result> {
 
   /**
    * Captures the state as it is now. The chunks are asked for later, bit by bit, while commands go on being applied. So a
-   * change that comes after this call must not be in them: copy what can change, and encode the copy in the chunks.
+   * change that comes after this call must not be in them: copy what can change, and encode the copy in the chunks. It
+   * must not be async: a promise or an async generator is refused.
    */
   snapshot(): Iterable<Uint8Array>;
 
-  /** Replaces the state by one that {@link snapshot} has captured, here or on another node. The chunks are the same. */
+  /**
+   * Replaces the state by one that {@link snapshot} has captured, here or on another node. The chunks are the same. It may be
+   * async: commands, reads and snapshots wait for its promise. If it throws or rejects, the replica closes.
+   */
   restore(chunks: Iterable<Uint8Array>): void;
 }
 
 /** Turns commands into bytes and back. */
 export interface CommandCodec<Command> {
-  /** Returns bytes that nothing changes afterwards. They are sent later, and may be sent again. */
+  /** Returns bytes that nothing changes afterwards. They are sent later, and may be sent again. Must not be async. */
   encode(command: Command): Uint8Array;
+  /** Must not be async. If it throws, the replica closes. */
   decode(bytes: Uint8Array): Command;
   /**
    * True if `decode` may be given a part of the log's own memory, at any `byteOffset`. Nothing may change these bytes, or

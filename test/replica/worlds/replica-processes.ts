@@ -22,10 +22,10 @@ export class ReplicaProcesses {
   readonly #cuts = new Set<string>();
 
   /** Starts three replicas, and waits until a command is applied by all of them. */
-  static async start() {
+  static async start(more = {}) {
     const world = new ReplicaProcesses();
     const all = [];
-    for (const id of VOTERS) all.push(await world.add(id));
+    for (const id of VOTERS) all.push(await world.add(id, more));
     await world.until(() => world.leaders.length === 1);
     const [leader] = world.leaders;
     await world.settled(leader.replica.propose('first'));
@@ -38,7 +38,7 @@ export class ReplicaProcesses {
   }
 
   /** Starts a process, by default with an empty directory. `prepare` can cut its links first. */
-  async add(id: string, { storage = undefined, prepare = (_process) => undefined } = {}) {
+  async add(id: string, { storage = undefined, prepare = (_process) => undefined, ...more } = {}) {
     const number = this.processes.length;
     const rng = seededRng(1 + number);
     storage ??= new SimulatedLogStorage({ owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) }, rng });
@@ -48,7 +48,7 @@ export class ReplicaProcesses {
     const handler = { asyncError: ({ code }) => void process.errors.push(code) };
     const options = { cluster: { name: 'tally', voters: VOTERS }, id, storage, rng, handler, clock: this.clock };
     process.replica = await this.settled(
-      Replica.start({ ...options, rpc: this.#driver(process), machine: new Tally() }),
+      Replica.start({ ...options, rpc: this.#driver(process), machine: new Tally(), ...more }),
     );
     return process;
   }
@@ -101,7 +101,11 @@ export class ReplicaProcesses {
       broadcast: (message) => send(undefined, message),
       openPeerChannel: async (receive) => {
         self.receivers.log = receive;
-        return { send: (to, payload) => carry('log', to, self.id, payload), close: async () => undefined };
+        const sendPayload = (to, payload) => {
+          self.beforeSending?.();
+          carry('log', to, self.id, payload);
+        };
+        return { send: sendPayload, close: async () => undefined };
       },
       close: async () => {
         self.receivers = {};
