@@ -47,7 +47,13 @@ function otherVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] | u
   const expected = listed(voters);
   return nodes
     .filter((node) => node.voters !== undefined && voters !== undefined && listed(node.voters) !== expected)
-    .map((node) => `${node.id} has the voters ${listed(node.voters)}, and not ${expected}: change one voter at a time`);
+    .map((node) => {
+      const advice =
+        node.replica === undefined
+          ? 'change one voter at a time'
+          : 'the voters of replicas cannot change, so restart the ones that differ with the list of the first start';
+      return `${node.id} has the voters ${listed(node.voters)}, and not ${expected}: ${advice}`;
+    });
 }
 
 function unlisted(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
