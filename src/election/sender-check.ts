@@ -99,10 +99,13 @@ export class SenderCheck {
   }
 
   #reportPlainGraft(peer: NodeId): void {
+    const advice =
+      this.#state.seats === undefined
+        ? 'set interop: true on every node until the last plain graft node is gone'
+        : 'replicas cannot elect with it, so stop it or give it another cluster name';
     this.#state.outbox.report(
       'PLAIN_GRAFT_PEER',
-      `${describe(peer)} speaks plain graft (Go) and can neither hear nor answer this node: set interop: true on ` +
-        'every node until the last plain graft node is gone',
+      `${describe(peer)} speaks plain graft (Go) and can neither hear nor answer this node: ${advice}`,
     );
   }
 }

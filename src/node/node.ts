@@ -233,6 +233,7 @@ export class Node implements ElectionNode {
       noteWork: (work) => this.#eligibility.noteWork(work),
       showReplica: (status) => {
         this.#replicaStatus = status;
+        this.#delay.adviseReplica();
       },
       report: (error) => this.#notifier.report(error),
       fail: (error) => this.#loop.fail(error),

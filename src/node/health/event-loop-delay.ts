@@ -16,6 +16,7 @@ export interface EventLoopDelayOptions {
 const ADVICE =
   "break long work up, set timings: 'relaxed' on all nodes if a new leader may take 3 s, or start the node in a thread of " +
   'its own (graft-election/thread)';
+const ADVICE_FOR_REPLICA = "break long work up, or set timings: 'relaxed' on all replicas if a new leader may take 3 s";
 const ADVICE_IN_THREAD =
   'nothing but the node runs on it, so the machine has too few processors for what it does; give it more, or raise ' +
   'timings.electionTimeoutMinMs on all nodes';
@@ -31,12 +32,19 @@ const TICKS_PER_LEASE = 12;
  */
 export class EventLoopDelay {
   readonly #options: EventLoopDelayOptions;
+  #advice: string;
   #latestMs = 0;
   #longestMs = 0;
   #ticks: Timer | undefined;
 
   constructor(options: EventLoopDelayOptions) {
     this.#options = options;
+    this.#advice = options.inThread ? ADVICE_IN_THREAD : ADVICE;
+  }
+
+  /** Stops advising a thread, in which a replica cannot be started. */
+  adviseReplica(): void {
+    this.#advice = ADVICE_FOR_REPLICA;
   }
 
   /** Begins to tick, if the clock can. `onLate` is called when a tick comes late. */
@@ -59,7 +67,7 @@ export class EventLoopDelay {
   }
 
   note(delayMs: number): void {
-    const { leaseMs, inThread, report } = this.#options;
+    const { leaseMs, report } = this.#options;
     this.#latestMs = delayMs;
     this.#longestMs = Math.max(this.#longestMs, delayMs);
     if (delayMs <= leaseMs / 3) return;
@@ -67,7 +75,7 @@ export class EventLoopDelay {
       new GraftError(
         'EVENT_LOOP_BLOCKED',
         `the event loop was blocked, or the process stopped, for ${Math.round(delayMs)} ms or more, and the lease lasts ` +
-          `${Math.round(leaseMs)} ms: ${inThread ? ADVICE_IN_THREAD : ADVICE}`,
+          `${Math.round(leaseMs)} ms: ${this.#advice}`,
       ),
     );
   }

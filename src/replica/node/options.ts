@@ -2,14 +2,14 @@ import type { ChannelDriver } from '../../drivers/channel-driver.js';
 import type { PeerChannelDriver } from '../../drivers/peer-channel-driver.js';
 import type { RpcDriver } from '../../drivers/rpc-driver.js';
 import { warn } from '../../drivers/warnings.js';
-import { CLUSTER_GROUP, parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../../election/options.js';
+import { parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../../election/options.js';
 import type { Handler } from '../../node/events/handlers/handler.js';
 import type { LoggerLike } from '../../node/events/logger.js';
 import { type Clock, steplessClock, systemClock } from '../../node/loop/clock.js';
 import { GraftError } from '../../protocol/errors.js';
 import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../../protocol/names.js';
-import { checkNames, type OptionNames } from '../../protocol/option-names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
 import type { Rng } from '../../protocol/random.js';
 import { DirectoryLogStorage } from '../log/directory-log-storage.js';
 import type { LogStorage } from '../log/log-storage.js';
@@ -110,6 +110,7 @@ const REPLICA_OPTIONS: OptionNames<ReplicaOptions<unknown, unknown>> = {
   machine: true,
   codec: true,
 };
+const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
@@ -124,11 +125,8 @@ export function parseReplicaOptions<Command, Result>(
   if (typeof options !== 'object' || options === null) {
     throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
   }
-  checkNames(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, CLUSTER_GROUP]);
-  const { name, voters } = parseCluster(options.cluster);
-  if (voters === undefined) {
-    throw new GraftError('INVALID_CLUSTER', 'cluster has a size and no voters: a replicated log needs their ids');
-  }
+  checkNames(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  const { name, voters } = parseReplicaCluster(options.cluster);
   const { machine, rpc, priority = 1, timeoutMs = DEFAULT_TIMEOUT_MS, codec = jsonCodec<Command>() } = options;
   const { snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
   const { clock = steplessClock(systemClock), rng = { next: Math.random } } = options;
@@ -147,6 +145,9 @@ export function parseReplicaOptions<Command, Result>(
       'priority is 0: a replica that never leads could be the only one that has the newest entries; give 1 to 255';
     throw new GraftError('INVALID_OPTION', text);
   }
+  if (priority !== null && !(Number.isInteger(priority) && priority >= 1 && priority <= 255)) {
+    throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 1 to 255`);
+  }
   if (typeof timeoutMs !== 'number' || !(timeoutMs >= 1 && timeoutMs <= LONGEST_TIMER_MS)) {
     const text = `timeoutMs is ${describe(timeoutMs)}: milliseconds, from 1 to ${LONGEST_TIMER_MS}`;
     throw new GraftError('INVALID_OPTION', text);
@@ -157,8 +158,28 @@ export function parseReplicaOptions<Command, Result>(
   }
   checkReads(options);
   const id = parseNodeId(options.id);
+  if (!voters.includes(id)) {
+    const text = `id ${describe(id)} is not one of cluster.voters (${voters.join(', ')}): every replica is a voter`;
+    const advice = 'Give one of these ids; to replace a lost replica, give its id and an empty directory';
+    throw new GraftError('INVALID_OPTION', `${text}, and the list cannot change after the first start. ${advice}`);
+  }
   const storage = parseStorage(options, { cluster: name, id });
   return { ...options, name, id, codec, storage, timeoutMs, snapshotAfterBytes, clock, rng };
+}
+
+/** Comes before the checks of the election, whose messages would also offer `size`. */
+function parseReplicaCluster(cluster: ReplicationOptions['cluster']): {
+  readonly name: ClusterName;
+  readonly voters: readonly NodeId[];
+} {
+  const refuse = (what: string): GraftError =>
+    new GraftError('INVALID_CLUSTER', `cluster ${what}: give { name, voters }, with the ids of all replicas`);
+  if (typeof cluster !== 'object' || cluster === null) throw refuse(`is ${describe(cluster)}`);
+  if ('size' in cluster && cluster.size !== undefined) throw refuse('has a size, which a replicated log cannot use');
+  checkNames(cluster, REPLICA_CLUSTER);
+  if (cluster.voters === undefined) throw refuse('has no voters');
+  const { name, voters = [] } = parseCluster(cluster);
+  return { name, voters };
 }
 
 /** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */
