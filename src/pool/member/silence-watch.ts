@@ -1,11 +1,15 @@
 import { quorumSize } from '../../election/quorum.js';
 import { GraftError } from '../../protocol/errors.js';
-import type { PoolName } from '../core/ids.js';
-import type { MemberVoterStatus } from '../core/status.js';
+import type { FrameNumber, PoolName } from '../core/ids.js';
+import type { VoterLink } from '../core/voter/voter-links.js';
 
 /** Milliseconds between two checks, and the length of a silence that is reported. */
 const INTERVAL_MS = 1_000;
 const PATIENCE_MS = 5_000;
+/** The least number of failed checks in a row. After a long pause of this process, one check may precede unread answers. */
+const LEAST_CHECKS = 3;
+
+type AnsweringVoter = Pick<VoterLink, 'voter' | 'answered'>;
 
 /**
  * Notices that too few voters answer to elect a leader. A member would not notice this otherwise: it would wait for its
@@ -14,7 +18,10 @@ const PATIENCE_MS = 5_000;
 export class SilenceWatch {
   readonly #pool: PoolName;
   readonly #report: (error: GraftError) => void;
-  #lookedMs: number | undefined;
+  #lookedMs = Number.NEGATIVE_INFINITY;
+  /** The frame that was sent at the last check. */
+  #lookedFrame: FrameNumber = 1;
+  #failedChecks = 0;
   #silentSinceMs: number | undefined;
   #isReported = false;
 
@@ -23,36 +30,35 @@ export class SilenceWatch {
     this.#report = report;
   }
 
-  /**
-   * Checks the voters. Call it whenever a frame is sent.
-   * @param readVoters returns what the member knows about the voters at this instant.
-   */
-  look(nowMs: number, readVoters: () => readonly MemberVoterStatus[]): void {
-    const sinceMs = this.#lookedMs ?? nowMs;
-    if (nowMs - sinceMs < INTERVAL_MS && this.#lookedMs !== undefined) return;
+  /** Checks the voters. Call it whenever a frame is sent. */
+  look(nowMs: number, frame: FrameNumber, voters: readonly AnsweringVoter[]): void {
+    if (nowMs - this.#lookedMs < INTERVAL_MS) return;
+    // Live voters have answered the frame of the last check, or a later one. Compare frame numbers, not times: the clock is
+    // read after the frame was sent, so that very frame would count as too old. It may be the only one since then.
+    const answering = voters.filter(({ answered }) => answered >= this.#lookedFrame);
     this.#lookedMs = nowMs;
-    const voters = readVoters();
-    // A frame was sent at the last check, so voters that are alive have answered that frame or a later one.
-    const answering = voters.filter(({ answeredMs }) => answeredMs !== undefined && nowMs - answeredMs >= sinceMs);
+    this.#lookedFrame = frame;
     if (voters.length > 0 && answering.length >= quorumSize(voters.length)) {
       this.#silentSinceMs = undefined;
+      this.#failedChecks = 0;
       this.#isReported = false;
       return;
     }
     this.#silentSinceMs ??= nowMs;
-    if (this.#isReported || nowMs - this.#silentSinceMs < PATIENCE_MS) return;
+    this.#failedChecks += 1;
+    if (this.#isReported || this.#failedChecks < LEAST_CHECKS || nowMs - this.#silentSinceMs < PATIENCE_MS) return;
     this.#isReported = true;
     this.#report(new GraftError('VOTERS_SILENT', this.#describe(voters, answering)));
   }
 
-  #describe(voters: readonly MemberVoterStatus[], answering: readonly MemberVoterStatus[]): string {
+  #describe(voters: readonly AnsweringVoter[], answering: readonly AnsweringVoter[]): string {
     if (voters.length === 0) {
       return (
         `no voter answers pool ${this.#pool}, so nobody is elected: start the voters, give them and this member the same ` +
         'NATS servers, and see that this user may speak to them'
       );
     }
-    const names = (those: readonly MemberVoterStatus[]) => those.map(({ voter }) => voter).join(', ') || 'none';
+    const names = (those: readonly AnsweringVoter[]) => those.map(({ voter }) => voter).join(', ') || 'none';
     return (
       `too few voters answer pool ${this.#pool} to elect anybody: ${names(answering)} of ${names(voters)}; see whether ` +
       'the others run'

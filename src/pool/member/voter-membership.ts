@@ -183,7 +183,7 @@ export class VoterMembership implements Membership {
         return;
       case 'broadcast':
         this.#channel?.say(toVoters(this.#settings.pool), effect.frame);
-        this.#silence.look(this.#settings.clock.nowMs(), () => this.#rules.voterStatus(this.#now()));
+        this.#silence.look(this.#settings.clock.nowMs(), effect.frame.number, this.#rules.links);
         return;
       case 'won':
         this.#led += 1;

@@ -86,19 +86,20 @@ export class MemberRules {
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs(input.nowMs) };
   }
 
-  /** The part of {@link status} that is about voters. It costs the same with any number of elections. */
-  voterStatus(at: Instant): MemberStatus['voters'] {
-    return this.voters.all.map((link) => ({
-      voter: link.voter,
-      answeredMs: link.answered === 0 ? undefined : at.nowMs - this.voters.sentAtMs(link.answered),
-    }));
+  /** The voters on the newest list, with the newest frame that each has answered. */
+  get links(): readonly Readonly<VoterLink>[] {
+    return this.voters.all;
   }
 
   status(at: Instant): MemberStatus {
     const elections = [...this.#participations.values()].flatMap((participation) => {
       return participation.status(at, this.#leaseOf(participation)) ?? [];
     });
-    return { name: this.settings.name, session: this.session, voters: this.voterStatus(at), elections };
+    const voters = this.voters.all.map((link) => ({
+      voter: link.voter,
+      answeredMs: link.answered === 0 ? undefined : at.nowMs - this.voters.sentAtMs(link.answered),
+    }));
+    return { name: this.settings.name, session: this.session, voters, elections };
   }
 
   // ------------------------------------------------------------ rules
