@@ -68,6 +68,8 @@ export interface StoodByStatus {
   readonly member: NodeId;
   readonly session: Session;
   readonly leads: boolean;
+  /** The fencing token, if the session leads. The election's `term` may be greater, for example after a change of voters. */
+  readonly token?: Term;
   /** Milliseconds until the promise ends, if nothing more is heard of this session (rule P4). */
   readonly promiseLeftMs: number;
 }

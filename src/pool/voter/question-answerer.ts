@@ -85,8 +85,9 @@ function poolReport(
     ledCount: elections.filter(({ standsBy }) => standsBy?.leads === true).length,
     elections: named.map(({ election, term, standsBy }): ElectionReport => {
       if (standsBy?.leads !== true) return { election, term, leader: undefined };
-      const { member, session, promiseLeftMs } = standsBy;
-      return { election, term, leader: { member, session, promiseLeftMs: Math.max(0, Math.floor(promiseLeftMs)) } };
+      const { member, session, token } = standsBy;
+      const promiseLeftMs = Math.max(0, Math.floor(standsBy.promiseLeftMs));
+      return { election, term, leader: { member, session, token, promiseLeftMs } };
     }),
     spreads: withElections
       ? spreads.slice(0, MAX_GROUPS).map((spread) => ({ ...spread, holders: spread.holders.slice(0, MAX_REPORTED) }))

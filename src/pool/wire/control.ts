@@ -70,6 +70,8 @@ export interface ElectionReport {
 export interface LeaderReport {
   readonly member: NodeId;
   readonly session: Session;
+  /** The leader's fencing token; `undefined` from a voter of an earlier release. */
+  readonly token?: Term | undefined;
   /** Milliseconds for which this voter will stand by the leader if nothing more is heard of it. */
   readonly promiseLeftMs: number;
 }
@@ -142,6 +144,7 @@ function toReport(report: Report): wire.Report {
           Member: leader.member,
           Session: leader.session,
           PromiseLeftMs: leader.promiseLeftMs,
+          Token: leader.token ?? 0,
         },
       })),
       Spreads: spreads.map(({ group, shards, holders }) => ({
@@ -179,6 +182,7 @@ function fromReport(fields: wire.Report): Report {
         leader: Leader && {
           member: readId(kind, 'Member', Leader.Member),
           session: readAsker(kind, Leader.Session),
+          token: readInteger(kind, 'Token', Leader.Token) || undefined,
           promiseLeftMs: Leader.PromiseLeftMs,
         },
       })),

@@ -1244,10 +1244,11 @@ export interface LeaderReport {
   Member: string;
   Session: WireInteger;
   PromiseLeftMs: number;
+  Token: WireInteger;
 }
 
 function noLeaderReport(): LeaderReport {
-  return { Member: '', Session: 0, PromiseLeftMs: 0 };
+  return { Member: '', Session: 0, PromiseLeftMs: 0, Token: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -1263,6 +1264,9 @@ export function readLeaderReport(reader: WireReader, fields = noLeaderReport()):
         break;
       case 24:
         fields.PromiseLeftMs = reader.uint32();
+        break;
+      case 32:
+        fields.Token = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -1280,6 +1284,9 @@ export function writeLeaderReport(writer: WireWriter, fields: LeaderReport): voi
   }
   if (fields.PromiseLeftMs) {
     writer.tag(24).uint32(fields.PromiseLeftMs);
+  }
+  if (fields.Token) {
+    writer.tag(32).integer(fields.Token);
   }
 }
 

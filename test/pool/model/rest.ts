@@ -20,6 +20,8 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
     // An election: here any member may be invited at any time, so the order makes no difference.
     if ('inviteMs' in fields) {
       fields['inviteMs'] = 0;
+      // The leader's token is only displayed.
+      fields['token'] = 0;
       if (fields['turn'] === 'waits') fields['turn'] = 'due';
       if (fields['invited'] instanceof Set) fields['invited'].clear();
     }

@@ -21,6 +21,8 @@ const several = <T>(one: fc.Arbitrary<T>): fc.Arbitrary<readonly T[]> => fc.arra
 const someOrNone = <T>(one: fc.Arbitrary<T>): fc.Arbitrary<readonly T[] | undefined> =>
   fc.option(fc.array(one, { minLength: 1, maxLength: 5 }), { nil: undefined });
 
+const optional = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
+
 const round = fc.record({ number, proposer: number });
 const list = fc.record({ number: count, seats: several(fc.record({ voter: id, journal: count })) });
 
@@ -121,7 +123,10 @@ export const arbitraryPoolMessages: AnyMessages = {
           fc.record({
             election,
             term: number,
-            leader: fc.option(fc.record({ member: id, session: count, promiseLeftMs: uint32 }), { nil: undefined }),
+            leader: fc.option(
+              fc.record({ member: id, session: count, token: optional(count), promiseLeftMs: uint32 }),
+              { nil: undefined },
+            ),
           }),
         ),
         spreads: several(

@@ -74,6 +74,7 @@ export class Elections {
       sessions: new Set(),
       standsBy: 0,
       isLed: false,
+      token: 0,
       invited: new Set(),
       turn: 'taken',
       inviteMs: 0,

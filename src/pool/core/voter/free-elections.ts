@@ -1,3 +1,4 @@
+import type { Term } from '../../../protocol/messages.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { Rhythm } from '../options.js';
 import type { KnownGroup, SharingMember } from './known-group.js';
@@ -16,6 +17,8 @@ export interface KnownElection {
   standsBy: Session;
   /** True if that session says that it leads. */
   isLed: boolean;
+  /** The fencing token that the leader has named, while {@link isLed}. It is only displayed. */
+  token: Term;
   /** The sessions that were invited since the election became free. */
   readonly invited: Set<Session>;
   /** `due`: free, and it is time to invite somebody. `waits`: free, until {@link inviteMs}. `taken`: not free. */

@@ -95,7 +95,7 @@ export class PoolVoting {
   }
 
   status(nowMs: number): PoolStatus {
-    const elections = [...this.#elections.all()].map(({ election, standsBy, isLed }) => {
+    const elections = [...this.#elections.all()].map(({ election, standsBy, isLed, token }) => {
       const session = this.#sessions.get(standsBy);
       return {
         election,
@@ -103,6 +103,7 @@ export class PoolVoting {
           member: session.member,
           session: session.session,
           leads: isLed,
+          ...(isLed && { token }),
           promiseLeftMs: this.#sessions.knownUntilMs(session) - nowMs,
         },
         term: this.#newestTerm(election),
@@ -246,6 +247,7 @@ export class PoolVoting {
     if (stance === 'standsBy') {
       this.#rememberPromise();
       this.#elections.standBy(session, known, kind === 'leads');
+      known.token = term;
     }
     // The session has given up whatever it asked for before.
     else this.#elections.release(session, known);
