@@ -162,7 +162,8 @@ function electionOf(election: ElectionName, said: readonly ElectionReport[], quo
     election,
     leader: leader?.member,
     session: leader?.session,
-    term: Math.max(...said.map(({ term }) => term)),
+    // The voters' newest term is above the leader's token after a change of voters, or after a candidate has lost.
+    term: followed.find(({ token }) => token !== undefined)?.token ?? Math.max(...said.map(({ term }) => term)),
     promiseLeftMs: leftMs[quorum - 1] ?? 0,
     standingBy: followed.length,
   };
