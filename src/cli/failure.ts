@@ -8,7 +8,7 @@ export class UsageError extends Error {
 
 const EXIT_OF: ReadonlyMap<GraftErrorCode, number> = new Map([
   ...(['NO_LEADER', 'NOT_LEADER', 'NO_SUCCESSOR'] as const).map((code) => [code, EXIT.noLeader] as const),
-  ...(['STEP_DOWN_OFF', 'NO_HEIR'] as const).map((code) => [code, EXIT.refused] as const),
+  ...(['STEP_DOWN_OFF', 'NO_HEIR', 'FOREIGN_VOTER'] as const).map((code) => [code, EXIT.refused] as const),
   ...(['DRIVER_FAILED', 'DRIVER_DISCONNECTED', 'DRIVER_CLOSED'] as const).map(
     (code) => [code, EXIT.unreachable] as const,
   ),
