@@ -2,12 +2,14 @@ import { pause } from '../../drivers/time-limit.js';
 import { quorumSize } from '../../election/quorum.js';
 import type { VoterList } from '../../pool/core/messages.js';
 import type { Report } from '../../pool/wire/control.js';
+import { GraftError } from '../../protocol/errors.js';
 import { type NodeId, parseNodeId } from '../../protocol/names.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { UsageError } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { durationText } from '../text/time-text.js';
+import { foreignVotersOf } from './asking/conflicts.js';
 import { changeVoters } from './asking/list-changer.js';
 import { votersOf } from './asking/pool-overview.js';
 import { VoterInquirer } from './asking/voter-inquirer.js';
@@ -32,7 +34,7 @@ export const removeVoterCommand: Command = {
     { title: 'What is changed', flags: { id: { value: 'ID', help: 'id of the voter' }, ...LIMIT_FLAG } },
     ...POOL_TRANSPORT_FLAGS,
   ],
-  exits: ['unreachable', 'unanswered'],
+  exits: ['refused', 'unreachable', 'unanswered'],
   async run(call) {
     const voter = parseNodeId(call.given.required('id'));
     const reports = await ask(call, ANSWER_LIMIT_MS);
@@ -42,7 +44,11 @@ export const removeVoterCommand: Command = {
     const limitMs = call.given.durationMs('timeout') ?? DEFAULT_LIMIT_MS;
     const change = { kind: 'remove', voter } as const;
     sayVoters(
-      await changeVoters(call, { change, promiseMs: longestPromise(reports) }, { limitMs, signal: call.signal }),
+      await changeVoters(
+        call,
+        { change, promiseMs: longestPromise(reports), within: listOf(reports) },
+        { limitMs, signal: call.signal },
+      ),
       call,
     );
     return EXIT.done;
@@ -100,7 +106,10 @@ export const beginAnewCommand: Command = {
     const promiseMs = longestPromise(reports);
     const limits = { limitMs: DEFAULT_LIMIT_MS + 2 * promiseMs, signal };
     // Tokens go on to rise, also if those that are lost had a newer list.
-    sayVoters(await changeVoters(call, { change, promiseMs, leastNumber: Date.now() }, limits), call);
+    sayVoters(
+      await changeVoters(call, { change, promiseMs, leastNumber: Date.now(), within: listOf(reports) }, limits),
+      call,
+    );
     return EXIT.done;
   },
 };
@@ -116,9 +125,21 @@ function costOf(left: string, lost: readonly NodeId[]): readonly string[] {
   ];
 }
 
+/** @throws GraftError `FOREIGN_VOTER` while two voter sets answer: a change cannot be undone, so it must not guess the set. */
 async function ask(call: CommandCall, limitMs: number): Promise<readonly Report[]> {
   await using inquirer = await VoterInquirer.open(call, undefined);
-  return await inquirer.ask({ limitMs, signal: call.signal });
+  const reports = await inquirer.ask({ limitMs, signal: call.signal });
+  const foreign = foreignVotersOf(reports);
+  if (foreign.length === 0) return reports;
+  throw new GraftError(
+    'FOREIGN_VOTER',
+    `${votersOf(reports).join(', ')} and ${foreign.join(', ')} belong to different voter sets, so nothing was changed: stop ` +
+      'the voters that do not belong here, and try again',
+  );
+}
+
+function listOf(reports: readonly Report[]): VoterList | undefined {
+  return reports.flatMap(({ list }) => list ?? []).sort((one, other) => other.number - one.number)[0];
 }
 
 function longestPromise(reports: readonly Report[]): number {

@@ -35,6 +35,9 @@ export type FrameNumber = number;
  */
 export type JournalId = number;
 
+/** The id of a voter set, which stays the same when voters are replaced (rule P13, voter sets). */
+export type VoterSetId = number;
+
 /**
  * Checks the name of a pool.
  * @throws GraftError `INVALID_OPTION`.

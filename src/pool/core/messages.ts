@@ -1,6 +1,6 @@
 import type { Term } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
-import type { ElectionName, Epoch, FrameNumber, JournalId, Session } from './ids.js';
+import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId } from './ids.js';
 import type { ShardGroup } from './shards.js';
 
 /**
@@ -87,6 +87,8 @@ export interface Answer {
    * `undefined` if there are none, as nearly always.
    */
   readonly shares?: readonly GroupShare[] | undefined;
+  /** True while this voter hears another voter set, whose answer may still be on its way (rule P13, voter sets). */
+  readonly hearsForeignSet?: true | undefined;
 }
 
 /** The share of a session in a shard group, as one voter sees it. */
@@ -144,6 +146,18 @@ export interface Introduction {
   readonly list: VoterList | undefined;
   /** True if this voter knows that every voter on the list has written it. From then on it may vote. */
   readonly hasBegun: boolean;
+  /** Identifies the process, in the introductions that a voter with a seat repeats for as long as it runs. */
+  readonly presence?: VoterPresence | undefined;
+}
+
+/** The data by which two processes with copies of one directory notice each other (rule P14, clones). */
+export interface VoterPresence {
+  /** A random number that is different in each life of the voter. */
+  readonly incarnation: number;
+  /** Another incarnation of the same journal that the sender has heard; 0 for none. */
+  readonly heard: number;
+  /** The length of the sender's promises, in milliseconds. */
+  readonly promiseMs: number;
 }
 
 /**
@@ -158,6 +172,8 @@ export interface VoterList {
   readonly number: number;
   /** Sorted by name. */
   readonly seats: readonly Seat[];
+  /** The id of the voter set (rule P13, voter sets). A first list has none, and implies one: see `setIdOf`. */
+  readonly set?: VoterSetId | undefined;
 }
 
 export interface Seat {

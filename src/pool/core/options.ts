@@ -121,11 +121,18 @@ export interface Rhythm {
    * at the default.
    */
   readonly idleMs: number;
+  /** The interval at which a voter announces itself to other voters (rule P14, clones). 2 promises: 1000 at the default. */
+  readonly presenceMs: number;
 }
 
 export function rhythmOf(promiseMs: number): Rhythm {
   const heartbeatMs = promiseMs / 5;
-  return Object.freeze({ heartbeatMs, repeatMs: heartbeatMs * 0.3, idleMs: heartbeatMs * 3 });
+  return Object.freeze({
+    heartbeatMs,
+    repeatMs: heartbeatMs * 0.3,
+    idleMs: heartbeatMs * 3,
+    presenceMs: promiseMs * 2,
+  });
 }
 
 function flag(name: string, value: boolean | undefined): boolean {

@@ -4,10 +4,11 @@ import { WireWriter } from '../../drivers/wire/writer.js';
 import { GraftError } from '../../protocol/errors.js';
 import { isPoolName, type PoolName } from '../core/ids.js';
 import type { JournalHeader, JournalRecord } from '../core/voter/journal.js';
-import { fromAcceptedList, fromRound, fromVoterList, readCount, readElection } from '../wire/decode.js';
-import { toAcceptedList, toRound, toVoterList } from '../wire/encode.js';
+import { fromAcceptedList, fromRound, readElection } from '../wire/decode.js';
+import { toAcceptedList, toRound } from '../wire/encode.js';
 import type * as wire from '../wire/pool.pb.js';
 import { readJournalBatch, writeJournalBatch } from '../wire/pool.pb.js';
+import { fromVoterList, readCount, toVoterList } from '../wire/voter-list.js';
 
 /** The content of one write: records in order. The first write of a journal also has its identity. */
 export interface JournalBatch {

@@ -39,8 +39,6 @@ export class VoterMembership implements Membership {
   #channel: PoolChannel | undefined;
   /** The number of elections that this member leads. */
   #led = 0;
-  /** The length of a promise, from the newest answer of a voter. */
-  #promiseMs: number = DEFAULT_VOTER_OPTIONS.promiseMs;
   /** The frames to which {@link answered} waits for an answer. */
   readonly #waiting = new Map<() => void, FrameNumber>();
   #onClosed: () => void = () => undefined;
@@ -83,7 +81,7 @@ export class VoterMembership implements Membership {
     return this.#rules.status(this.#now());
   }
 
-  /** Milliseconds that a lease lasts from the sending of its heartbeat, from the newest answer of a voter. */
+  /** Milliseconds that a lease lasts from the sending of its heartbeat, at most. */
   get leaseMs(): number {
     return leaseDurationMs(this.#promiseMs, this.#settings.member.maxClockDrift);
   }
@@ -163,13 +161,24 @@ export class VoterMembership implements Membership {
 
   #receive(message: PoolMessage | ControlMessage): boolean {
     if (message.kind === 'answer') {
-      this.#promiseMs = message.promiseMs;
-      for (const [heard, frame] of this.#waiting) if (message.frame >= frame) heard();
       this.#loop.post({ kind: 'answer', answer: message });
+      this.#noteAnswers();
     } else if (message.kind === 'invitation') this.#loop.post({ kind: 'invitation', invitation: message });
     else if (message.kind === 'stepDown') this.#ports.stepDownAsked(message.election);
     else return false;
     return true;
+  }
+
+  /** Reads the rules' view, not the answer itself, which may come from a foreign voter. */
+  #noteAnswers(): void {
+    for (const [heard, frame] of this.#waiting)
+      if (this.#rules.links.some(({ answered }) => answered >= frame)) heard();
+  }
+
+  /** The longest promise of a voter. */
+  get #promiseMs(): number {
+    const promises = this.#rules.links.flatMap(({ pace }) => pace?.promiseMs ?? []);
+    return promises.length > 0 ? Math.max(...promises) : DEFAULT_VOTER_OPTIONS.promiseMs;
   }
 
   #perform(effect: MemberEffect): void {

@@ -16,6 +16,8 @@ export interface QuestionAnswererStart {
   readonly promiseMs: number;
   readonly status: () => VoterStatus;
   readonly nowMs: () => number;
+  /** Returns the foreign voters and clones that this voter has noticed. */
+  readonly conflicts?: () => Pick<Report, 'foreignVoters' | 'isDuplicate'>;
 }
 
 /**
@@ -38,7 +40,7 @@ export class QuestionAnswerer {
    * @returns `undefined` if people have asked too much.
    */
   answer(asker: Session, pool: PoolName | undefined, wanted?: ElectionName): Report | undefined {
-    const { voters, promiseMs, status, nowMs } = this.#start;
+    const { voters, promiseMs, status, nowMs, conflicts } = this.#start;
     const begunMs = nowMs();
     this.#spentMs = Math.max(0, this.#spentMs - (begunMs - this.#lookedMs) * SHARE);
     this.#lookedMs = begunMs;
@@ -49,6 +51,8 @@ export class QuestionAnswerer {
       ...{ kind: 'report', asker, voter: id, version: VERSION, promiseMs, waitsFor, votes },
       voters: list?.seats.map(({ voter }) => voter) ?? voters,
       listNumber: list?.number ?? 0,
+      list,
+      ...conflicts?.(),
       hasBegun: list !== undefined,
       membership,
       inStepMs: Math.max(0, Math.floor(inStepMs)),

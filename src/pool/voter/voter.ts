@@ -5,7 +5,9 @@ import { drawIncarnation } from '../../node/identity.js';
 import type { Clock } from '../../node/loop/clock.js';
 import { GraftError } from '../../protocol/errors.js';
 import type { NodeId } from '../../protocol/names.js';
-import type { PoolMessage } from '../core/messages.js';
+import type { WriteNumber } from '../core/ids.js';
+import { introductionOf } from '../core/list/seats.js';
+import type { PoolMessage, VoterPresence } from '../core/messages.js';
 import type { VoterStatus } from '../core/status.js';
 import type { JournalRecord, VoterDurableState } from '../core/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../core/voter/voter-io.js';
@@ -17,6 +19,7 @@ import { PoolChannel } from '../transport/pool-channel.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, poolOf, toMember } from '../transport/subjects.js';
 import { startWarmUps } from '../warm-up.js';
 import type { ControlMessage, PoolQuestion } from '../wire/control.js';
+import { DuplicateWatch } from './duplicate-watch.js';
 import { HeldMessages } from './held-messages.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
 import { QuestionAnswerer } from './question-answerer.js';
@@ -48,6 +51,9 @@ export class Voter implements AsyncDisposable {
   readonly #events: GuardedEvents<VoterEvents>;
   readonly #held = new HeldMessages();
   readonly #questions: QuestionAnswerer;
+  readonly #duplicates: DuplicateWatch;
+  /** The write that says that this voter has begun; 0 if it had begun before this start. */
+  #begunWrite: WriteNumber = 0;
   #channel: PoolChannel | undefined;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
@@ -81,11 +87,16 @@ export class Voter implements AsyncDisposable {
     this.#clock = clock;
     this.#journal = journal;
     this.#durable = durable;
-    this.#rules = new VoterRules({ settings, incarnation: drawIncarnation(rng), durable });
+    const incarnation = drawIncarnation(rng);
+    this.#rules = new VoterRules({ settings, incarnation, durable });
     this.#questions = new QuestionAnswerer({
       ...settings,
       status: () => this.status(),
       nowMs: () => clock.nowMs(),
+      conflicts: () => ({
+        foreignVoters: this.#rules.foreignVoters(clock.nowMs()),
+        isDuplicate: this.#duplicates.isSuspended || undefined,
+      }),
     });
     this.#reporter = new Reporter({
       clock,
@@ -99,11 +110,23 @@ export class Voter implements AsyncDisposable {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
     });
+    this.#duplicates = new DuplicateWatch({
+      settings,
+      incarnation,
+      timers: this.#loop.timer,
+      nowMs: () => clock.nowMs(),
+      announce: (presence) => this.#announce(presence),
+      report: (error) => this.#report(error),
+    });
   }
 
   /** Returns everything that this voter knows at this instant. */
   status(): VoterStatus {
-    return this.#rules.status(this.#clock.nowMs());
+    const status = this.#rules.status(this.#clock.nowMs());
+    if (status.inStepMs === undefined) return status;
+    const { resumedForMs } = this.#duplicates;
+    if (resumedForMs < 0) return { ...status, votes: false, inStepMs: undefined };
+    return { ...status, inStepMs: Math.min(status.inStepMs, resumedForMs) };
   }
 
   /** Calls `listener` at every event of that name. If it throws, that is reported as `HANDLER_FAILED`. */
@@ -150,6 +173,7 @@ export class Voter implements AsyncDisposable {
       throw error;
     }
     this.#loop.post({ kind: 'start' });
+    this.#duplicates.start();
     this.#hasStarted = true;
   }
 
@@ -169,16 +193,29 @@ export class Voter implements AsyncDisposable {
     // The answer of another voter to a person who has asked all voters. It is published where all voters hear it.
     if (message.kind === 'report') return subject === AMONG_VOTERS;
     if (message.kind === 'introduction' && subject === AMONG_VOTERS) {
+      if (message.journal === this.#durable.journal.id) this.#duplicates.hear(message);
       this.#loop.post({ kind: 'introduction', introduction: message });
       return true;
     }
     if ((message.kind === 'listRequest' || message.kind === 'listReply') && subject === AMONG_VOTERS) {
-      this.#loop.post({ kind: 'listMessage', message });
+      if (!this.#duplicates.isSuspended) this.#loop.post({ kind: 'listMessage', message });
       return true;
     }
     const pool = poolOf(subject);
     if (message.kind !== 'frame' || pool === undefined) return false;
-    this.#loop.post({ kind: 'frame', pool, frame: message });
+    // To the rules, a suspension is a network partition: promises run out, and members get new epochs afterwards.
+    if (!this.#duplicates.isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
+    return true;
+  }
+
+  /**
+   * Waits for no write but the one that began this voter. A clone with a stalled disk still renews leases, so it has to be heard.
+   * Later lists were agreed on before this voter took them over.
+   */
+  #announce(presence: VoterPresence): boolean {
+    const { hasBegun, isListed } = this.#durable;
+    if (!hasBegun || !isListed || this.#journal.written < this.#begunWrite) return false;
+    this.#say(AMONG_VOTERS, { ...introductionOf(this.id, this.#durable), presence });
     return true;
   }
 
@@ -195,6 +232,7 @@ export class Voter implements AsyncDisposable {
         this.#report(new GraftError(effect.code, effect.text));
         return;
       case 'write':
+        if (effect.records.some(({ kind }) => kind === 'begun')) this.#begunWrite = effect.write;
         this.#journal.write(effect.write, effect.records);
         this.#logProgress(effect.records);
         return;

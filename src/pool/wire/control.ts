@@ -2,9 +2,11 @@ import { readId, readInteger, refuse } from '../../drivers/wire/fields.js';
 import type { Term } from '../../protocol/messages.js';
 import type { NodeId } from '../../protocol/names.js';
 import { type ElectionName, isElectionName, isPoolName, type PoolName, type Session } from '../core/ids.js';
+import type { VoterList } from '../core/messages.js';
 import type { ShardSpread, VoterMembershipKind } from '../core/status.js';
 import { MEMBERSHIP_NUMBERS, readMembership } from './kinds.js';
 import type * as wire from './pool.pb.js';
+import { fromVoterList, toVoterList } from './voter-list.js';
 
 /**
  * A person's question to the voters. On the subject of a pool it is about that pool, and on the subject between voters
@@ -29,6 +31,12 @@ export interface Report {
   readonly voters: readonly NodeId[];
   /** The number of that list; 0 before all voters have met. A greater one is newer. */
   readonly listNumber: number;
+  /** The list itself, which identifies the voter set; `undefined` before that, and from a voter of an earlier release. */
+  readonly list?: VoterList | undefined;
+  /** The voters of other sets that were heard recently (rule P13, voter sets); `undefined` if there are none. */
+  readonly foreignVoters?: readonly NodeId[] | undefined;
+  /** True while another process uses a copy of this voter's directory (rule P14, clones). */
+  readonly isDuplicate?: true | undefined;
   /** True if all voters have met once (rule P9, first start). */
   readonly hasBegun: boolean;
   /** The part of this voter in the group (rule P9, list of voters). */
@@ -128,6 +136,9 @@ function toReport(report: Report): wire.Report {
     HasBegun: report.hasBegun,
     Membership: MEMBERSHIP_NUMBERS[report.membership],
     ListNumber: report.listNumber,
+    List: report.list && toVoterList(report.list),
+    ForeignVoters: [...(report.foreignVoters ?? [])],
+    IsDuplicate: report.isDuplicate ?? false,
     WaitsFor: [...report.waitsFor],
     Votes: report.votes,
     InStepMs: report.inStepMs,
@@ -158,6 +169,7 @@ function toReport(report: Report): wire.Report {
 
 function fromReport(fields: wire.Report): Report {
   const kind = 'report';
+  const foreignVoters = fields.ForeignVoters.map((voter) => readId(kind, 'ForeignVoters', voter));
   return {
     kind,
     asker: readAsker(kind, fields.Asker),
@@ -165,6 +177,9 @@ function fromReport(fields: wire.Report): Report {
     version: fields.Version,
     voters: fields.Voters.map((voter) => readId(kind, 'Voters', voter)),
     listNumber: readInteger(kind, 'ListNumber', fields.ListNumber),
+    list: fields.List && fromVoterList(kind, fields.List),
+    foreignVoters: foreignVoters.length > 0 ? foreignVoters : undefined,
+    isDuplicate: fields.IsDuplicate || undefined,
     hasBegun: fields.HasBegun,
     membership: readMembership(fields.Membership),
     waitsFor: fields.WaitsFor.map((voter) => readId(kind, 'WaitsFor', voter)),

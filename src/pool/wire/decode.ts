@@ -13,13 +13,13 @@ import {
   type ListRound,
   MAX_CLAIMS,
   type PoolMessage,
-  type VoterList,
 } from '../core/messages.js';
 import { MAX_GROUPS, MAX_SHARDS } from '../core/shards.js';
 import { type ControlMessage, fromControl } from './control.js';
 import { readClaimKind, readStanceKind } from './kinds.js';
 import type * as wire from './pool.pb.js';
 import { readPoolMessage } from './pool.pb.js';
+import { fromVoterList, readCount } from './voter-list.js';
 
 /** The longest payload that is read, in bytes. {@link MAX_CLAIMS} elections with the longest names fit. */
 export const MAX_POOL_PAYLOAD_BYTES = 262_144;
@@ -97,6 +97,7 @@ function fromAnswer(fields: wire.Answer): Answer {
     list: fromVoterList(kind, fields.List),
     promiseMs: fields.PromiseMs,
     idleMs: fields.IdleMs,
+    hearsForeignSet: fields.HearsForeignSet || undefined,
     stances: fields.Stances.map(({ Election, Kind, Term }) => ({
       election: readElection(kind, Election),
       kind: readStanceKind(Kind),
@@ -132,6 +133,11 @@ function fromIntroduction(fields: wire.Introduction): Introduction {
     createdMs: readInteger(kind, 'CreatedMs', fields.CreatedMs),
     list: fields.List && fromVoterList(kind, fields.List),
     hasBegun: fields.HasBegun,
+    presence: fields.Presence && {
+      incarnation: readCount(kind, 'Incarnation', fields.Presence.Incarnation),
+      heard: readInteger(kind, 'Heard', fields.Presence.Heard),
+      promiseMs: fields.Presence.PromiseMs,
+    },
   };
 }
 
@@ -173,24 +179,6 @@ export function fromAcceptedList(kind: string, { Round: round, List }: wire.Acce
 
 function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length === 0 ? undefined : list;
-}
-
-/** Decodes a list of voters. Journals contain such lists too. */
-export function fromVoterList(kind: string, list: wire.VoterList | undefined): VoterList {
-  const { Number: number, Seats } = list ?? refuse(kind, 'List', undefined, 'a list of voters');
-  return {
-    number: readCount(kind, 'Number', number),
-    seats: Seats.map(({ Voter, Journal }) => ({
-      voter: readId(kind, 'Voter', Voter),
-      journal: readCount(kind, 'Journal', Journal),
-    })),
-  };
-}
-
-/** Reads a safe integer from 1. Numbers that are counted or drawn begin there, since 0 stands for none. */
-export function readCount(kind: string, field: string, value: wire.Frame['Number']): number {
-  const count = readInteger(kind, field, value);
-  return count > 0 ? count : refuse(kind, field, count, 'a safe integer from 1');
 }
 
 export function readElection(kind: string, value: string): ElectionName {

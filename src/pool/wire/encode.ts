@@ -9,12 +9,12 @@ import type {
   ListRequest,
   ListRound,
   PoolMessage,
-  VoterList,
 } from '../core/messages.js';
 import { type ControlMessage, toControl } from './control.js';
 import { CLAIM_NUMBERS, STANCE_NUMBERS } from './kinds.js';
 import type * as wire from './pool.pb.js';
 import { writePoolMessage } from './pool.pb.js';
+import { toVoterList } from './voter-list.js';
 
 /** Encodes a message together with its kind. The bytes are not reused, so a transport may keep them. */
 export function encodePoolMessage(message: PoolMessage | ControlMessage): Uint8Array {
@@ -63,6 +63,7 @@ function toAnswer(answer: Answer): wire.Answer {
     // Rounded down, since no member may count on a longer promise than the voter keeps (rule P4, promise).
     PromiseMs: Math.floor(answer.promiseMs),
     IdleMs: Math.round(answer.idleMs),
+    HearsForeignSet: answer.hearsForeignSet ?? false,
     Stances: answer.stances.map(({ election, kind, term }) => {
       return { Election: election, Kind: STANCE_NUMBERS[kind], Term: term };
     }),
@@ -80,13 +81,14 @@ function toInvitation({ voter, session, elections }: Invitation): wire.Invitatio
   };
 }
 
-function toIntroduction({ voter, journal, createdMs, list, hasBegun }: Introduction): wire.Introduction {
+function toIntroduction({ voter, journal, createdMs, list, hasBegun, presence }: Introduction): wire.Introduction {
   return {
     Voter: voter,
     Journal: journal,
     CreatedMs: createdMs,
     List: list && toVoterList(list),
     HasBegun: hasBegun,
+    Presence: presence && { Incarnation: presence.incarnation, Heard: presence.heard, PromiseMs: presence.promiseMs },
   };
 }
 
@@ -115,9 +117,4 @@ export function toRound({ number, proposer }: ListRound): wire.Round {
 /** Encodes a list that was accepted. Journals contain such lists too. */
 export function toAcceptedList({ round, list }: AcceptedList): wire.AcceptedList {
   return { Round: round, List: toVoterList(list) };
-}
-
-/** Encodes a list of voters. Journals contain such lists too. */
-export function toVoterList({ number, seats }: VoterList): wire.VoterList {
-  return { Number: number, Seats: seats.map(({ voter, journal }) => ({ Voter: voter, Journal: journal })) };
 }

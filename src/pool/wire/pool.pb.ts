@@ -307,10 +307,11 @@ export interface Answer {
   IdleMs: number;
   Stances: Stance[];
   Shares: GroupShare[];
+  HearsForeignSet: boolean;
 }
 
 function noAnswer(): Answer {
-  return { Voter: '', Session: 0, Frame: 0, Epoch: 0, List: undefined, PromiseMs: 0, IdleMs: 0, Stances: [], Shares: [] };
+  return { Voter: '', Session: 0, Frame: 0, Epoch: 0, List: undefined, PromiseMs: 0, IdleMs: 0, Stances: [], Shares: [], HearsForeignSet: false };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -344,6 +345,9 @@ export function readAnswer(reader: WireReader, fields = noAnswer()): Answer {
         break;
       case 82:
         fields.Shares.push(reader.nested(readGroupShare, undefined));
+        break;
+      case 88:
+        fields.HearsForeignSet = reader.bool();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -385,6 +389,9 @@ export function writeAnswer(writer: WireWriter, fields: Answer): void {
     writer.tag(82).fork();
     writeGroupShare(writer, each);
     writer.ldelim();
+  }
+  if (fields.HearsForeignSet) {
+    writer.tag(88).bool(fields.HearsForeignSet);
   }
 }
 
@@ -561,10 +568,11 @@ export interface Introduction {
   CreatedMs: WireInteger;
   List?: VoterList | undefined;
   HasBegun: boolean;
+  Presence?: VoterPresence | undefined;
 }
 
 function noIntroduction(): Introduction {
-  return { Voter: '', Journal: 0, CreatedMs: 0, List: undefined, HasBegun: false };
+  return { Voter: '', Journal: 0, CreatedMs: 0, List: undefined, HasBegun: false, Presence: undefined };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -586,6 +594,9 @@ export function readIntroduction(reader: WireReader, fields = noIntroduction()):
         break;
       case 40:
         fields.HasBegun = reader.bool();
+        break;
+      case 50:
+        fields.Presence = reader.nested(readVoterPresence, fields.Presence);
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -612,15 +623,64 @@ export function writeIntroduction(writer: WireWriter, fields: Introduction): voi
   if (fields.HasBegun) {
     writer.tag(40).bool(fields.HasBegun);
   }
+  if (fields.Presence !== undefined) {
+    writer.tag(50).fork();
+    writeVoterPresence(writer, fields.Presence);
+    writer.ldelim();
+  }
+}
+
+export interface VoterPresence {
+  Incarnation: WireInteger;
+  Heard: WireInteger;
+  PromiseMs: number;
+}
+
+function noVoterPresence(): VoterPresence {
+  return { Incarnation: 0, Heard: 0, PromiseMs: 0 };
+}
+
+/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
+export function readVoterPresence(reader: WireReader, fields = noVoterPresence()): VoterPresence {
+  while (reader.pos < reader.len) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8:
+        fields.Incarnation = reader.integer();
+        break;
+      case 16:
+        fields.Heard = reader.integer();
+        break;
+      case 24:
+        fields.PromiseMs = reader.uint32();
+        break;
+      default:
+        reader.skipType(tag & 7, 0, tag >>> 3);
+    }
+  }
+  return fields;
+}
+
+export function writeVoterPresence(writer: WireWriter, fields: VoterPresence): void {
+  if (fields.Incarnation) {
+    writer.tag(8).integer(fields.Incarnation);
+  }
+  if (fields.Heard) {
+    writer.tag(16).integer(fields.Heard);
+  }
+  if (fields.PromiseMs) {
+    writer.tag(24).uint32(fields.PromiseMs);
+  }
 }
 
 export interface VoterList {
   Number: WireInteger;
   Seats: Seat[];
+  SetId: WireInteger;
 }
 
 function noVoterList(): VoterList {
-  return { Number: 0, Seats: [] };
+  return { Number: 0, Seats: [], SetId: 0 };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -633,6 +693,9 @@ export function readVoterList(reader: WireReader, fields = noVoterList()): Voter
         break;
       case 18:
         fields.Seats.push(reader.nested(readSeat, undefined));
+        break;
+      case 24:
+        fields.SetId = reader.integer();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -649,6 +712,9 @@ export function writeVoterList(writer: WireWriter, fields: VoterList): void {
     writer.tag(18).fork();
     writeSeat(writer, each);
     writer.ldelim();
+  }
+  if (fields.SetId) {
+    writer.tag(24).integer(fields.SetId);
   }
 }
 
@@ -944,10 +1010,13 @@ export interface Report {
   Pools: PoolReport[];
   Membership: number;
   ListNumber: WireInteger;
+  List?: VoterList | undefined;
+  ForeignVoters: string[];
+  IsDuplicate: boolean;
 }
 
 function noReport(): Report {
-  return { Asker: 0, Voter: '', Version: '', Voters: [], HasBegun: false, WaitsFor: [], Votes: false, InStepMs: 0, PromiseMs: 0, Pools: [], Membership: 0, ListNumber: 0 };
+  return { Asker: 0, Voter: '', Version: '', Voters: [], HasBegun: false, WaitsFor: [], Votes: false, InStepMs: 0, PromiseMs: 0, Pools: [], Membership: 0, ListNumber: 0, List: undefined, ForeignVoters: [], IsDuplicate: false };
 }
 
 /** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
@@ -990,6 +1059,15 @@ export function readReport(reader: WireReader, fields = noReport()): Report {
         break;
       case 96:
         fields.ListNumber = reader.integer();
+        break;
+      case 106:
+        fields.List = reader.nested(readVoterList, fields.List);
+        break;
+      case 114:
+        fields.ForeignVoters.push(reader.text());
+        break;
+      case 120:
+        fields.IsDuplicate = reader.bool();
         break;
       default:
         reader.skipType(tag & 7, 0, tag >>> 3);
@@ -1036,6 +1114,17 @@ export function writeReport(writer: WireWriter, fields: Report): void {
   }
   if (fields.ListNumber) {
     writer.tag(96).integer(fields.ListNumber);
+  }
+  if (fields.List !== undefined) {
+    writer.tag(106).fork();
+    writeVoterList(writer, fields.List);
+    writer.ldelim();
+  }
+  for (const each of fields.ForeignVoters) {
+    writer.tag(114).string(each);
+  }
+  if (fields.IsDuplicate) {
+    writer.tag(120).bool(fields.IsDuplicate);
   }
 }
 

@@ -8,6 +8,7 @@ import {
 import { type ChangedList, ListChange, type SeatChange } from '../../../src/pool/core/list/list-change.js';
 import type { MemberEffect, MemberStart } from '../../../src/pool/core/member/member-io.js';
 import { MemberRules } from '../../../src/pool/core/member/member-rules.js';
+import type { VoterList } from '../../../src/pool/core/messages.js';
 import { DEFAULT_VOTER_OPTIONS, settleVoter, type VoterOptions } from '../../../src/pool/core/options.js';
 import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
 import type { VoterEffect, VoterStart } from '../../../src/pool/core/voter/voter-io.js';
@@ -148,10 +149,28 @@ export class Stage {
     return this;
   }
 
+  /** Adds machines with the directories of a set that has begun elsewhere. They are named `x-` and the voter. Starts nothing. */
+  addForeignSet(voters: readonly string[], number: number): this {
+    for (const voter of voters) this.addMachine(`x-${voter}`, voter);
+    const places = voters.map((voter) => this.#voter(`x-${voter}`));
+    const seats = places.map(({ id, journal }) => ({ voter: id, journal }));
+    for (const { disk } of places) disk.push({ kind: 'list', list: { number, seats } }, { kind: 'begun' });
+    return this;
+  }
+
+  /** Removes the set id from a voter's directory, as if release 03c27d7 had written it. */
+  dropSetId(id: string): this {
+    const { disk } = this.#voter(id);
+    for (const [index, record] of disk.entries()) {
+      if ('list' in record) disk[index] = { ...record, list: { number: record.list.number, seats: record.list.seats } };
+    }
+    return this;
+  }
+
   /** Changes the list of voters, as a person does with a command. */
-  change(change: SeatChange, Change = ListChange): this {
+  change(change: SeatChange, Change = ListChange, within?: VoterList): this {
     const leastNumber = change.kind === 'goOnWithout' ? FIRST_TERM + 1_000_000_000 : 0;
-    const made = new Change({ change, proposer: 77 + this.#people.length, promiseMs: 500, leastNumber });
+    const made = new Change({ change, proposer: 77 + this.#people.length, promiseMs: 500, leastNumber, within });
     this.#people.push({ change: made, result: undefined });
     this.#ask(this.#people.length - 1);
     return this;

@@ -202,6 +202,8 @@ function forgetTime(voter: VoterRules): void {
       if (/Ms$/.test(key) && key !== 'promiseMs' && Number.isFinite(value)) fields[key] = 0;
     }
     if ('$overtaken' in fields) fields['$overtaken'] = 0;
+    // There is one voter set here, so it makes no difference who was heard of it.
+    if (Array.isArray(fields['$sets'])) fields['$sets'] = [];
     if ('$writes' in fields) fields['$writes'] = 0;
   });
 }

@@ -42,6 +42,11 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
       fields['$claimsIn'] = 0;
       restClaims(object, fields['$claims']);
     }
+    // A member's choice of a voter set: the model has one set, so every answer counts whatever was heard before.
+    if ('$bindsAtMs' in fields) {
+      Object.assign(fields, { $followed: undefined, $last: undefined, $bindsAtMs: undefined, $isBound: false });
+    }
+    if (Array.isArray(fields['$sets'])) fields['$sets'] = [];
     // The schedule of frames: here, quick repetitions go on until the claim is acknowledged.
     if ('$urgentFrames' in fields) {
       fields['$idleMs'] = Number.POSITIVE_INFINITY;

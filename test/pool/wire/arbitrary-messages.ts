@@ -24,7 +24,10 @@ const someOrNone = <T>(one: fc.Arbitrary<T>): fc.Arbitrary<readonly T[] | undefi
 const optional = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
 
 const round = fc.record({ number, proposer: number });
-const list = fc.record({ number: count, seats: several(fc.record({ voter: id, journal: count })) });
+const list = fc.record(
+  { number: count, seats: several(fc.record({ voter: id, journal: count })), set: count },
+  { requiredKeys: ['number', 'seats'] },
+);
 
 type AnyMessage = PoolMessage | ControlMessage;
 type AnyMessages = { readonly [Kind in AnyMessage['kind']]: fc.Arbitrary<AnyMessage> };
@@ -59,6 +62,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     list,
     promiseMs: uint32,
     idleMs: uint32,
+    hearsForeignSet: optional(fc.constant(true)),
     stances: several(
       fc.record({
         election,
@@ -81,6 +85,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     createdMs: number,
     list: fc.option(list, { nil: undefined }),
     hasBegun: fc.boolean(),
+    presence: optional(fc.record({ incarnation: count, heard: number, promiseMs: uint32 })),
   }),
   listRequest: fc.record({
     kind: fc.constant('listRequest'),
@@ -107,6 +112,9 @@ export const arbitraryPoolMessages: AnyMessages = {
     version: fc.string({ unit: 'grapheme-ascii' }),
     voters: ids,
     listNumber: number,
+    list: optional(list),
+    foreignVoters: someOrNone(id),
+    isDuplicate: optional(fc.constant(true)),
     hasBegun: fc.boolean(),
     membership: fc.constantFrom(...(Object.keys(MEMBERSHIP_NUMBERS) as VoterMembershipKind[])),
     waitsFor: ids,

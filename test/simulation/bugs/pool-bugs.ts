@@ -39,7 +39,7 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   twin(VOTER, 'WithoutStartWait', 'no wait after restart', 'P4', {
     breaks: ['a quorum is bound to the leader'],
-    firstSeed: 14,
+    firstSeed: 25,
     withinSeeds: 200,
   }),
   twin(VOTER, 'WithEpochsThatOutlivePromises', 'epoch outlives its promise', 'P5', {
@@ -49,12 +49,12 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   twin(MEMBER, 'WithLeaseFromReceipt', 'lease from receipt instead of send', 'P5', {
     breaks: ['a quorum is bound to the leader'],
-    firstSeed: 97,
+    firstSeed: 79,
     withinSeeds: 1000,
   }),
   twin(MEMBER, 'WithAnswersThatRenewAll', 'answer renews all that is led', 'P5', {
     breaks: ['a quorum is bound to the leader'],
-    firstSeed: 75,
+    firstSeed: 70,
     withinSeeds: 500,
   }),
   twin(MEMBER, 'WithWordsOfAnyEpoch', 'answers count whatever their epoch', 'P5', {
@@ -64,7 +64,7 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   twin(MEMBER, 'WithoutWallClock', 'wall time does not end a lease', 'P5', {
     breaks: ['a quorum is bound to the leader', 'one leader at a time'],
-    firstSeed: 156,
+    firstSeed: 175,
     withinSeeds: 1000,
   }),
   twin(VOTER, 'WithOldFramesTaken', 'older frames taken', 'P6', {
@@ -79,12 +79,12 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   twin(MEMBER, 'WithEndlessCandidacies', 'candidacy without an end', 'P6', {
     breaks: ['all is well after healing'],
-    firstSeed: 10,
+    firstSeed: 13,
     withinSeeds: 20,
   }),
   twin(VOTER, 'WithEpochsEndedByHandover', 'handover ends other promises too', 'P8', {
-    breaks: ['all is well after healing', 'a quorum is bound to the leader', 'one leader at a time'],
-    firstSeed: 9,
+    breaks: ['a quorum is bound to the leader', 'all is well after healing', 'one leader at a time'],
+    firstSeed: 142,
     withinSeeds: 500,
   }),
   twin(MEMBER, 'WithOnlyTheNumberTakenOver', 'only the number of a newer list taken over', 'P9', {

@@ -22,10 +22,16 @@ const GREATEST_PROPOSER = 2 ** 48 - 1;
  */
 export async function changeVoters(
   { given, env }: CommandCall,
-  { change, promiseMs, leastNumber = 0 }: Omit<ListChangeStart, 'proposer'>,
+  { change, promiseMs, leastNumber = 0, within }: Omit<ListChangeStart, 'proposer'>,
   { limitMs, signal }: AskingLimits,
 ): Promise<VoterList> {
-  const listChange = new ListChange({ change, promiseMs, leastNumber, proposer: randomInt(1, GREATEST_PROPOSER) });
+  const listChange = new ListChange({
+    change,
+    promiseMs,
+    leastNumber,
+    within,
+    proposer: randomInt(1, GREATEST_PROPOSER),
+  });
   const nowMs = () => performance.now();
   let changed: VoterList | undefined;
   let obstacle: GraftError | undefined;

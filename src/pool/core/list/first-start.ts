@@ -47,6 +47,14 @@ export class FirstStart {
     if (!this.#isOver || this.#durable.hasBegun) this.#introduce(nowMs);
   }
 
+  /**
+   * Keeps a single voter from beginning before its next start, since it has heard another set (rule P13, voter sets). If it only
+   * waited for silence, a lost connection would be enough to create a second set.
+   */
+  refuseToBeginAlone(): void {
+    this.#beginsAloneMs = Number.POSITIVE_INFINITY;
+  }
+
   onDeadline(nowMs: number): void {
     if (!this.#isOver && nowMs >= this.#beginsAloneMs) this.#goOn(nowMs);
     if (nowMs >= this.#introduceAgainMs) this.#introduce(nowMs);

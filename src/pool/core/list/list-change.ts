@@ -4,6 +4,7 @@ import type { JournalId } from '../ids.js';
 import type { ListReply, ListRequest, VoterList } from '../messages.js';
 import { rhythmOf } from '../options.js';
 import { journalOf, sortSeats } from './seats.js';
+import { isSameSet, setIdOf } from './voter-sets.js';
 
 /** A change of the list of voters. Only one seat changes at a time (rule P9, change of the list). */
 export type SeatChange =
@@ -27,6 +28,8 @@ export interface ListChangeStart {
    * all that answer know.
    */
   readonly leastNumber?: number;
+  /** Any list of the voter set to change. Replies of other sets are ignored. Default: the set that replies first. */
+  readonly within?: VoterList | undefined;
 }
 
 /** The result of a change: enough voters have written a list that contains it. */
@@ -94,6 +97,11 @@ export class ListChange {
       .filter((voter) => voter !== own && !this.#replies.has(voter));
   }
 
+  /** The newest list that a voter has named; `undefined` before the first reply. */
+  get list(): VoterList | undefined {
+    return this.#list;
+  }
+
   /** The voter that was given up as lost, and answers. The change ends then. */
   get contradicting(): NodeId | undefined {
     return this.#contradicting;
@@ -116,7 +124,7 @@ export class ListChange {
    */
   hear(reply: ListReply, nowMs: number): ChangedList | undefined {
     const { proposer } = this.#start;
-    if (reply.to !== proposer) return undefined;
+    if (reply.to !== proposer || this.isForeign(reply)) return undefined;
     if (this.contradicts(reply)) this.#contradicting = reply.voter;
     if (this.#contradicting !== undefined) return undefined;
     if (reply.list.number > (this.#list?.number ?? 0)) this.#takeOver(reply.list, nowMs);
@@ -129,6 +137,12 @@ export class ListChange {
   }
 
   // ------------------------------------------------------------ rules
+
+  /** Tells whether a reply comes from another voter set. The change must never move on to its list (rule P13). */
+  protected isForeign({ list }: ListReply): boolean {
+    const own = this.#list ?? this.#start.within;
+    return own !== undefined && !isSameSet(own, list);
+  }
 
   /** Tells whether the voter of this reply was given up as lost. */
   protected contradicts({ voter, journal, list }: ListReply): boolean {
@@ -199,7 +213,7 @@ export class ListChange {
       this.#givenMs = Math.min(this.#givenMs, nowMs);
       if (nowMs < this.#givenMs + this.waitBeforeNext()) return;
       const number = Math.max(this.nextNumber(list, given), this.#start.leastNumber ?? 0);
-      const changed = this.#changed(list, number);
+      const changed = { ...this.#changed(list, number), set: setIdOf(list) };
       const accepted = isForced ? undefined : this.alreadyAccepted(given);
       // Elections may have reached the terms of a list that was left half accepted. Its seats get a new number then.
       const isPassed = accepted !== undefined && this.isOvertaken(accepted, given);

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../protocol/names.js';
-import type { ListReply } from '../messages.js';
+import type { ListReply, VoterList } from '../messages.js';
 import type { VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
 import type { VoterOutbox } from '../voter/voter-outbox.js';
@@ -20,6 +20,8 @@ export interface NewcomerStart {
 export class Newcomer {
   readonly #start: NewcomerStart;
   #change: ListChange | undefined;
+  /** The number of changes that were abandoned. Each needs its own proposer, or it could propose twice in one round. */
+  #abandoned = 0;
 
   constructor(start: NewcomerStart) {
     this.#start = start;
@@ -38,6 +40,14 @@ export class Newcomer {
   /** The voters that it has not heard. */
   get waitsFor(): readonly NodeId[] {
     return this.isActive ? (this.#change?.waitsFor ?? []) : [];
+  }
+
+  /** Starts over if the change has begun with a voter set that is no longer clearly the right one (rule P13, voter sets). */
+  abandonUnless(isOwn: (list: VoterList) => boolean): void {
+    const list = this.isActive ? this.#change?.list : undefined;
+    if (list === undefined || isOwn(list)) return;
+    this.#change = undefined;
+    this.#abandoned += 1;
   }
 
   /** Goes on with the change, if it is time. */
@@ -75,7 +85,7 @@ export class Newcomer {
   #begin(): ListChange {
     const { settings, durable, proposer } = this.#start;
     const change = { kind: 'take', voter: settings.id, journal: durable.journal.id } as const;
-    return this.createChange({ change, proposer, promiseMs: settings.promiseMs });
+    return this.createChange({ change, proposer: proposer + this.#abandoned, promiseMs: settings.promiseMs });
   }
 
   protected createChange(start: ListChangeStart): ListChange {

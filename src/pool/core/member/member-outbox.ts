@@ -19,6 +19,10 @@ export class MemberOutbox {
   reportOnce(code: GraftErrorCode, text: string): void {
     if (this.#reported.has(code)) return;
     this.#reported.add(code);
+    this.report(code, text);
+  }
+
+  report(code: GraftErrorCode, text: string): void {
     this.#reportsAndFrames.push({ kind: 'report', code, text });
   }
 

@@ -13,6 +13,7 @@ import type { LossReason, MemberInput, MemberOutcome, MemberStart } from './memb
 import { MemberOutbox } from './member-outbox.js';
 import { NEVER, Participation } from './participation.js';
 import { PendingEnds } from './pending-ends.js';
+import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 
 /**
@@ -21,6 +22,7 @@ import { Shares } from './shares.js';
  *
  * ```text
  * MemberRules ── VoterLinks      what it knows about the voters, and when it sent which frame
+ *       ├─────── SetChoice       the voter set that it follows, if several answer
  *       ├─────── Participation   for each election: its claim, the voters that stand by it, its lease
  *       ├─────── PendingEnds     which of these end together, so that no answer has to touch them all
  *       ├─────── ClaimQueue      the claims that some voter does not know yet
@@ -48,6 +50,7 @@ export class MemberRules {
   /** The newest frame with claims. */
   #claimsIn: FrameNumber = 0;
   readonly #schedule: FrameSchedule;
+  readonly #setChoice = new SetChoice(this.#outbox);
   /** The time at which a `close` ends, even if voters have not answered. */
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
@@ -106,6 +109,20 @@ export class MemberRules {
 
   protected createVoterLinks(): VoterLinks {
     return new VoterLinks(this.settings.maxClockDrift);
+  }
+
+  /** Tells whether an answer comes from the voter set that this member follows (rule P13, voter sets). */
+  protected isFollowed(answer: Answer, at: Instant): boolean {
+    const wasContested = this.isContested();
+    const verdict = this.#setChoice.hear(answer, this.voters.sentAtMs(answer.frame), at);
+    if (verdict === 'switched' || this.isContested() !== wasContested) this.#withdraw(at.nowMs);
+    if (verdict === 'switched') this.#forgetVoters();
+    return verdict !== 'foreign';
+  }
+
+  /** Tells whether two voter sets could elect this member, and it does not know which is the right one (rule P13). */
+  protected isContested(): boolean {
+    return this.#setChoice.isContested;
   }
 
   /**
@@ -326,6 +343,7 @@ export class MemberRules {
   // ------------------------------------------------------------ answers
 
   #hear(answer: Answer, at: Instant): void {
+    if (!this.isFollowed(answer, at)) return;
     if (this.voters.mayVoid(answer)) this.#keepLeases();
     const news = this.voters.take(answer, at);
     const link = this.voters.link(answer.voter);
@@ -341,6 +359,24 @@ export class MemberRules {
     }
     for (const elections of [...this.#ends.standing()]) this.#count(elections, at);
     if (this.#shares.size > 0) this.#hearShares(answer);
+  }
+
+  /** Ends every leadership and candidacy, and tells the voters whether this member takes shards. */
+  #withdraw(nowMs: number): void {
+    for (const participation of this.#participations.values()) {
+      const { kind } = participation;
+      if (kind === 'leads' || kind === 'stands') this.#giveUp(participation, 'waits', nowMs, 'leaseExpired');
+    }
+    this.invitations.keepOnly(() => false);
+    this.#sayGroups(nowMs);
+  }
+
+  #forgetVoters(): void {
+    for (const participation of this.#participations.values()) {
+      for (const { voter } of this.voters.all) participation.forget(voter);
+      participation.newestTerm = 0;
+    }
+    this.voters.clear();
   }
 
   #meetAnew(link: VoterLink, nowMs: number): void {
@@ -386,7 +422,7 @@ export class MemberRules {
 
   #consider({ voter, elections }: Invitation, at: Instant): void {
     const { voters } = this;
-    if (voters.link(voter) === undefined) return;
+    if (voters.link(voter) === undefined || this.isContested()) return;
     const { nowMs, wallMs } = at;
     let shardsMs: number | undefined;
     for (const invited of elections) {
@@ -455,7 +491,9 @@ export class MemberRules {
       number: voters.send(at),
       epochs: voters.epochs(),
       claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
-      groups: this.#shares.claims,
+      groups: this.isContested()
+        ? this.#shares.claims?.map((group) => ({ ...group, isPaused: true }))
+        : this.#shares.claims,
     });
     this.#schedule.sent(at.nowMs, this.#claims.hasUnsaid);
   }

@@ -25,6 +25,8 @@ export interface VoterMemory {
   promiseWrite: WriteNumber;
   /** The last time at which this voter was out of step with a leader: it declined one, or was still learning of them. */
   outOfStepMs: number;
+  /** True if a voter of another set was heard shortly before the present frame (rule P13, voter sets). */
+  hearsForeignSet: boolean;
 }
 
 /**
@@ -348,9 +350,21 @@ export class PoolVoting {
     const { id: voter, promiseMs } = settings;
     const { epoch, shares } = relation;
     const { idleMs } = this.#sessions;
+    const answer: Answer = {
+      kind: 'answer',
+      voter,
+      session,
+      frame: number,
+      epoch,
+      shares,
+      list,
+      promiseMs,
+      idleMs,
+      stances,
+    };
     outbox.answer(
       this.pool,
-      { kind: 'answer', voter, session, frame: number, epoch, shares, list, promiseMs, idleMs, stances },
+      this.memory.hearsForeignSet ? { ...answer, hearsForeignSet: true } : answer,
       Math.max(after, this.writeBehindPromise()),
     );
   }

@@ -112,6 +112,12 @@ export class VoterLinks {
     return this.#links.find((link) => link.voter === voter);
   }
 
+  /** Forgets all voters, so that the next answer's list is adopted whatever its number (rule P13, voter sets). */
+  clear(): void {
+    this.#links = [];
+    this.#list = 0;
+  }
+
   /** Tells whether an answer may void what its voter has said before: it names another epoch, or a newer list. */
   mayVoid({ voter, epoch, list }: Answer): boolean {
     return list.number > this.#list || epoch !== this.link(voter)?.epoch;

@@ -1,8 +1,11 @@
+import type { NodeId } from '../../../protocol/names.js';
 import type { PoolName } from '../ids.js';
 import { FirstStart } from '../list/first-start.js';
 import { ListKeeper } from '../list/list-keeper.js';
 import { Newcomer, type NewcomerStart } from '../list/newcomer.js';
-import type { ListMessage } from '../messages.js';
+import { introductionOf } from '../list/seats.js';
+import { SetGuard } from '../list/set-guard.js';
+import type { Introduction, ListMessage } from '../messages.js';
 import type { VoterSettings } from '../options.js';
 import type { VoterMembershipKind, VoterStatus } from '../status.js';
 import type { VoterDurableState } from './journal.js';
@@ -21,6 +24,7 @@ const MAX_POOLS = 10_000;
  * VoterRules ── FirstStart           until all voters have met (rule P9, first start)
  *       ├────── Newcomer             until a voter with a new directory has a seat (rule P9, lost disk)
  *       ├────── ListKeeper           accepts and takes over other lists of voters
+ *       ├────── SetGuard             keeps other voter sets away from these three (rule P13, voter sets)
  *       ├────── PoolVoting           for each pool: frames, votes, answers
  *       │         ├── Sessions       the members that it knows
  *       │         └── Elections      the member that it stands by in each, and the next to invite
@@ -36,6 +40,7 @@ export class VoterRules {
   readonly #firstStart: FirstStart;
   readonly #newcomer: Newcomer;
   readonly #listKeeper: ListKeeper;
+  readonly #setGuard: SetGuard;
   readonly #pools = new Map<PoolName, PoolVoting>();
   /** The time of the next search for elections that nobody wants. */
   #tidyMs = Number.POSITIVE_INFINITY;
@@ -47,6 +52,7 @@ export class VoterRules {
     this.#firstStart = this.createFirstStart(this.#outbox, durable);
     this.#newcomer = this.createNewcomer({ settings, durable, outbox: this.#outbox, proposer: incarnation });
     this.#listKeeper = this.createListKeeper(this.#outbox, durable);
+    this.#setGuard = this.createSetGuard(this.#outbox, durable);
     this.#memory = {
       settings,
       durable,
@@ -54,6 +60,7 @@ export class VoterRules {
       epoch: incarnation,
       votesFromMs: Number.POSITIVE_INFINITY,
       promiseWrite: 0,
+      hearsForeignSet: false,
       outOfStepMs: Number.NEGATIVE_INFINITY,
     };
   }
@@ -68,6 +75,10 @@ export class VoterRules {
 
   protected createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
     return new ListKeeper(this.settings, durable, outbox);
+  }
+
+  protected createSetGuard(outbox: VoterOutbox, durable: VoterDurableState): SetGuard {
+    return new SetGuard(this.settings, durable, outbox);
   }
 
   protected createPool(pool: PoolName, memory: VoterMemory): PoolVoting {
@@ -90,16 +101,14 @@ export class VoterRules {
         this.#start(nowMs);
         break;
       case 'frame':
+        this.#memory.hearsForeignSet = this.foreignVoters(nowMs).length > 0;
         // Until all voters have met, nobody can vote, and members get no answer. Nor do they get any from a voter that
         // was replaced.
         if (this.#durable.hasBegun && this.#durable.isListed) this.#poolOf(input.pool)?.takeFrame(input.frame, nowMs);
         break;
-      case 'introduction': {
-        const { hasBegun, list } = input.introduction;
-        if (hasBegun && list !== undefined) this.#listKeeper.takeOver(list);
-        this.#firstStart.hear(input.introduction, nowMs);
+      case 'introduction':
+        this.#hearIntroduction(input.introduction, nowMs);
         break;
-      }
       case 'listMessage':
         this.#hearOfList(input.message, nowMs);
         break;
@@ -107,6 +116,7 @@ export class VoterRules {
         this.#wake(nowMs);
         break;
     }
+    this.#newcomer.abandonUnless((list) => this.#setGuard.isOwn(list, nowMs));
     this.#newcomer.goOn(nowMs);
     this.#listKeeper.goOn(nowMs);
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs() };
@@ -127,17 +137,34 @@ export class VoterRules {
     };
   }
 
+  /** Returns the voters of other sets that were heard recently (rule P13, voter sets). */
+  foreignVoters(nowMs: number): readonly NodeId[] {
+    return this.#setGuard.foreignVoters(nowMs);
+  }
+
   #membership(): VoterMembershipKind {
     if (this.#newcomer.isActive) return 'joining';
     if (!this.#durable.hasBegun) return 'meeting';
     return this.#durable.isListed ? 'listed' : 'replaced';
   }
 
+  #hearIntroduction(introduction: Introduction, nowMs: number): void {
+    const { voter, hasBegun, list } = introduction;
+    if (hasBegun && list !== undefined) {
+      if (!this.#setGuard.admits(voter, list, nowMs)) return;
+      this.#listKeeper.takeOver(list);
+    } else if (this.#setGuard.blocksFirstStart(nowMs)) return;
+    this.#firstStart.hear(introduction, nowMs);
+  }
+
   #hearOfList(message: ListMessage, nowMs: number): void {
     if (message.kind === 'listRequest') {
-      this.#listKeeper.hear(message);
+      if (message.list === undefined || this.#setGuard.isOwn(message.list, nowMs)) this.#listKeeper.hear(message);
+      // The proposer may be a new directory of this set that has heard only a stray voter so far.
+      else if (this.#durable.hasBegun) this.#outbox.introduce(introductionOf(this.settings.id, this.#durable));
       return;
     }
+    if (!this.#setGuard.admits(message.voter, message.list, nowMs)) return;
     const waitMs = this.#newcomer.hear(message, nowMs);
     if (waitMs === undefined) return;
     this.#memory.votesFromMs = nowMs + waitMs;
@@ -153,6 +180,7 @@ export class VoterRules {
   }
 
   #wake(nowMs: number): void {
+    if (this.#setGuard.blocksFirstStart(nowMs)) this.#firstStart.refuseToBeginAlone();
     this.#firstStart.onDeadline(nowMs);
     for (const pool of this.#pools.values()) if (nowMs >= pool.nextDeadlineMs()) pool.wake(nowMs);
     if (nowMs < this.#tidyMs) return;

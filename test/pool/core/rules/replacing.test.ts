@@ -120,8 +120,7 @@ describe('a single voter that comes back with an empty directory, and with optio
       .startVoters('v1')
       .run(5_000);
     expect(stage.voter('v1')?.status(stage.nowMs)).toMatchObject({ membership: 'listed' });
-    // The others take its list for a newer one of their own, and fall silent.
-    expect(stage.reports).toEqual(['v2: VOTER_REPLACED', 'v3: VOTER_REPLACED']);
+    expect(stage.reports).toEqual(['v2', 'v3', 'm1', 'm2'].map((id) => `${id}: FOREIGN_VOTER`));
   });
 });
 

@@ -3,6 +3,7 @@ import { FirstStart } from '../../../../src/pool/core/list/first-start.js';
 import { ListChange, type ListChangeStart } from '../../../../src/pool/core/list/list-change.js';
 import { ListKeeper } from '../../../../src/pool/core/list/list-keeper.js';
 import { Newcomer, type NewcomerStart } from '../../../../src/pool/core/list/newcomer.js';
+import { SetGuard } from '../../../../src/pool/core/list/set-guard.js';
 import type { MemberInput, MemberOutcome } from '../../../../src/pool/core/member/member-io.js';
 import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
 import type { Participation } from '../../../../src/pool/core/member/participation.js';
@@ -297,6 +298,49 @@ export class WithChangesMissed extends VoterRules {
         return false;
       }
     })(this.settings, durable, outbox);
+  }
+}
+
+/** Without rule P13 (voter sets): a voter takes the list of any set for one of its own. */
+export class WithForeignListsTaken extends VoterRules {
+  protected override createSetGuard(outbox: VoterOutbox, durable: VoterDurableState): SetGuard {
+    return new (class extends SetGuard {
+      override isOwn(): boolean {
+        return true;
+      }
+    })(this.settings, durable, outbox);
+  }
+}
+
+/** Without rule P13: a first start goes ahead beside a running set. */
+export class WithSecondSetsStarted extends VoterRules {
+  protected override createSetGuard(outbox: VoterOutbox, durable: VoterDurableState): SetGuard {
+    return new (class extends SetGuard {
+      override blocksFirstStart(): boolean {
+        return false;
+      }
+    })(this.settings, durable, outbox);
+  }
+}
+
+/** Without rule P13: a change of the list goes by the replies of any set. */
+export class WithForeignRepliesTaken extends ListChange {
+  protected override isForeign(): boolean {
+    return false;
+  }
+}
+
+/** Without rule P13: a member goes by the greatest list number, whatever the set. */
+export class WithForeignAnswersTaken extends MemberRules {
+  protected override isFollowed(): boolean {
+    return true;
+  }
+}
+
+/** Without rule P13: a member that starts while two sets answer lets the first one elect it. */
+export class WithContestIgnored extends MemberRules {
+  protected override isContested(): boolean {
+    return false;
   }
 }
 

@@ -14,6 +14,9 @@ export class PoolInvariants {
   /** The number of times that each event has happened. A world in which nothing happens proves nothing. */
   readonly seen = new Map<string, number>();
 
+  /** True once a voter of another set has run. */
+  hasForeignSet = false;
+
   #elections: readonly ElectionName[] = [];
   #members: readonly WatchedMachine[] = [];
   readonly #tokens = new Map<ElectionName, Term>();
@@ -23,6 +26,11 @@ export class PoolInvariants {
   watch(elections: readonly ElectionName[], members: readonly WatchedMachine[]): void {
     this.#elections = elections;
     this.#members = members;
+  }
+
+  /** Tells whether a report with this code is justified. */
+  expects(code: string): boolean {
+    return code === 'FOREIGN_VOTER' && this.hasForeignSet;
   }
 
   fail(text: string): void {

@@ -115,7 +115,8 @@ export class MemberMachine {
         invariants.onChange(this, effect);
         break;
       case 'report':
-        invariants.fail(`nothing to report: ${this.name} says ${effect.code}, ${effect.text}`);
+        if (invariants.expects(effect.code)) invariants.note(`member: ${effect.code}`);
+        else invariants.fail(`nothing to report: ${this.name} says ${effect.code}, ${effect.text}`);
         break;
       case 'broadcast':
         network.toVoters(this, { kind: 'frame', pool: this.pool, frame: effect.frame });

@@ -27,6 +27,8 @@ interface Named {
 export class PoolNetwork {
   readonly #links: Links;
   #voters: readonly VoterMachine[] = [];
+  /** Voters of another set. They hear everything too. */
+  readonly strays: VoterMachine[] = [];
   #members: readonly MemberMachine[] = [];
   /** People who wait for answers of voters, by name. */
   readonly #people = new Map<string, (reply: ListReply) => void>();
@@ -45,7 +47,7 @@ export class PoolNetwork {
   }
 
   toVoters(from: Named, message: ToVoters): void {
-    for (const voter of this.#voters) {
+    for (const voter of [...this.#voters, ...this.strays]) {
       if (voter !== from) this.#links.carry(from.name, voter.name, () => voter.arrive(message));
     }
     if (message.kind !== 'listMessage' || message.message.kind !== 'listReply') return;

@@ -61,6 +61,12 @@ export class VoterMachine {
     return this.#header && this.#read(this.#header);
   }
 
+  /** Gives the machine a directory that was written elsewhere. */
+  install(header: JournalHeader, records: readonly JournalRecord[]): void {
+    this.#header = header;
+    this.#disk.push(...records);
+  }
+
   /** Kills the process, and empties the disk. */
   loseDisk(): void {
     this.kill();
@@ -132,7 +138,7 @@ export class VoterMachine {
     switch (effect.kind) {
       case 'report':
         invariants.note(effect.code);
-        if (effect.code === 'VOTER_REPLACED') break;
+        if (effect.code === 'VOTER_REPLACED' || invariants.expects(effect.code)) break;
         invariants.fail(`nothing to report: ${this.id} says ${effect.code}, ${effect.text}`);
         break;
       case 'write':

@@ -6,6 +6,7 @@ import { Timeline } from '../../../election/world/timeline.js';
 import { seededRandom } from '../../../support/seeded-random.js';
 import { PoolChaos } from './chaos.js';
 import { POOL_FAULTS, type PoolFault } from './faults.js';
+import { ForeignSet, type ForeignVoters } from './foreign-set.js';
 import { PoolInvariants } from './invariants.js';
 import { type MakeMember, MemberMachine } from './member-machine.js';
 import { PoolNetwork } from './network.js';
@@ -22,6 +23,8 @@ export interface PoolWorldOptions extends PoolPlanOptions {
   readonly faultyMs?: number;
   /** The faults that may happen. Default: all. */
   readonly faults?: readonly PoolFault[];
+  /** The voters of another set that come and go until the world heals. Default: none. */
+  readonly foreign?: ForeignVoters;
 }
 
 /** The result of a world. */
@@ -85,6 +88,7 @@ export class PoolWorld {
     invariants.watch(elections, members);
     network.connect(voters.machines, members);
     for (const machine of [...voters.machines, ...members]) timeline.in(random() * 200, () => machine.start());
+    if (options.foreign !== undefined) new ForeignSet(options.foreign, { ...surroundings, voters, settingsOf }).begin();
     this.#seed = seed;
     this.#plan = plan;
     this.#faultyMs = faultyMs;
