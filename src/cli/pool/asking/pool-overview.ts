@@ -3,6 +3,7 @@ import { quorumSize } from '../../../election/quorum.js';
 import type { ElectionName } from '../../../pool/core/ids.js';
 import type { MemberReport } from '../../../pool/wire/bucket-json.js';
 import type { ElectionReport, Report } from '../../../pool/wire/control.js';
+import { conflictsOf } from './conflicts.js';
 import { notInStepOf, type VoterLag } from './not-in-step.js';
 import { isShardOf, type SpreadOverview, spreadsOf, spreadsOfMembers } from './spread-overview.js';
 
@@ -135,7 +136,7 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   if (waiting.size > 0 && meeting.length === reports.length) {
     return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected before`];
   }
-  const seats = reports.flatMap(seatTroubleOf);
+  const seats = [...reports.flatMap(seatTroubleOf), ...conflictsOf(reports)];
   if (voting < quorum)
     return [`${voting} of ${voters.length} voters vote: nobody can be elected, in any pool`, ...seats];
   if (voting === quorum && voters.length > 1) {
