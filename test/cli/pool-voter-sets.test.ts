@@ -5,6 +5,7 @@ import { VoterReports } from '../../src/cli/pool/asking/voter-reports.js';
 import { seenSpread, voterReport } from './pool-reports.js';
 
 const NAMES = ['v1', 'v2', 'v3'];
+const MEETING = { list: undefined, hasBegun: false, membership: 'meeting', votes: false };
 
 function setOf(voters, number, led, more = {}) {
   const list = { number, seats: voters.map((voter, index) => ({ voter, journal: 10 * number + index })) };
@@ -20,8 +21,9 @@ function taken(...answers) {
 test.each([
   ['a single voter', setOf(['dev'], 9, 0), 'dev'],
   ['a single voter of an earlier release', setOf(['dev'], 9, 0, { list: undefined }), 'dev'],
+  ['a voter that waits for a first start', setOf(['w1'], 0, 0, { ...MEETING, foreignVoters: NAMES }), 'w1'],
   ['three voters with the same names', setOf(NAMES, 9, 0), 'v1, v2, v3'],
-])('%s with a greater list number is named as foreign, and is not shown', (_name, stray, names) => {
+])('%s is named as foreign, and is not shown', (_name, stray, names) => {
   const { all } = taken(stray, setOf(NAMES, 5, 90));
   expect(all.map(({ voter, listNumber }) => [voter, listNumber])).toEqual(NAMES.map((voter) => [voter, 5]));
   expect(poolTroublesOf(all)).toEqual([expect.stringMatching(`^FOREIGN_VOTER: .*\\(${names}\\)`)]);

@@ -1,7 +1,8 @@
 import type { Report } from '../../../pool/wire/control.js';
+import type { NodeId } from '../../../protocol/names.js';
 
 /** Returns the voters of other sets that any of these reports names (rule P13, voter sets). */
-export function foreignVotersOf(reports: readonly Report[]): readonly string[] {
+export function foreignVotersOf(reports: readonly Report[]): readonly NodeId[] {
   return [...new Set(reports.flatMap(({ foreignVoters = [] }) => foreignVoters))].sort();
 }
 

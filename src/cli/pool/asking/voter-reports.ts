@@ -20,13 +20,17 @@ export class VoterReports {
    */
   get all(): readonly Report[] {
     const [own = [], ...others] = this.#sets();
-    const foreign = others.flat().map(({ voter }) => voter);
-    const reports = onePerName([...own, ...this.#reports.filter(({ hasBegun }) => !hasBegun)]);
-    if (foreign.length === 0) return reports;
-    return reports.map((report) => {
-      const named = report.hasBegun ? (report.foreignVoters ?? []) : [];
-      return { ...report, foreignVoters: [...new Set([...named, ...foreign])].sort() };
-    });
+    const fresh = this.#reports.filter(({ hasBegun }) => !hasBegun);
+    if (own.length === 0) return onePerName(fresh);
+    // A voter that has not begun has no set, so its view of who is foreign does not count. One that waits for a first start
+    // with quite other names is itself the stranger.
+    const strangers = fresh.filter(
+      (report) => report.membership === 'meeting' && !own.some((each) => isOfOneSet(report, each)),
+    );
+    const foreign = [...foreignVotersOf(own), ...[...others.flat(), ...strangers].map(({ voter }) => voter)];
+    const foreignVoters = foreign.length > 0 ? [...new Set(foreign)].sort() : undefined;
+    const shown = [...own, ...fresh.filter((report) => !strangers.includes(report))];
+    return onePerName(shown).map((report) => ({ ...report, foreignVoters }));
   }
 
   /**
