@@ -1,5 +1,7 @@
 import type { Clock } from '../node/loop/clock.js';
 import { DeadlineTimer } from '../node/loop/deadline-timer.js';
+import { causeText } from '../protocol/cause.js';
+import { GraftError } from '../protocol/errors.js';
 
 /** The answer of a state machine to one input. */
 export interface StepResult<Effect> {
@@ -12,6 +14,8 @@ export interface MachineLoopPorts<Happening, Effect> {
   /** Hands an input to the machine, together with the present time. */
   readonly handle: (happening: Happening | { readonly kind: 'deadline' }) => StepResult<Effect>;
   readonly perform: (effect: Effect) => void;
+  /** The machine has thrown, and gets no more inputs. Called once. Default: the error is thrown. */
+  readonly failed?: (error: GraftError) => void;
   /** The timer fired `delayMs` milliseconds late. */
   readonly delayed?: (delayMs: number) => void;
 }
@@ -27,6 +31,7 @@ export class MachineLoop<Happening, Effect> {
   readonly #waiting: (Happening | { readonly kind: 'deadline' })[] = [];
   #isBusy = false;
   #isStopped = false;
+  #hasFailed = false;
   #nextDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, ports: MachineLoopPorts<Happening, Effect>) {
@@ -36,6 +41,11 @@ export class MachineLoop<Happening, Effect> {
       due: () => this.#take({ kind: 'deadline' }),
       delayed: (delayMs) => ports.delayed?.(delayMs),
     });
+  }
+
+  /** True once the machine has thrown. Timers still fire, since closing relies on them. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   post(happening: Happening): void {
@@ -50,24 +60,32 @@ export class MachineLoop<Happening, Effect> {
   }
 
   #take(first: Happening | { readonly kind: 'deadline' }): void {
-    if (this.#isStopped) return;
+    if (this.#isStopped || this.#hasFailed) return;
     this.#waiting.push(first);
     if (this.#isBusy) return;
     this.#isBusy = true;
     // Inputs are removed all at once: each `shift()` would move the thousands that may wait.
-    let taken = 0;
     try {
       for (const next of this.#waiting) {
-        taken += 1;
         const { effects, nextDeadlineMs } = this.#ports.handle(next);
         this.#nextDeadlineMs = nextDeadlineMs;
         for (const effect of effects) this.#ports.perform(effect);
       }
+    } catch (cause) {
+      this.#fail(cause);
     } finally {
-      // Runs after a broken assertion too. Otherwise the machine would silently take no input ever again.
-      this.#waiting.splice(0, taken);
+      this.#waiting.length = 0;
       this.#isBusy = false;
       this.timer.arm();
     }
+  }
+
+  /** The machine may be half changed, for example with a vote that was never written. So it must not go on. */
+  #fail(cause: unknown): void {
+    this.#hasFailed = true;
+    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+    if (this.#ports.failed === undefined) throw cause;
+    const text = `the pool's election has failed in this process, and closes: ${causeText(cause)}`;
+    this.#ports.failed(new GraftError('INTERNAL', text, { cause }));
   }
 }

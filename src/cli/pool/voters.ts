@@ -84,7 +84,9 @@ export const votersCommand: Command = {
       signal,
     });
     voter.on('asyncError', (error) => {
-      if (!FATAL.has(error.code)) return;
+      // An exception in its core closes the voter. It survives other internal errors.
+      const hasCrashed = error.code === 'INTERNAL' && !voter.status().votes;
+      if (!FATAL.has(error.code) && !hasCrashed) return;
       exitCode = exitCodeOf(error);
       over.abort();
     });

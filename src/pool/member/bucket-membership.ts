@@ -69,6 +69,10 @@ export class BucketMembership implements Membership {
       handle: (happening) => this.#handle(happening),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),
+      failed: (error) => {
+        ports.failed(error);
+        this.#onClosed();
+      },
     });
   }
 
@@ -158,7 +162,8 @@ export class BucketMembership implements Membership {
   async close(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onClosed = resolve;
-      this.#loop.post({ kind: 'close' });
+      if (this.#loop.hasFailed) resolve();
+      else this.#loop.post({ kind: 'close' });
     });
     this.#loop.stop();
     await this.#bucket?.close();

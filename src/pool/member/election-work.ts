@@ -41,7 +41,12 @@ export class ElectionWork {
 
   /** The fencing token while this member leads, by the clock at this instant; `undefined` otherwise. */
   get term(): Term | undefined {
-    return this.#ports.membership.isLeader(this.#election) ? this.#ledTerm : undefined;
+    return this.#ledTerm !== undefined && this.#ports.membership.isLeader(this.#election) ? this.#ledTerm : undefined;
+  }
+
+  /** The term that this member has won and was not told to have lost, whatever the clock says. */
+  get wonTerm(): Term | undefined {
+    return this.#ledTerm;
   }
 
   get state(): WorkState {

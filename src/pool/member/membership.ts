@@ -16,6 +16,8 @@ export interface MembershipPorts {
   readonly surplus: (election: ElectionName) => void;
   /** Hears that the driver will never carry anything again. This member cannot go on. */
   readonly ended: (error: GraftError) => void;
+  /** Called when the core has thrown. It reports no loss of leadership after that, and its status cannot be trusted. */
+  readonly failed: (error: GraftError) => void;
 }
 
 /** The membership of this process in its pool, whoever keeps the votes. */

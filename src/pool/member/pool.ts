@@ -42,6 +42,7 @@ export class Pool implements AsyncDisposable {
   /** Elections that were won without work. Listeners have not heard of the gain, so they do not hear of the loss. */
   readonly #unwanted = new Set<ElectionName>();
   #closing: Promise<void> | undefined;
+  #hasFailed = false;
 
   /**
    * Connects to the voters. Resolves when this member can hear them, even if none is running yet. On
@@ -81,6 +82,7 @@ export class Pool implements AsyncDisposable {
       },
       surplus: (election) => void this.stepDown(election),
       ended: (error) => this.#endBy(error),
+      failed: (error) => this.#fail(error),
     });
   }
 
@@ -106,7 +108,7 @@ export class Pool implements AsyncDisposable {
   /** Returns everything that this member knows at this instant. */
   status(): MembershipStatus {
     const status = this.#membership.status();
-    const elections = status.elections.map((each) => {
+    const elections = (this.#hasFailed ? [] : status.elections).map((each) => {
       return { ...each, work: this.#elections.get(each.election)?.state ?? 'none' };
     });
     const { leaseMs } = this.#membership;
@@ -238,6 +240,17 @@ export class Pool implements AsyncDisposable {
   /** Closes the pool because its driver will never carry anything again. */
   #endBy(failure: GraftError): void {
     if (this.#closing !== undefined) return;
+    this.#reporter.report(failure);
+    this.#closing ??= this.#close(failure);
+  }
+
+  /** Ends all leadership at once, without a handover, and closes the pool. */
+  #fail(failure: GraftError): void {
+    this.#hasFailed = true;
+    for (const [name, { wonTerm: term }] of this.#elections) {
+      if (term !== undefined)
+        this.#lose({ kind: 'lost', election: parseElectionName(name), term, reason: 'leaseExpired' });
+    }
     this.#reporter.report(failure);
     this.#closing ??= this.#close(failure);
   }

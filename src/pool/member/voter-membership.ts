@@ -55,6 +55,10 @@ export class VoterMembership implements Membership {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),
+      failed: (error) => {
+        ports.failed(error);
+        this.#onClosed();
+      },
     });
   }
 
@@ -134,7 +138,8 @@ export class VoterMembership implements Membership {
   async close(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onClosed = resolve;
-      this.#loop.post({ kind: 'close' });
+      if (this.#loop.hasFailed) resolve();
+      else this.#loop.post({ kind: 'close' });
     });
     await this.#release();
   }

@@ -109,6 +109,7 @@ export class Voter implements AsyncDisposable {
     this.#loop = new MachineLoop(clock, {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
+      failed: (error) => this.#endBy(error),
     });
     this.#duplicates = new DuplicateWatch({
       settings,
@@ -123,6 +124,7 @@ export class Voter implements AsyncDisposable {
   /** Returns everything that this voter knows at this instant. */
   status(): VoterStatus {
     const status = this.#rules.status(this.#clock.nowMs());
+    if (this.#loop.hasFailed) return { ...status, votes: false, inStepMs: undefined };
     if (status.inStepMs === undefined) return status;
     const { resumedForMs } = this.#duplicates;
     if (resumedForMs < 0) return { ...status, votes: false, inStepMs: undefined };
@@ -161,10 +163,7 @@ export class Voter implements AsyncDisposable {
         subjects: [OF_ALL_POOLS, AMONG_VOTERS],
         receive: (message, subject) => this.#receive(message, subject),
         report: this.#reporter.report,
-        ended: (error) => {
-          this.#reporter.report(error);
-          void this.close();
-        },
+        ended: (error) => this.#endBy(error),
         signal,
       });
       signal?.throwIfAborted();
@@ -175,6 +174,11 @@ export class Voter implements AsyncDisposable {
     this.#loop.post({ kind: 'start' });
     this.#duplicates.start();
     this.#hasStarted = true;
+  }
+
+  #endBy(error: GraftError): void {
+    this.#reporter.report(error);
+    void this.close();
   }
 
   async #close(): Promise<void> {
