@@ -106,7 +106,12 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
       this.#opening = undefined;
       throw error;
     }
-    this.#requestHandler.open({ context, transport: () => this.counts, receiver: () => this.#receiver });
+    this.#requestHandler.open({
+      context,
+      transport: () => this.counts,
+      receiver: () => this.#receiver,
+      heardFrom: (id) => this.#opened?.session.heardFrom(id),
+    });
   }
 
   broadcast(message: Message): void {

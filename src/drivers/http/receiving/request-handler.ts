@@ -44,6 +44,8 @@ export interface Served {
   readonly transport: () => object;
   /** Returns the receiver of the messages between replicas, if the node belongs to one. */
   readonly receiver: () => PeerReceiver | undefined;
+  /** Called for every accepted request that names its sender. */
+  readonly heardFrom: (id: string) => void;
 }
 
 /** Answers every request, and counts those that it refuses. Nothing that arrives makes it throw. */
@@ -110,6 +112,8 @@ export class RequestHandler {
       this.#checkRoute(name, route, request) ??
       this.#checkAddress(request, served.context) ??
       this.#checkSite(route, request, served.context);
+    const from = request.headers[FROM_HEADER];
+    if (refusal === undefined && typeof from === 'string') served.heardFrom(from);
     if (refusal !== undefined || route === undefined) {
       if (refusal !== undefined) this.#refuse(response, refusal);
     } else if ('isChannel' in route) {

@@ -44,7 +44,7 @@ export interface HttpPoolOptions {
 export type HttpConnector = (...args: never[]) => unknown;
 
 export interface UndiciLike {
-  /** Without it, connections keep the TLS certificate that the driver started with. */
+  /** Without it, connections keep the TLS certificate that the driver started with, and do not back off. */
   readonly buildConnector?: (options: object) => HttpConnector;
   readonly Pool: new (origin: string, options: HttpPoolOptions) => HttpPoolLike;
 }

@@ -37,6 +37,8 @@ export interface PeerLinkStart {
   /** Milliseconds for which a request may hold up the next one. */
   readonly requestTimeoutMs: number;
   readonly report: (error: GraftError) => void;
+  /** Called for every response of the peer, whatever its status. */
+  readonly answered: () => void;
   /** Hears that nothing listens at the peer's address: its process is gone. */
   readonly gone: () => void;
 }
@@ -191,6 +193,7 @@ export class PeerLink {
   }
 
   #judge({ statusCode, text }: PeerReply): boolean {
+    this.#start.answered();
     const isWell = statusCode >= 200 && statusCode < 300;
     if (isWell) this.#health.answered();
     // The process runs, but its node does not: not yet, or not any more.

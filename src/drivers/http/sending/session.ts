@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import { GraftError } from '../../../protocol/errors.js';
 import { LONGEST_TIMER_MS } from '../../../protocol/instants.js';
 import type { Message } from '../../../protocol/messages.js';
@@ -12,6 +13,7 @@ import { CLUSTER_HEADER, FROM_HEADER, TO_HEADER } from '../headers.js';
 import type { HttpSettings } from '../options.js';
 import type { UndiciLike } from './client-like.js';
 import { encodeForPost } from './encoded-message.js';
+import { HandshakeBackoff } from './handshake-backoff.js';
 import { CONNECTIONS, LIMITS_UNTIL_GIVEN_UP, type PeerCounts, PeerLink } from './peer-link.js';
 
 /** Milliseconds between two looks at idle connections. Every server keeps an idle connection open for longer. */
@@ -36,6 +38,8 @@ export class HttpSession {
   readonly #links: ReadonlyMap<NodeId, PeerLink>;
   /** The links for the messages of a replica. Each is made when it is first needed. */
   readonly #channelLinks = new Map<NodeId, ChannelLink>();
+  /** One for each peer, shared by both kinds of link. */
+  readonly #backoffs = new Map<string, HandshakeBackoff>();
   readonly #unknown = new Set<string>();
   #look: TimeLimit | undefined;
   #isClosed = false;
@@ -49,6 +53,7 @@ export class HttpSession {
       new PeerLink({
         ...this.#wayTo(id, address, CONNECTIONS),
         requestTimeoutMs,
+        answered: () => this.#backoffs.get(id)?.reset(),
         gone: () => !this.#isClosed && context.peerGone?.(id),
       });
     this.#links = new Map([...settings.peers].map(([id, address]) => [id, linkTo(id, address)] as const));
@@ -83,6 +88,11 @@ export class HttpSession {
     else link.send(payload);
   }
 
+  /** Notes that a peer has got through to this node, so that a peer that returns does not wait for a backoff. */
+  heardFrom(id: string): void {
+    this.#backoffs.get(id)?.wake();
+  }
+
   #addChannelLink(to: NodeId): ChannelLink | undefined {
     const { peers, connectTimeoutMs, bodyTimeoutMs } = this.#settings;
     const address = peers.get(to);
@@ -98,10 +108,12 @@ export class HttpSession {
   #wayTo(id: NodeId, address: URL, connections: number) {
     const { settings, context, undici, credentials } = this.#start;
     const headers = { [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id, [TO_HEADER]: id };
+    const backoff = this.#backoffs.get(id) ?? new HandshakeBackoff();
+    this.#backoffs.set(id, backoff);
     return {
       id,
       base: new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address),
-      pool: new undici.Pool(address.origin, poolOptions(connectTo(id, this.#start), connections)),
+      pool: new undici.Pool(address.origin, poolOptions(connectTo(id, backoff, this.#start), connections)),
       headers: () => ({ ...headers, ...authorization(credentials) }),
       report: (error: GraftError) => this.#report(error),
     };
@@ -124,6 +136,7 @@ export class HttpSession {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#look?.end();
+    for (const backoff of this.#backoffs.values()) backoff.close();
     await Promise.all([...this.#links.values(), ...this.#channelLinks.values()].map((link) => link.close()));
   }
 
@@ -145,14 +158,24 @@ export class HttpSession {
  * Makes the function that connects to `id`. It takes the certificate anew for each connection, since it may have been
  * renewed.
  */
-function connectTo(id: NodeId, { settings, undici, credentials }: HttpSessionStart): object {
+function connectTo(id: NodeId, backoff: HandshakeBackoff, { settings, undici, credentials }: HttpSessionStart): object {
   const { tls, connectTimeoutMs: timeout } = settings;
   if (tls === undefined) return { timeout };
   const toPeer = { timeout, ...toPeerNamed(certificateNameOf(id, tls)) };
   const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
   const { buildConnector } = undici;
-  if (buildConnector !== undefined) return (...args: never[]) => buildConnector(current())(...args);
-  return current();
+  if (buildConnector === undefined) return current();
+  return (target: never, done: never): void =>
+    backoff.schedule(() => {
+      try {
+        const socket = buildConnector(current())(target, done);
+        return socket instanceof Socket ? socket : undefined;
+      } catch (error) {
+        // After a delay undici is no longer the caller, and an exception would end the process.
+        Reflect.apply(done, undefined, [error, null]);
+        return undefined;
+      }
+    });
 }
 
 function poolOptions(connect: object, connections: number) {
