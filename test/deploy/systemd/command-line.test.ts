@@ -43,6 +43,8 @@ test('the unit runs its program, as the leader, on a real server; SIGTERM ends t
   const specifiers = { i: 'reports', S: state };
   const [program, ...args] = wordsOf(command, { specifiers, variables });
   expect([program, args.slice(-4)]).toEqual(['/usr/bin/graft', ['--', '/bin/sh', worker, 'reports']]);
+  // Every user of the host can read a command line, and the address may hold a password.
+  expect(args.join(' ')).not.toContain(server.url);
   // As systemd does before it starts anything.
   const [home = ''] = wordsOf(settings.get('StateDirectory') ?? '', { specifiers, variables });
   await mkdir(join(state, home), { recursive: true });

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { runCommand } from '../../../src/cli/commands/run.js';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { NATS_FLAGS } from '../../../src/cli/flags/nats/nats-flags.js';
 import { STEP_DOWN_LIMIT_MS } from '../../../src/client/cluster-client.js';
 import { DEFAULT_TIMINGS } from '../../../src/election/options.js';
 import { command, environment, settings, unit } from './unit.js';
@@ -100,7 +101,8 @@ describe('the unit', () => {
   test('reads every variable of its example file, and no other', () => {
     const given = [...environment.matchAll(/^(\w+)=/gm)].map(([, name]) => name);
     const used = [...command.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name);
-    expect(used.sort()).toEqual(given.sort());
+    // graft reads this one from the environment.
+    expect([...used, NATS_FLAGS.server.env].sort()).toEqual(given.sort());
     const [, voters, id] = /^VOTERS=(.*)\nID=(.*)$/m.exec(environment) ?? [];
     expect(voters?.split(',')).toContain(id);
   });
