@@ -44,9 +44,10 @@ spec:
   replicas: 3
   # All at once: at the first start every voter has to be there before any is ready.
   podManagementPolicy: Parallel
-  # One after the other when they are updated, each only when the one before is ready: a majority stays.
+  # Not RollingUpdate: with Parallel, it can delete a healthy pod while another one is down, and lose the quorum. After a
+  # change, run `sh rollout.sh graft-kv`. It evicts one pod at a time, within the PodDisruptionBudget.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   # A node gives no vote for a moment after its start.
   minReadySeconds: 5
   # Logs are kept until a person deletes them.
@@ -65,15 +66,17 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 20
+      # Covers preStop (5 s), the requests in flight (2 s) and closing the replica.
+      terminationGracePeriodSeconds: 25
       # One host that is lost must not take the majority along.
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: graft-kv
+      # So each voter needs a host of its own, and stays Pending without one.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: graft-kv
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -123,6 +126,12 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          lifecycle:
+            # The Service stops routing to a pod at the same time as the pod is told to end, not before. graft kv stops
+            # listening on SIGTERM, so without this pause some clients would be refused.
+            preStop:
+              exec:
+                command: ['sleep', '5']
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -159,7 +168,7 @@ kind: PodDisruptionBudget
 metadata:
   name: graft-kv
 spec:
-  # Of three voters, one may be drained at a time.
+  # Of three voters, one may be drained or updated at a time.
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:

@@ -17,8 +17,8 @@ spec:
         app.kubernetes.io/name: orders
     spec:
       automountServiceAccountToken: false
-      # Longer than work under lead() may take to end (drainTimeoutMs, 5 s).
-      terminationGracePeriodSeconds: 15
+      # Longer than preStop (5 s) plus the time that work under lead() may take to end (drainTimeoutMs, 5 s).
+      terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -47,6 +47,11 @@ spec:
               path: /
               port: http
             periodSeconds: 2
+          lifecycle:
+            # Keeps serving until a Service in front of it has stopped routing to this pod.
+            preStop:
+              exec:
+                command: ['node', '--eval', 'setTimeout(() => {}, 5000)']
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

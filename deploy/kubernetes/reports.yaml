@@ -29,9 +29,10 @@ spec:
   replicas: 3
   # All at once when the set is created: a pod is ready once it knows a leader, and one pod alone has none.
   podManagementPolicy: Parallel
-  # One after the other when it is updated, each only when the one before is ready: a majority stays.
+  # Not RollingUpdate: with Parallel, it can delete a healthy pod while another one is down, and lose the quorum. After a
+  # change, run `sh rollout.sh reports`. It evicts one pod at a time, within the PodDisruptionBudget.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   minReadySeconds: 5
   # A log that was lost may be a vote that was forgotten.
   persistentVolumeClaimRetentionPolicy:
@@ -52,13 +53,14 @@ spec:
       # Longer than everything that a pod does to end: docs/kubernetes.md has the sum.
       terminationGracePeriodSeconds: 30
       # One host that is lost must not take the majority along.
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: reports
+      # So each voter needs a host of its own, and stays Pending without one.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: reports
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -143,7 +145,7 @@ kind: PodDisruptionBudget
 metadata:
   name: reports
 spec:
-  # Of three voters, one may be drained at a time.
+  # Of three voters, one may be drained or updated at a time.
   maxUnavailable: 1
   # A pod that is not ready may be drained as long as the others are; once no majority is ready, none may.
   unhealthyPodEvictionPolicy: IfHealthyBudget

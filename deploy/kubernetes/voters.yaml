@@ -28,9 +28,10 @@ spec:
   replicas: 3
   # All at once: at the first start every voter has to be there before any is ready.
   podManagementPolicy: Parallel
-  # One after the other when they are updated, each only when the one before is ready: a majority stays.
+  # Not RollingUpdate: with Parallel, it can delete a healthy pod while another one is down, and lose the quorum. After a
+  # change, run `sh rollout.sh graft-voters`. It evicts one pod at a time, within the PodDisruptionBudget.
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   # Votes are kept until a person deletes them.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
@@ -49,13 +50,14 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 10
       # One host that is lost must not take the majority along: no service would have a leader.
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: graft-voters
+      # So each voter needs a host of its own, and stays Pending without one.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: graft-voters
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -127,7 +129,7 @@ kind: PodDisruptionBudget
 metadata:
   name: graft-voters
 spec:
-  # Of three voters, one may be drained at a time.
+  # Of three voters, one may be drained or updated at a time.
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:

@@ -104,12 +104,8 @@ describe('the StatefulSet', () => {
 
   test('may lose one pod to a drain, and a host takes one along at most', () => {
     expect(budget.spec?.maxUnavailable).toBe(1);
-    expect(pod.topologySpreadConstraints).toEqual([
-      expect.objectContaining({
-        maxSkew: 1,
-        topologyKey: 'kubernetes.io/hostname',
-        whenUnsatisfiable: 'DoNotSchedule',
-      }),
+    expect(pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: set.spec?.selector },
     ]);
   });
 
