@@ -8,6 +8,8 @@ export interface BucketServers {
   readonly servers: readonly BucketServer[];
   /** A problem that a person should solve, in words; `undefined` if there is none. */
   readonly trouble: string | undefined;
+  /** True if JetStream has not answered at all. */
+  readonly isSilent?: boolean;
 }
 
 export interface BucketServer {
@@ -23,7 +25,9 @@ export function readBucketServers(
   answer: JetstreamAnswer | undefined,
   apiPrefix: string,
 ): BucketServers {
-  if (answer?.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}` };
+  if (answer === undefined)
+    return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}`, isSilent: true };
+  if (answer.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}` };
   const { cluster } = answer.body;
   // Servers before 2.10 do not name themselves if they stand alone.
   if (!isRecord(cluster)) return { servers: [], trouble: undefined };
