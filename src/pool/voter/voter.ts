@@ -3,7 +3,7 @@
 import { GuardedEvents, type Listener } from '../../node/events/events.js';
 import { drawIncarnation } from '../../node/identity.js';
 import type { Clock } from '../../node/loop/clock.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError, type GraftErrorCode } from '../../protocol/errors.js';
 import type { NodeId } from '../../protocol/names.js';
 import type { WriteNumber } from '../core/ids.js';
 import { introductionOf } from '../core/list/seats.js';
@@ -122,8 +122,8 @@ export class Voter implements AsyncDisposable {
   }
 
   /** Returns everything that this voter knows at this instant. */
-  status(): VoterStatus {
-    const status = this.#rules.status(this.#clock.nowMs());
+  status(): VoterStatus & { readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>> } {
+    const status = { ...this.#rules.status(this.#clock.nowMs()), errors: this.#reporter.errorCounts };
     if (this.#loop.hasFailed) return { ...status, votes: false, inStepMs: undefined };
     if (status.inStepMs === undefined) return status;
     const { resumedForMs } = this.#duplicates;
