@@ -43,6 +43,16 @@ groups:
         annotations:
           summary: 'No node of any cluster is scraped'
 
+      # Without this, a cluster whose nodes are all gone raises nothing as long as another cluster is scraped.
+      - alert: GraftClusterGone
+        expr: max by (cluster) (max_over_time(graft_voters[1h])) unless max by (cluster) (graft_voters)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No node of cluster {{ $labels.cluster }} is scraped any more'
+          description: 'All nodes have ended or closed; their logs say why. This alert ends an hour after the last scrape.'
+
       - alert: GraftVoterMissing
         expr: sum by (cluster) (graft_is_voter) < max by (cluster) (graft_voters)
         for: 5m
@@ -60,6 +70,17 @@ groups:
         annotations:
           summary: 'The nodes of cluster {{ $labels.cluster }} differ in how many voters it has'
           description: 'Voters are added and removed one at a time, on every node, before the next.'
+
+      - alert: GraftTimingsDiffer
+        expr: >-
+          max by (cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
+          != min by (cluster) (graft_election_timeout_min_seconds and graft_is_voter == 1)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The voters of cluster {{ $labels.cluster }} have different election timeouts'
+          description: 'A second leader could be elected while the lease of the first still holds. `graft status` names them.'
 
       - alert: GraftNoLeaderKnown
         expr: graft_knows_leader == 0
@@ -129,9 +150,13 @@ groups:
           summary: '{{ $labels.id }} of cluster {{ $labels.cluster }} cannot write its log'
           description: 'It neither votes nor leads until it can: look at the disk.'
 
+      # The second half finds errors that came before the first scrape, which increase() does not see.
       - alert: GraftMisconfigured
         expr: >-
-          sum by (cluster, id, code) (increase(graft_errors_total{code=~"DUPLICATE_ID|TOO_MANY_VOTERS|UNLISTED_VOTER|SECOND_LEADER|PLAIN_GRAFT_PEER|TERM_EXHAUSTED|INTERNAL"}[10m])) > 0
+          sum by (cluster, id, code) (
+          increase(graft_errors_total{code=~"DUPLICATE_ID|TOO_MANY_VOTERS|UNLISTED_VOTER|SECOND_LEADER|PLAIN_GRAFT_PEER|TERM_EXHAUSTED|INTERNAL"}[10m]) > 0
+          or (graft_errors_total{code=~"DUPLICATE_ID|TOO_MANY_VOTERS|UNLISTED_VOTER|SECOND_LEADER|PLAIN_GRAFT_PEER|TERM_EXHAUSTED|INTERNAL"} > 0
+          unless graft_errors_total offset 10m))
         labels:
           severity: critical
         annotations:

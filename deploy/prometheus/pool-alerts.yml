@@ -11,6 +11,26 @@ groups:
           summary: 'Only {{ $value }} voters of the pools vote: with one more loss, no service has a leader'
           description: 'Start the others again; `graft voters status` names them. If fewer than a majority vote, nobody leads now.'
 
+      - alert: GraftPoolVoterMissing
+        expr: sum(graft_voter_votes) < max(graft_voter_list_size)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Only {{ $value }} voters of the pools vote, fewer than there should be'
+          description: '`graft voters status` names the others.'
+
+      - alert: GraftVoterNotInStep
+        expr: >-
+          (sum by (voter) (graft_voter_led_elections) or 0 * max by (voter) (graft_voter_votes == 1))
+          < scalar(quantile(0.5, sum by (voter) (graft_voter_led_elections)))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Voter {{ $labels.voter }} supports fewer leaders than the other voters'
+          description: 'Check its connection to NATS. Restart no other voter until it is in step.'
+
       - alert: GraftVoterWithoutSeat
         expr: max by (voter, membership) (graft_voter_membership{membership=~"joining|replaced"}) == 1
         for: 2m
@@ -20,9 +40,9 @@ groups:
           summary: 'Voter {{ $labels.voter }} runs and does not vote: it is {{ $labels.membership }}'
           description: 'joining: a majority of the voters has to be there without it. replaced: stop it, another directory has its seat.'
 
-      # A voter that is gone shows nothing, so the sum above has no value once all are.
+      # A voter that is gone shows nothing, so the sum above has no value once all are. Pools on JetStream need no voters.
       - alert: GraftNoVoters
-        expr: absent(graft_voter_votes)
+        expr: absent(graft_voter_votes) unless on () max(max_over_time(graft_pool_voters[1h])) == 0
         for: 1m
         labels:
           severity: critical
@@ -39,6 +59,28 @@ groups:
           summary: 'An election of pool {{ $labels.pool }} has no leader'
           description: 'Members wait and nobody is elected, or the work of each has failed: `graft status --pool` names it.'
 
+      # The members' own view, which is the only one on JetStream. It needs every member to be scraped.
+      - alert: GraftPoolNotOneLeader
+        expr: sum by (pool, election) (graft_pool_is_leader) != 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Election {{ $labels.election }} of pool {{ $labels.pool }} has {{ $value }} leaders'
+          description: '0: `graft status --pool` says why. 2: the members use different buckets or different voters.'
+
+      # A pool without members has no elections, so the two alerts above have no value for it.
+      - alert: GraftPoolGone
+        expr: >-
+          max by (pool) (max_over_time(graft_voter_members[1h]) > 0 or max_over_time(graft_pool_voters[1h]))
+          unless max by (pool) (graft_voter_members > 0 or graft_pool_voters)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Pool {{ $labels.pool }} has no members any more'
+          description: 'Nobody does its work. This alert ends an hour after the last member was seen.'
+
       - alert: GraftPoolWorkFails
         expr: max by (pool, member, election) (graft_pool_work_fails) == 1
         for: 5m
@@ -47,3 +89,40 @@ groups:
         annotations:
           summary: 'The work of {{ $labels.member }} for {{ $labels.election }} in pool {{ $labels.pool }} fails'
           description: 'Another member leads once it has failed too often. Its log says why.'
+
+      # In the alerts below, the second half finds errors that came before the first scrape, which increase() does not see.
+      - alert: GraftVoterError
+        expr: >-
+          sum by (voter, code) (
+          increase(graft_voter_errors_total{code=~"DUPLICATE_ID|FOREIGN_VOTER|LOG_WRITE_FAILED|INTERNAL"}[10m]) > 0
+          or (graft_voter_errors_total{code=~"DUPLICATE_ID|FOREIGN_VOTER|LOG_WRITE_FAILED|INTERNAL"} > 0
+          unless graft_voter_errors_total offset 10m))
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Voter {{ $labels.voter }} reports {{ $labels.code }}'
+          description: 'docs/errors.md says for each code what to do.'
+
+      - alert: GraftPoolMisconfigured
+        expr: >-
+          sum by (pool, code) (
+          increase(graft_pool_errors_total{code=~"BUCKET_DIFFERS|BUCKET_UNFIT|FOREIGN_VOTER|INTERNAL"}[10m]) > 0
+          or (graft_pool_errors_total{code=~"BUCKET_DIFFERS|BUCKET_UNFIT|FOREIGN_VOTER|INTERNAL"} > 0
+          unless graft_pool_errors_total offset 10m))
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
+          description: 'docs/errors.md says for each code what to do.'
+
+      - alert: GraftPoolStoreUnreliable
+        expr: >-
+          sum by (pool, code) (
+          increase(graft_pool_errors_total{code=~"BUCKET_RECREATED|BUCKET_ONE_REPLICA|BUCKET_SILENT|VOTERS_SILENT"}[10m]) > 0
+          or (graft_pool_errors_total{code=~"BUCKET_RECREATED|BUCKET_ONE_REPLICA|BUCKET_SILENT|VOTERS_SILENT"} > 0
+          unless graft_pool_errors_total offset 10m))
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
+          description: 'The bucket or the voters were lost or unreachable, or are not replicated. See docs/errors.md.'

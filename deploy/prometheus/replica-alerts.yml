@@ -44,3 +44,16 @@ groups:
         annotations:
           summary: '{{ $labels.id }} leads {{ $labels.cluster }}, and its entries are not committed'
           description: 'Heartbeats reach a majority, and entries do not. Look at the disks, and at limits on the size of messages.'
+
+      # A replica that closes takes its metrics along. GraftVoterMissing or GraftClusterGone fires then.
+      - alert: GraftStateMachineFailed
+        expr: >-
+          sum by (cluster, id) (
+          increase(graft_errors_total{code=~"STATE_MACHINE_FAILED"}[10m]) > 0
+          or (graft_errors_total{code=~"STATE_MACHINE_FAILED"} > 0
+          unless graft_errors_total offset 10m))
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The state machine of replica {{ $labels.id }} of {{ $labels.cluster }} has failed'
+          description: 'One of its methods threw, or returned something unusable. The log of the replica names the method.'

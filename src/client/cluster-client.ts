@@ -10,6 +10,7 @@ import { LONGEST_TIMER_MS } from '../protocol/instants.js';
 import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../protocol/names.js';
 import { checkNames, type OptionGroup, type OptionNames } from '../protocol/option-names.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
+import { StallWatch } from './stall-watch.js';
 
 export interface ClusterClientOptions {
   /** The cluster's name. */
@@ -71,6 +72,7 @@ export class ClusterClient {
   readonly #cluster: ClusterName;
   readonly #voters: readonly NodeId[] | undefined;
   readonly #inquirer: Inquirer;
+  readonly #stalls = new StallWatch();
 
   /** @throws GraftError `INVALID_OPTION`, `INVALID_CLUSTER`, `INVALID_ID`. */
   constructor(options: ClusterClientOptions) {
@@ -88,7 +90,8 @@ export class ClusterClient {
   /**
    * Asks every node for its status. Resolves as soon as every voter has answered and observers have had some time too.
    * Over HTTP it also resolves when nobody is left who could answer. If voters are missing, or are not known, it
-   * resolves after `limitMs`, by default 1000.
+   * resolves after `limitMs`, by default 1000. A node that does not hear the leader, or a replica that applies nothing,
+   * is a trouble once two calls, 2 s or more apart, have seen it so.
    * @throws GraftError `DRIVER_FAILED` or `DRIVER_DISCONNECTED` when nobody can be asked; `INVALID_OPTION`.
    */
   async status({ limitMs = STATUS_LIMIT_MS, signal }: CallLimit = {}): Promise<ClusterStatus> {
@@ -112,7 +115,7 @@ export class ClusterClient {
     await this.#ask(asking, { limitMs, signal }, hear, ({ of }, end) => settle(of, end)).finally(() =>
       observers?.end(),
     );
-    const status = round.end(Date.now());
+    const status = this.#stalls.take(round.end(Date.now()), performance.now());
     const { obstacle } = this.#inquirer;
     if (status.nodes.length > 0 || obstacle === undefined) return status;
     throw new GraftError('DRIVER_FAILED', `nobody answered, and ${obstacle}`);

@@ -81,12 +81,13 @@ function otherTimings(nodes: readonly NodeReport[]): readonly string[] {
   );
 }
 
-/** Finds a leader at which no work runs, and nodes that do not stand for election because their work has failed. */
+/** Finds a leader at which no work runs, and other nodes whose work has failed or has outlived their leadership. */
 function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
   return nodes.flatMap(({ id, isLeader, work }) => {
     if (isLeader && work === 'failing') return [`${id} leads, and its work fails again and again: see its log`];
     if (isLeader && work === 'failed') return [`${id} leads although its work has failed: see its log`];
     if (work === 'failed') return [`${id} does not stand for election, since its work has failed: see its log`];
+    if (!isLeader && work === 'stopping') return [`${id} no longer leads, and its work has not returned: see its log`];
     return [];
   });
 }

@@ -1,11 +1,14 @@
 import type { VoterStatus } from '../pool/core/status.js';
 import type { MembershipStatus } from '../pool/member/status.js';
+import type { GraftErrorCode } from '../protocol/errors.js';
 import type { GaugeLike, Labels, RegistryLike } from './prom-client-like.js';
 import { RegistryMetrics, type RegistryOptions } from './registry-metrics.js';
 
+type ErrorCounts = MembershipStatus['errors'];
+
 /** The part of a `Voter` that the metrics read. */
 export interface WatchedVoter {
-  status(): VoterStatus;
+  status(): VoterStatus & { readonly errors?: ErrorCounts };
 }
 
 /** The part of a `Pool`, which is one member, that the metrics read. */
@@ -73,6 +76,12 @@ const VOTER_READINGS: readonly PoolReading<VoterStatus>[] = [
 
 const MEMBER_READINGS: readonly PoolReading<MembershipStatus>[] = [
   {
+    name: 'graft_pool_voters',
+    help: 'The number of voters that this member knows; 0 on JetStream, and until a voter has answered.',
+    labels: ['pool', 'member'],
+    read: ({ pool, name, voters }) => [[{ pool, member: name }, voters.length]],
+  },
+  {
     name: 'graft_pool_is_leader',
     help: '1 while this member leads the election, by the clock at the scrape; 0 otherwise.',
     labels: ['pool', 'member', 'election'],
@@ -90,6 +99,41 @@ const MEMBER_READINGS: readonly PoolReading<MembershipStatus>[] = [
   },
 ];
 
+/**
+ * The codes that alerts ask for. They are exported as 0 from the first scrape on, because Prometheus sees no increase in
+ * a series that begins with its first event.
+ */
+const VOTER_CODES: readonly GraftErrorCode[] = ['DUPLICATE_ID', 'FOREIGN_VOTER', 'LOG_WRITE_FAILED', 'INTERNAL'];
+const MEMBER_CODES: readonly GraftErrorCode[] = [
+  'FOREIGN_VOTER',
+  'VOTERS_SILENT',
+  'BUCKET_DIFFERS',
+  'BUCKET_RECREATED',
+  'BUCKET_UNFIT',
+  'BUCKET_ONE_REPLICA',
+  'BUCKET_SILENT',
+  'INTERNAL',
+];
+
+const VOTER_ERRORS: PoolReading<ReturnType<WatchedVoter['status']>> = {
+  name: 'graft_voter_errors_total',
+  help: 'Errors of this voter, by code.',
+  labels: ['voter', 'code'],
+  read: ({ id, errors = {} }) => errorSamples({ voter: id }, VOTER_CODES, errors),
+};
+
+const MEMBER_ERRORS: PoolReading<MembershipStatus> = {
+  name: 'graft_pool_errors_total',
+  help: 'Errors of this member, by code.',
+  labels: ['pool', 'member', 'code'],
+  read: ({ pool, name, errors }) => errorSamples({ pool, member: name }, MEMBER_CODES, errors),
+};
+
+function errorSamples(labels: Labels, alwaysShown: readonly GraftErrorCode[], errors: ErrorCounts): readonly Sample[] {
+  const zeros = Object.fromEntries(alwaysShown.map((code) => [code, 0]));
+  return Object.entries({ ...zeros, ...errors }).map(([code, count]) => [{ ...labels, code }, count]);
+}
+
 /** Prometheus metrics of the voters and members of pools in this process; docs/observability.md has the list. */
 export class PoolMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
@@ -102,6 +146,8 @@ export class PoolMetrics<Registry extends RegistryLike> {
     try {
       this.#readAtScrape(VOTER_READINGS, this.#voters);
       this.#readAtScrape(MEMBER_READINGS, this.#members);
+      this.#countAtScrape(VOTER_ERRORS, this.#voters);
+      this.#countAtScrape(MEMBER_ERRORS, this.#members);
     } catch (error) {
       this.#registered.clear();
       throw error;
@@ -140,5 +186,12 @@ export class PoolMetrics<Registry extends RegistryLike> {
         for (const each of watched) for (const [its, value] of read(each.status())) gauge.set(its, value);
       });
     }
+  }
+
+  #countAtScrape<Status>({ read, ...design }: PoolReading<Status>, watched: ReadonlySet<{ status(): Status }>): void {
+    this.#registered.counter(design, (counter) => {
+      counter.reset();
+      for (const each of watched) for (const [labels, count] of read(each.status())) counter.inc(labels, count);
+    });
   }
 }

@@ -34,6 +34,7 @@ const REPORTED: readonly GraftErrorCode[] = [
   'TIMINGS_SLACK',
   'HANDLER_FAILED',
   'WORK_FAILED',
+  'STATE_MACHINE_FAILED',
   'INTERNAL',
 ];
 

@@ -3,7 +3,8 @@ import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { openInquirer } from './asking/open-inquirer.js';
 import { overviewLines, voterLines } from './asking/overview-lines.js';
-import { isAllLed, missingOf, type PoolOverview, poolTroublesOf } from './asking/pool-overview.js';
+import { isDegraded, lacksLeader } from './asking/pool-health.js';
+import { missingOf, type PoolOverview, poolTroublesOf } from './asking/pool-overview.js';
 import { VoterInquirer } from './asking/voter-inquirer.js';
 import { askingPoolFlags, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from './pool-flags.js';
 
@@ -26,7 +27,7 @@ export const poolStatusCommand: Command = {
     const overview = await inquirer.look(pool, { limitMs: readTimeoutFlag(call.given), signal: call.signal });
     if (call.terminal.json) call.terminal.value(overview);
     else for (const line of overviewLines(overview, call.terminal)) call.terminal.line(line);
-    return exitCodeFor(overview);
+    return poolExitCodeFor(overview);
   },
 };
 
@@ -51,8 +52,7 @@ export const votersStatusCommand: Command = {
   },
 };
 
-function exitCodeFor(overview: PoolOverview): number {
-  const { memberCount, servers, missing, troubles } = overview;
-  if (!isAllLed(overview) || (servers !== undefined && memberCount === 0)) return EXIT.noLeader;
-  return missing.length + troubles.length > 0 ? EXIT.degraded : EXIT.done;
+export function poolExitCodeFor(overview: PoolOverview): number {
+  if (lacksLeader(overview)) return EXIT.noLeader;
+  return isDegraded(overview) ? EXIT.degraded : EXIT.done;
 }

@@ -331,3 +331,108 @@ tests:
       - expr: count by (cluster) (ALERTS{alertname="GraftReplicasCommitNothing",alertstate="firing"})
         eval_time: 4m
         exp_samples: [{ labels: '{cluster="stuck"}', value: 1 }]
+
+  - name: one cluster is gone for good, and another one restarts
+    interval: 15s
+    input_series:
+      - { series: 'graft_voters{cluster="jobs",id="a"}', values: '3x4 stale' }
+      - { series: 'graft_voters{cluster="other",id="a"}', values: '3x4 stale _ 3x30' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GraftClusterGone",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{cluster="jobs"}', value: 1 }]
+
+  - name: a voter has another election timeout; an observer may
+    interval: 15s
+    input_series:
+      - { series: 'graft_election_timeout_min_seconds{cluster="jobs",id="a"}', values: '0.5x30' }
+      - { series: 'graft_election_timeout_min_seconds{cluster="jobs",id="b"}', values: '2x30' }
+      - { series: 'graft_election_timeout_min_seconds{cluster="other",id="a"}', values: '0.5x30' }
+      - { series: 'graft_election_timeout_min_seconds{cluster="other",id="b"}', values: '2x30' }
+      - { series: 'graft_is_voter{cluster="jobs",id="a"}', values: '1x30' }
+      - { series: 'graft_is_voter{cluster="jobs",id="b"}', values: '1x30' }
+      - { series: 'graft_is_voter{cluster="other",id="a"}', values: '1x30' }
+      - { series: 'graft_is_voter{cluster="other",id="b"}', values: '0x30' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GraftTimingsDiffer",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{cluster="jobs"}', value: 1 }]
+
+  - name: errors that came before the first scrape fire, and end after ten minutes
+    interval: 15s
+    input_series:
+      - { series: 'graft_errors_total{cluster="jobs",id="a",code="STATE_MACHINE_FAILED"}', values: '1x60' }
+      - { series: 'graft_errors_total{cluster="jobs",id="b",code="DUPLICATE_ID"}', values: '1x60' }
+      - { series: 'graft_voter_errors_total{voter="v1",code="DUPLICATE_ID"}', values: '1x60' }
+      - { series: 'graft_pool_errors_total{pool="orders",member="m1",code="BUCKET_DIFFERS"}', values: '1x60' }
+      - { series: 'graft_pool_errors_total{pool="orders",member="m1",code="BUCKET_RECREATED"}', values: '1x60' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftStateMachineFailed",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{id="a"}', value: 1 }]
+      - expr: count by (id) (ALERTS{alertname="GraftMisconfigured",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{id="b"}', value: 1 }]
+      - expr: count by (code) (ALERTS{alertname="GraftVoterError",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{code="DUPLICATE_ID"}', value: 1 }]
+      - expr: count by (code) (ALERTS{alertname="GraftPoolMisconfigured",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{code="BUCKET_DIFFERS"}', value: 1 }]
+      - expr: count by (code) (ALERTS{alertname="GraftPoolStoreUnreliable",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{code="BUCKET_RECREATED"}', value: 1 }]
+      - expr: count by (code) (ALERTS{alertname="GraftPoolMisconfigured",alertstate="firing"})
+        eval_time: 11m
+        exp_samples: []
+
+  - name: a voter restarts, and later one stays away
+    interval: 15s
+    input_series:
+      - { series: 'graft_voter_list_size{voter="v1"}', values: '2x60' }
+      - { series: 'graft_voter_votes{voter="v1"}', values: '1x60' }
+      - { series: 'graft_voter_votes{voter="v2"}', values: '0x4 1x20 0x36' }
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertname="GraftPoolVoterMissing",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (severity) (ALERTS{alertname="GraftPoolVoterMissing",alertstate="firing"})
+        eval_time: 13m
+        exp_samples: [{ labels: '{severity="warning"}', value: 1 }]
+
+  - name: one voter supports fewer leaders than the two others
+    interval: 15s
+    input_series:
+      - { series: 'graft_voter_led_elections{voter="v1",pool="orders"}', values: '9x30' }
+      - { series: 'graft_voter_led_elections{voter="v2",pool="orders"}', values: '9x30' }
+      - { series: 'graft_voter_led_elections{voter="v3",pool="orders"}', values: '4x30' }
+    promql_expr_test:
+      - expr: count by (voter) (ALERTS{alertname="GraftVoterNotInStep",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{voter="v3"}', value: 1 }]
+
+  - name: two members lead one election; a handover in another one is no fault
+    interval: 15s
+    input_series:
+      - { series: 'graft_pool_is_leader{pool="orders",member="m1",election="nightly"}', values: '1x20' }
+      - { series: 'graft_pool_is_leader{pool="orders",member="m2",election="nightly"}', values: '1x20' }
+      - { series: 'graft_pool_is_leader{pool="orders",member="m1",election="hourly"}', values: '1x8 0x12' }
+      - { series: 'graft_pool_is_leader{pool="orders",member="m2",election="hourly"}', values: '0x7 1x13' }
+    promql_expr_test:
+      - expr: count by (election) (ALERTS{alertname="GraftPoolNotOneLeader",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{election="nightly"}', value: 1 }]
+
+  - name: one pool loses all members, and another one replaces its member
+    interval: 15s
+    input_series:
+      - { series: 'graft_pool_voters{pool="orders",member="m1"}', values: '0x4 stale' }
+      - { series: 'graft_pool_voters{pool="other",member="m1"}', values: '0x4 stale' }
+      - { series: 'graft_pool_voters{pool="other",member="m2"}', values: '_x6 0x20' }
+    promql_expr_test:
+      - expr: count by (pool) (ALERTS{alertname="GraftPoolGone",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{pool="orders"}', value: 1 }]
+      - expr: count by (severity) (ALERTS{alertname="GraftNoVoters",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []

@@ -34,10 +34,12 @@ describe('a real scrape of three nodes, one of which leads', () => {
     expect(expressions.length).toBeGreaterThan(30);
     for (const expression of expressions) expect(missingFrom(all, expression), expression).toEqual([]);
     // Each alert that asks for a label's value finds it from the first scrape on, or its first event has no increase.
-    const codes = new Set(all.labelsOf('graft_errors_total').map(({ code }) => code));
-    const asked = alerts.flatMap(({ expr }) => /code=~"([^"]+)"/.exec(expr)?.[1]?.split('|') ?? []);
+    const asked = alerts.flatMap(({ expr }) => {
+      const [, metric = '', codes] = /(\w+)\{code=~"([^"]+)"/.exec(expr) ?? [];
+      return codes?.split('|').map((code) => ({ metric, code })) ?? [];
+    });
     expect(asked.length).toBeGreaterThan(5);
-    expect(asked.filter((code) => !codes.has(code))).toEqual([]);
+    expect(asked.filter(({ metric, code }) => !all.labelsOf(metric).some((each) => each['code'] === code))).toEqual([]);
   });
 
   test('twin: a metric or a label that is not there is missed', () => {

@@ -11,9 +11,11 @@ export class Freshness {
   patienceMs = 5_000;
   isLive = false;
   #loss: string | undefined = 'connecting …';
+  #hasAnswers = false;
 
-  /** Notes that a snapshot came. */
-  gain(): void {
+  /** Notes that a snapshot came. Snapshots keep coming while NATS is down, so their arrival alone is not "live". */
+  gain({ hasAnswers }: { readonly hasAnswers: boolean }): void {
+    this.#hasAnswers = hasAnswers;
     this.#loss = undefined;
   }
 
@@ -28,8 +30,9 @@ export class Freshness {
     const isLate = sinceMs > this.patienceMs;
     const late = isLate ? `no news for ${elapsed(sinceMs)}` : undefined;
     this.isLive = (this.#loss ?? late) === undefined;
-    setText(this.#chip, this.#loss ?? late ?? 'live');
-    document.documentElement.dataset['sight'] = this.isLive ? 'live' : 'lost';
+    setText(this.#chip, this.#loss ?? late ?? (this.#hasAnswers ? 'live' : 'no answers'));
+    const sight = this.#hasAnswers ? 'live' : 'unanswered';
+    document.documentElement.dataset['sight'] = this.isLive ? sight : 'lost';
     const headline = this.#headline.textContent;
     document.title = this.isLive ? `${headline} · graft` : `(${headline}?) · graft`;
   }

@@ -1,5 +1,5 @@
 import { elapsed } from '../../text/time-text.js';
-import type { Snapshot } from '../page-protocol.js';
+import type { Snapshot, StateView } from '../page-protocol.js';
 
 /**
  * Returns the headline. Screen readers read it aloud at every change, so it contains no duration that keeps growing.
@@ -8,6 +8,25 @@ export function headlineOf({ leader, nodes, obstacle }: Snapshot): string {
   if (obstacle !== null) return 'Out of sight';
   if (leader !== null) return `${leader} leads`;
   return nodes.length === 0 ? 'Nobody answers' : 'Nobody leads';
+}
+
+/** Returns the colour of the headline. It is `good` only if `graft status` would exit with 0, and there is a spare voter. */
+export function toneOf(snapshot: Snapshot): StateView['tone'] {
+  const { leader, obstacle, troubles } = snapshot;
+  if (obstacle !== null) return 'unseen';
+  if (leader === null) return 'bad';
+  const { answering, all } = voterCountsOf(snapshot);
+  return answering < all || all === 1 || troubles.length > 0 ? 'warn' : 'good';
+}
+
+/** Tells whether the last round brought any answer. If not, the page must not call itself live. */
+export function hasAnswers({ nodes, obstacle }: Snapshot): boolean {
+  return obstacle === null && nodes.length > 0;
+}
+
+export function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'answering' | 'all', number> {
+  const answering = new Set(nodes.filter(({ observer }) => !observer).map(({ id }) => id)).size;
+  return { answering, all: answering + missing.length + unnamedMissing };
 }
 
 /** Returns how long the cluster has had no leader, for the line below the headline. */

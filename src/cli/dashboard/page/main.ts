@@ -4,6 +4,7 @@ import { ChangeList } from './change-list.js';
 import { connect } from './connection.js';
 import { byId, setText } from './elements.js';
 import { Freshness } from './freshness.js';
+import { hasAnswers } from './headline.js';
 import { type HandOverChoice, NodeTable } from './node-table.js';
 import { Ring } from './ring.js';
 import { ServerClock } from './server-clock.js';
@@ -51,7 +52,7 @@ class Page {
   #show(snapshot: Snapshot): void {
     this.#newest = snapshot;
     this.#clock.take(snapshot.atMs);
-    this.#freshness.gain();
+    this.#freshness.gain({ hasAnswers: hasAnswers(snapshot) });
     this.#summary.show(snapshot);
     this.#ring.show(snapshot);
     this.#stepDown.noticeLeader(snapshot.leader);

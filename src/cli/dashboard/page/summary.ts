@@ -1,6 +1,6 @@
 import type { Snapshot } from '../page-protocol.js';
 import { byId, html, setText } from './elements.js';
-import { headlineOf, sinceNobodyLeads } from './headline.js';
+import { headlineOf, sinceNobodyLeads, toneOf, voterCountsOf } from './headline.js';
 
 /** The top of the page: the leader, the number of answers, and all problems. */
 export class Summary {
@@ -10,20 +10,20 @@ export class Summary {
   #shownTroubles = '';
 
   show(snapshot: Snapshot): void {
-    const { leader, term, nodes, unshownNodes, missing, unnamedMissing, troubles, obstacle } = snapshot;
+    const { term, nodes, unshownNodes, troubles, obstacle } = snapshot;
     setText(this.#headline, headlineOf(snapshot));
-    this.#headline.dataset['state'] = obstacle !== null ? 'unseen' : leader === null ? 'nobody' : 'leader';
+    this.#headline.dataset['tone'] = toneOf(snapshot);
     const observers = new Set(nodes.filter(({ observer }) => observer).map(({ id }) => id)).size;
-    const answering = new Set(nodes.filter(({ observer }) => !observer).map(({ id }) => id)).size;
-    const voters = answering + missing.length + unnamedMissing;
+    const { answering, all } = voterCountsOf(snapshot);
     const parts = [
-      `${answering} of ${voters} voters answer`,
+      `${answering} of ${all} voters answer`,
+      ...(all === 1 ? ['no spare voter'] : []),
       ...(observers > 0 ? [`${observers} observe`] : []),
       ...(unshownNodes > 0 ? [`${unshownNodes} more are not shown`] : []),
       `term ${term}`,
       ...sinceNobodyLeads(snapshot),
     ];
-    setText(this.#counts, parts.join(' · '));
+    setText(this.#counts, obstacle === null ? parts.join(' · ') : '');
     this.#list([
       ...(obstacle === null ? [] : [`Nobody can be asked, so this is what was known last: ${obstacle}`]),
       ...troubles,

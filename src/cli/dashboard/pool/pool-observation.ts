@@ -42,6 +42,10 @@ export class PoolObservation {
   }
 
   take(overview: PoolOverview, atMs: number): void {
+    if (overview.isUnreachable === true) {
+      this.lose('neither JetStream nor a member answers', atMs);
+      return;
+    }
     if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'in sight again' }]);
     for (const rowsOf of [keeperRows, electionRows]) this.#note(newsIn(rowsOf(this.#overview), rowsOf(overview), atMs));
     const all = new Map<string, ShardMoves>();

@@ -1,3 +1,5 @@
+import { quorumSize } from '../../../election/quorum.js';
+import { isDegraded } from '../../pool/asking/pool-health.js';
 import type { PoolOverview } from '../../pool/asking/pool-overview.js';
 import { isShardOf } from '../../pool/asking/spread-overview.js';
 import { elapsed } from '../../text/time-text.js';
@@ -11,14 +13,21 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
   replaced: 'was replaced or removed',
 };
 
-/** Returns the worst that can be said of the elections. It has no number that keeps changing, since it is read aloud. */
+/** Returns the worst that can be said of the pool. It has no number that keeps changing, since it is read aloud. */
 export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
   const tones = spreads.map(({ state }) => state.tone);
   if (overview.memberCount === 0) return { tone: 'bad', text: 'No member is there' };
   if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
   if (electionRows(overview).some(({ tone }) => tone === 'bad'))
     return { tone: 'bad', text: 'An election has no leader' };
+  const { voters, missing, servers } = overview;
+  const voterCount = voters.filter(({ membership }) => membership !== 'replaced').length + missing.length;
+  if (servers === undefined && voters.filter(({ votes }) => votes).length < quorumSize(voterCount)) {
+    return { tone: 'bad', text: 'The voters have no quorum' };
+  }
   if (tones.includes('warn')) return { tone: 'warn', text: 'Shards are moving' };
+  if (isDegraded(overview)) return { tone: 'warn', text: 'The pool is degraded' };
+  if (servers === undefined && voterCount === 1) return { tone: 'warn', text: 'The pool depends on a single voter' };
   return { tone: 'good', text: spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led' };
 }
 

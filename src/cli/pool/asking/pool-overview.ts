@@ -20,6 +20,8 @@ export interface PoolOverview {
   readonly notInStep: readonly VoterLag[];
   /** The servers that keep the bucket of a pool on JetStream; `undefined` if voters elect. */
   readonly servers?: readonly BucketServer[];
+  /** True if neither a member nor JetStream has answered, so that nothing is known. Absent if voters elect. */
+  readonly isUnreachable?: boolean;
   /** The voters, or servers, that have not answered. */
   readonly missing: readonly string[];
   /** Problems, in words. */
@@ -60,16 +62,18 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
     return overview.leader === undefined && isUnsure ? [] : [overview];
   });
   const spreads = spreadsOf(ofPool, quorum);
+  const memberCount = most((each) => each.memberCount);
+  const noMembers = `the voters hear no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
   return {
     pool,
-    memberCount: most(({ memberCount }) => memberCount),
+    memberCount,
     electionCount: most(({ electionCount }) => electionCount),
     elections: seen,
     spreads,
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
     notInStep: notInStepOf(reports, spreads, quorum),
     missing: missingOf(reports),
-    troubles: poolTroublesOf(reports),
+    troubles: [...(memberCount === 0 && reports.length > 0 ? [noMembers] : []), ...poolTroublesOf(reports)],
   };
 }
 
@@ -77,7 +81,7 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
 export function overviewOfMembers(
   pool: string,
   reports: readonly MemberReport[],
-  { servers, trouble }: BucketServers,
+  { servers, trouble, isSilent = false }: BucketServers,
 ): PoolOverview {
   const newest = new Map<ElectionName, ElectionOverview>();
   for (const { member, session, elections: all } of reports) {
@@ -105,6 +109,7 @@ export function overviewOfMembers(
     voters: [],
     notInStep: [],
     servers,
+    isUnreachable: isSilent && memberCount === 0,
     missing,
     troubles,
   };
@@ -146,9 +151,9 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
 }
 
 /** Says in words what is wrong with the seat of a voter (rule P9, list of voters). */
-function seatTroubleOf({ voter, membership, waitsFor }: Report): readonly string[] {
+function seatTroubleOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
   if (membership === 'replaced') return [`${voter} runs with a directory that was replaced or removed: stop it`];
-  if (membership !== 'joining') return [];
+  if (membership !== 'joining') return votes ? [] : [`${voter} does not vote yet`];
   const silent = waitsFor.length > 0 ? `, and has not heard ${waitsFor.join(', ')}` : '';
   return [`${voter} takes its seat with a new directory${silent}`];
 }

@@ -50,7 +50,7 @@ class PoolPage {
     this.#elections.show(elections);
     this.#changes.show(snapshot);
     this.#toldMs = performance.now();
-    this.#freshness.gain();
+    this.#freshness.gain({ hasAnswers: headline.tone !== 'unseen' });
     this.#freshness.show(0);
   }
 

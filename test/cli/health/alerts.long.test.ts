@@ -1,0 +1,47 @@
+// docs/health.md, row by row: the alerts that fire on the library's own metrics, and no others.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { stringify } from 'yaml';
+import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.js';
+import { isInstalled, promtool } from '../../deploy/prometheus/prometheus-server.js';
+import { ROWS, STATES } from './table.js';
+
+const hasPromtool = await isInstalled('promtool');
+const known = (await readAlerts()).map(({ alert }) => alert);
+
+/** Makes series that are healthy for 11 minutes, and then in the state for 17. */
+function seriesOf(scrapes: readonly string[]) {
+  const [before, after] = scrapes.map((text) => {
+    return new Map([...text.matchAll(/^(graft_\S+) (\S+)$/gm)].map(([, series, value]) => [series, value]));
+  });
+  return [...new Set([...before.keys(), ...after.keys()])].map((series) => {
+    const healthy = before.has(series) ? `${before.get(series)}x11` : '_x12';
+    return { series, values: `${healthy} ${after.has(series) ? `${after.get(series)}x17` : 'stale'}` };
+  });
+}
+
+test.for(ROWS)('$product, $state', async ({ product, state, alerts }, { annotate }) => {
+  expect(known).toEqual(expect.arrayContaining(alerts));
+  if (!hasPromtool)
+    return void (await annotate('promtool is not installed: only the names of the alerts were checked'));
+  const folder = await mkdtemp(join(tmpdir(), 'graft-health-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const fired = {
+    expr: 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
+    eval_time: '29m',
+    exp_samples: alerts.map((alert) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
+  };
+  const story = {
+    interval: '1m',
+    input_series: seriesOf(await STATES[product][state].scrapes()),
+    promql_expr_test: [fired],
+  };
+  const files = ALERT_FILES.filter((file) => file.endsWith('pool-alerts.yml') === product.startsWith('pool'));
+  await writeFile(
+    join(folder, 'story.yml'),
+    stringify({ rule_files: files, evaluation_interval: '1m', tests: [story] }),
+  );
+  expect(await promtool(['test', 'rules', join(folder, 'story.yml')])).toBe('');
+});

@@ -1,0 +1,108 @@
+// The states of docs/health.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
+import * as prom from 'prom-client';
+import { exitCodeFor } from '../../../src/cli/commands/status.js';
+import { Observation } from '../../../src/cli/dashboard/observation.js';
+import { toneOf } from '../../../src/cli/dashboard/page/headline.js';
+import { exitCodeOf } from '../../../src/cli/failure.js';
+import { Round } from '../../../src/client/cluster-status.js';
+import { STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
+import { readArrival } from '../../../src/drivers/control/node-report.js';
+import { parseTimings } from '../../../src/election/options.js';
+import { NodeMetrics } from '../../../src/metrics/index.js';
+import { GraftError } from '../../../src/protocol/errors.js';
+import { NOTHING_MEASURED } from '../../../src/timings/measured.js';
+import type { HealthState } from './table.js';
+
+const TIMINGS = parseTimings('default');
+const node = (id: string, more = {}) => ({
+  ...{ id, cluster: 'jobs', voters: ['a', 'b', 'c'], size: 3, term: 5, leader: 'a', isLeader: id === 'a' },
+  ...{ state: id === 'a' ? 'LEADER' : 'FOLLOWER', leaseLeftMs: 0, work: id === 'a' ? 'running' : 'waiting' },
+  ...{ priority: 1, observer: false, interop: false, incarnation: 1, version: '1', uptimeMs: 9_000, errors: {} },
+  ...{ eventLoopDelayMs: 0, longestEventLoopDelayMs: 0, timings: TIMINGS, measured: NOTHING_MEASURED },
+  ...{ tuning: { verdict: 'fits' }, ...more },
+});
+const replica = (id: string, log = {}, more = {}) =>
+  node(id, { replica: { counts: true, lastIndex: 9, commitIndex: 9, appliedIndex: 9, ...log }, ...more });
+const LOST = { leader: undefined, isLeader: false, state: 'PRE_CANDIDATE' };
+const [a, b, c] = ['a', 'b', 'c'].map((id) => node(id));
+const [ra, rb, rc] = ['a', 'b', 'c'].map((id) => replica(id));
+
+async function scrape(nodes): Promise<string> {
+  // A registry for each process, and one more cluster, which must not hide what happens to this one.
+  const other = node('a', { cluster: 'other', voters: ['a'], size: 1 });
+  const texts = [...nodes, other].map(async (status) => {
+    const registry = new prom.Registry();
+    registry.setDefaultLabels({ instance: `${status.cluster}-${status.id}-${status.incarnation}` });
+    const metrics = new NodeMetrics({ prom, registry }).watch({ status: () => status });
+    const text = await registry.metrics();
+    metrics.close();
+    const failures = status.errors.LOG_WRITE_FAILED ?? 0;
+    // This one is counted from events, not read from the status.
+    return text.replace(/^(graft_persist_failures_total\S+) 0$/m, `$1 ${failures}`);
+  });
+  return (await Promise.all(texts)).join('\n');
+}
+
+function state(nodes, { before = [a, b, c], asked = 'jobs', isNatsDown = false } = {}): HealthState {
+  const ask = (statuses) => {
+    const round = new Round(asked, undefined);
+    for (const status of statuses) {
+      const report = readArrival({ payload: Buffer.from(JSON.stringify({ v: 1, ...status })), roundTripMs: 1 }, asked);
+      if (report !== undefined) round.add(report);
+    }
+    return round.end(0);
+  };
+  return {
+    look() {
+      const [observation, stalls] = [new Observation(0), new StallWatch()];
+      observation.take(ask(before));
+      stalls.take(ask(nodes), 0);
+      const status = stalls.take(ask(nodes), STALL_MS);
+      if (isNatsDown) observation.lose('NATS is down', 1);
+      else observation.take(status);
+      const snapshot = observation.snapshot(1, 0);
+      const code = isNatsDown ? exitCodeOf(new GraftError('DRIVER_DISCONNECTED', 'down')) : exitCodeFor(status);
+      return { code, tone: toneOf(snapshot) };
+    },
+    scrapes: () => Promise.all([scrape(before), scrape(nodes)]),
+  };
+}
+
+const ofReplicas = (nodes, before = [ra, rb, rc]) => state(nodes, { before });
+const single = [node('a', { voters: ['a'], size: 1 })];
+const uncommitted = { commitIndex: 9, lastIndex: 12 };
+
+export const NODE_STATES: Record<string, Record<string, HealthState>> = {
+  Node: {
+    healthy: state([a, b, c]),
+    'one voter is down': state([a, b]),
+    'only one voter is left': state([node('a', LOST)]),
+    'all nodes are down': state([]),
+    'the name is mistyped': state([a, b, c], { asked: 'josb' }),
+    'NATS is down': state([node('a', LOST), node('b', LOST), node('c', LOST)], { isNatsDown: true }),
+    'a node does not hear the leader': state([a, b, node('c', LOST)]),
+    'two nodes lead': state([a, b, node('c', { leader: 'c', isLeader: true, state: 'LEADER', term: 4 })]),
+    'two processes have one id': state([a, b, c, node('c', { incarnation: 2, errors: { DUPLICATE_ID: 1 } })]),
+    'the lists of voters differ': state([a, b, node('c', { voters: ['a', 'b', 'c', 'd'], size: 4 })]),
+    'the election timeouts differ': state([a, b, node('c', { timings: { ...TIMINGS, electionTimeoutMinMs: 400 } })]),
+    "the leader's work fails": state([node('a', { work: 'failing' }), b, c]),
+    "a follower's work has failed": state([a, b, node('c', { work: 'failed' })]),
+    "a former leader's work has not returned": state([a, b, node('c', { work: 'stopping' })]),
+    "the leader's work ignores a handover": state([node('a', { work: 'stopping' }), b, c]),
+    'writes of the vote file fail': state([a, b, node('c', { errors: { LOG_WRITE_FAILED: 2 } })]),
+    'a single voter is configured': state(single, { before: single }),
+  },
+  replicas: {
+    healthy: ofReplicas([ra, rb, rc]),
+    'a replica does not hear the leader': ofReplicas([ra, rb, replica('c', {}, LOST)]),
+    'a directory is new, or cannot be written': ofReplicas([ra, rb, replica('c', { counts: false })]),
+    'a replica gets heartbeats but applies nothing': ofReplicas([ra, rb, replica('c', { appliedIndex: 4 })]),
+    'the leader commits nothing': ofReplicas([replica('a', uncommitted), rb, rc]),
+    'a replica has closed with `STATE_MACHINE_FAILED`': ofReplicas([ra, rb]),
+    'a running replica reports `STATE_MACHINE_FAILED`': ofReplicas([
+      ra,
+      rb,
+      replica('c', {}, { errors: { STATE_MACHINE_FAILED: 1 } }),
+    ]),
+  },
+};

@@ -1,0 +1,25 @@
+import { readPage } from '../../docs/pages.js';
+import { NODE_STATES } from './node-states.js';
+import { POOL_STATES } from './pool-states.js';
+
+/** One state of a deployment, as each tool gets to see it. */
+export interface HealthState {
+  /** Returns the exit code of `graft status`, and the tone of the dashboard's headline. */
+  look(): { readonly code: number; readonly tone: string };
+  /** Returns the metrics while all was well, and in this state. */
+  scrapes(): Promise<readonly [string, string]>;
+}
+
+export const STATES = { ...NODE_STATES, ...POOL_STATES };
+
+/** The rows of the table in docs/health.md. */
+export const ROWS = (await readPage('docs/health.md')).text
+  .split('\n')
+  .filter((line) => line.startsWith('| '))
+  .slice(1)
+  .map((line) => {
+    const [, product = '', state = '', status = '', colour = '', alerts = ''] = line
+      .split('|')
+      .map((cell) => cell.trim());
+    return { product, state, status, colour, alerts: alerts.match(/\w+/g)?.map((name) => `Graft${name}`) ?? [] };
+  });
