@@ -38,12 +38,22 @@ describe('in simulated time', () => {
     const { backoff, retry } = paced();
     expect([1, 2, 3, 4].map(() => retry(TIMEOUT_MS))).toEqual([2_000, 4_000, MAX_BACKOFF_MS, MAX_BACKOFF_MS]);
     backoff.reset();
-    expect([1, 2, 3, 4, 5].map(() => retry(0))).toEqual([50, 100, 200, 400, 400]);
+    // The attempt that was under way at the answer does not count.
+    expect([retry(TIMEOUT_MS), retry(TIMEOUT_MS)]).toEqual([0, 2_000]);
+    const quick = paced();
+    expect([1, 2, 3, 4, 5].map(() => quick.retry(0))).toEqual([0, 100, 200, 400, 400]);
   });
 
   test('a refused connection or an unreachable host is retried at once, and ends the backoff', () => {
     const { retry } = paced();
     expect([retry(TIMEOUT_MS), retry(0, []), retry(TIMEOUT_MS, [])]).toEqual([2_000, 0, 0]);
+  });
+
+  test('a spare connection that was never used delays nothing when the peer dies', () => {
+    const { backoff, sockets, retry } = paced();
+    for (const event of ['connect', 'secureConnect']) sockets[0].emit(event);
+    backoff.reset();
+    expect(retry(3_000, [])).toBe(0);
   });
 
   test('a second connection waits for the handshake of the first; closing releases it', () => {
@@ -60,7 +70,9 @@ describe('in simulated time', () => {
   test('a request of the peer cuts one delay short, but not every one', () => {
     const { backoff, sockets, dial } = paced();
     const failAndHear = () => {
-      for (const event of ['connect', 'close']) sockets.at(-1).emit(event);
+      sockets.at(-1).emit('connect');
+      vi.advanceTimersByTime(TIMEOUT_MS);
+      sockets.at(-1).emit('close');
       dial();
       backoff.wake();
       return sockets.length;

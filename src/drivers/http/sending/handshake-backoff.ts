@@ -3,8 +3,11 @@ import { TimeLimit } from '../../time-limit.js';
 
 /** The longest delay before a handshake, in milliseconds. */
 export const MAX_BACKOFF_MS = 8_000;
-/** An attempt counts as having taken at least this long, so that a peer that hangs up at once is not redialed in a loop. */
-const MIN_ATTEMPT_MS = 50;
+/**
+ * A retry counts as having taken at least this long, so that a peer that hangs up at once is not redialed in a loop. The
+ * first attempt does not: a dying process may still accept one connection, and the next one shows that it is gone.
+ */
+const MIN_RETRY_MS = 50;
 /** The backoff window doubles at most this many times. It stays short for attempts that fail quickly. */
 const MAX_DOUBLINGS = 3;
 
@@ -26,6 +29,8 @@ export class HandshakeBackoff {
   readonly #waiting: Dial[] = [];
   #delay: TimeLimit | undefined;
   #isHandshaking = false;
+  /** Counts the calls of {@link reset}. */
+  #resets = 0;
   #failures = 0;
   #windowMs = 0;
   /** True if a request of the peer has already cut one delay short since the failures began. */
@@ -49,6 +54,7 @@ export class HandshakeBackoff {
 
   /** Ends the backoff: the peer has answered a request. */
   reset(): void {
+    this.#resets += 1;
     this.#failures = 0;
     this.#wasWoken = false;
     this.#skipDelay();
@@ -93,6 +99,7 @@ export class HandshakeBackoff {
 
   #watch(socket: Socket): void {
     const startedMs = performance.now();
+    const resets = this.#resets;
     let reached: 'nothing' | 'tcp' | 'tls' = 'nothing';
     this.#isHandshaking = true;
     socket.once('connect', () => {
@@ -105,16 +112,19 @@ export class HandshakeBackoff {
     });
     socket.once('close', () => {
       if (reached !== 'tls') this.#isHandshaking = false;
+      // In TLS 1.3 the client finishes its part first, so a slow server shows as a first request without a response. But if
+      // the peer has answered meanwhile, this was a spare connection, and its end must not delay noticing the peer's death.
+      const hasFailed = socket.bytesRead === 0 && resets === this.#resets;
       if (reached === 'nothing') this.reset();
-      // In TLS 1.3 the client finishes its part first, so a slow server shows as a first request without a response.
-      else if (socket.bytesRead === 0) this.#widen(performance.now() - startedMs);
+      else if (hasFailed) this.#widen(performance.now() - startedMs);
       this.#advance();
     });
   }
 
   #widen(attemptMs: number): void {
     const factor = 2 ** Math.min(this.#failures, MAX_DOUBLINGS);
-    this.#windowMs = Math.min(MAX_BACKOFF_MS, Math.max(MIN_ATTEMPT_MS, attemptMs) * factor);
+    const baseMs = this.#failures === 0 ? attemptMs : Math.max(MIN_RETRY_MS, attemptMs);
+    this.#windowMs = Math.min(MAX_BACKOFF_MS, baseMs * factor);
     this.#failures += 1;
   }
 }
