@@ -66,7 +66,14 @@ function onVoters(
 ): HealthState {
   const ask = (statuses) => {
     const answerers = statuses.map(
-      (status) => new QuestionAnswerer({ voters: [], promiseMs: 500, status: () => status, nowMs: () => 0 }),
+      (status) =>
+        new QuestionAnswerer({
+          voters: [],
+          promiseMs: 500,
+          status: () => status,
+          nowMs: () => 0,
+          conflicts: () => status.conflicts,
+        }),
     );
     return overviewOf(
       asked,
@@ -86,7 +93,7 @@ const copies = (more = {}) => members({ voters: [], ...more });
 function onJetstream(memberStatuses, { answer = ALL_SERVERS, asked = 'orders', isNatsDown = false } = {}): HealthState {
   const ask = (statuses, info) => {
     const reports = statuses.filter(({ pool }) => pool === asked).map((each) => ({ ...each, member: each.name }));
-    return overviewOfMembers(asked, reports, readBucketServers('graft', info ?? undefined));
+    return overviewOfMembers(asked, reports, readBucketServers('graft', info ?? undefined, '$JS.API'));
   };
   const now = () => (isNatsDown ? ask([], undefined) : ask(memberStatuses, answer));
   return {
@@ -98,7 +105,9 @@ function onJetstream(memberStatuses, { answer = ALL_SERVERS, asked = 'orders', i
 const [v1, v2] = voters();
 const unheard = members({ isLed: false, errors: { VOTERS_SILENT: 1 } });
 const unanswered = copies({ isLed: false, errors: { BUCKET_SILENT: 1 } });
-const foreign = { errors: { FOREIGN_VOTER: 1 } };
+const foreign = { errors: { FOREIGN_VOTER: 1 }, conflicts: { foreignVoters: ['staging'] } };
+const clone = { votes: false, errors: { DUPLICATE_ID: 1 }, conflicts: { isDuplicate: true } };
+const inBucket = (id) => ({ voters: [], errors: { BUCKET_DIFFERS: 1 }, bucket: { id, location: 'graft' } });
 
 export const POOL_STATES: Record<string, Record<string, HealthState>> = {
   'pool on voters': {
@@ -121,7 +130,7 @@ export const POOL_STATES: Record<string, Record<string, HealthState>> = {
     ),
     'a voter is not in step': onVoters([v1, v2, voter('v3', { pools: [] })], members()),
     'a voter of another set runs (`FOREIGN_VOTER`)': onVoters(voters(foreign), members(foreign)),
-    'a voter was cloned (`DUPLICATE_ID`)': onVoters([v1, v2, voter('v3', { errors: { DUPLICATE_ID: 1 } })], members()),
+    'a voter was cloned (`DUPLICATE_ID`)': onVoters([v1, v2, voter('v3', clone)], members()),
     'the work of one member fails': onVoters(voters(), [member(1), member(2, { work: 'failed' })]),
     'a single voter is configured': onVoters(voters({}, ['v1']), members(), { before: voters({}, ['v1']) }),
   },
@@ -137,7 +146,7 @@ export const POOL_STATES: Record<string, Record<string, HealthState>> = {
     'the bucket has one replica in a cluster': onJetstream(copies({ errors: { BUCKET_ONE_REPLICA: 1 } }), {
       answer: stream([]),
     }),
-    'members use two buckets (`BUCKET_DIFFERS`)': onJetstream(copies({ errors: { BUCKET_DIFFERS: 1 } })),
+    'members use two buckets (`BUCKET_DIFFERS`)': onJetstream([member(1, inBucket(1)), member(2, inBucket(2))]),
     'the bucket was lost and recreated': onJetstream(copies({ errors: { BUCKET_RECREATED: 1 } })),
     'the work of one member fails': onJetstream([member(1, { voters: [] }), member(2, { voters: [], work: 'failed' })]),
   },

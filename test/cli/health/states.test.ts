@@ -13,16 +13,12 @@ test('the table lists every state, and no other', () => {
   expect(ROWS.map(({ product, state }) => [product, state])).toEqual(states);
 });
 
-// The rows with "not 0" need real conflicts between processes, and are tested together with their detection.
-test.each(ROWS.filter(({ status }) => status !== 'not 0'))(
-  '$product, $state: $status, $colour',
-  ({ product, state, status, colour }) => {
-    expect(STATES[product][state].look()).toEqual({
-      code: status === 'not seen' ? 0 : Number(status),
-      tone: TONES[colour],
-    });
-  },
-);
+test.each(ROWS)('$product, $state: $status, $colour', ({ product, state, status, colour }) => {
+  expect(STATES[product][state].look()).toEqual({
+    code: status === 'not seen' ? 0 : Number(status),
+    tone: TONES[colour],
+  });
+});
 
 test('the page of a cluster is live only while somebody answers', () => {
   const observation = new Observation(0);

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { JetstreamBucketDriver, type ObservedBucket } from '../../../drivers/nats/jetstream/jetstream-bucket-driver.js';
 import { pause } from '../../../drivers/time-limit.js';
-import { describeBucket, isSameBucket } from '../../../pool/core/bucket/other-buckets.js';
 import type { ElectionName, PoolName, Session } from '../../../pool/core/ids.js';
 import { DEFAULT_BUCKET } from '../../../pool/member/keeper.js';
 import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../../pool/wire/bucket-json.js';
@@ -65,9 +64,7 @@ export class BucketInquirer implements PoolInquirer {
       if (this.#refusal !== undefined) throw this.#refusal;
       const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket);
       const isLed = overview.elections.length > 0 && isAllLed(overview);
-      if (performance.now() >= endMs || (isLed && answered === this.#reports.size)) {
-        return { ...overview, troubles: [...overview.troubles, ...bucketTroubleOf([...this.#reports.values()])] };
-      }
+      if (performance.now() >= endMs || (isLed && answered === this.#reports.size)) return overview;
     }
   }
 
@@ -82,19 +79,4 @@ export class BucketInquirer implements PoolInquirer {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#bucket?.close();
   }
-}
-
-/** Returns one problem that members have with their bucket, if there is any. Usually all of them have the same. */
-function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
-  const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
-  if (reported !== undefined) return [reported];
-  // Members report a second bucket only after a promise.
-  const users = reports.flatMap(({ member, bucket }) => (bucket === undefined ? [] : [{ member, bucket }]));
-  const [one] = users.sort((a, b) => a.bucket.id - b.bucket.id);
-  const other = one && users.find(({ bucket }) => !isSameBucket(bucket, one.bucket));
-  if (one === undefined || other === undefined) return [];
-  return [
-    `${one.member} uses ${describeBucket(one.bucket)}, but ${other.member} uses ${describeBucket(other.bucket)}: give ` +
-      'all members the same bucket and JetStream domain (jetstreamDomain, --js-domain)',
-  ];
 }

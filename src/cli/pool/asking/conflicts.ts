@@ -1,3 +1,5 @@
+import { describeBucket, isSameBucket } from '../../../pool/core/bucket/other-buckets.js';
+import type { MemberReport } from '../../../pool/wire/bucket-json.js';
 import type { Report } from '../../../pool/wire/control.js';
 import type { NodeId } from '../../../protocol/names.js';
 
@@ -18,5 +20,20 @@ export function conflictsOf(reports: readonly Report[]): readonly string[] {
   return [
     `FOREIGN_VOTER: another voter set uses this NATS account (${foreign.join(', ')}): stop the one that does not belong here`,
     ...clones,
+  ];
+}
+
+/** Returns one problem that members have with their bucket, if there is any. Usually all of them have the same. */
+export function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
+  const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
+  if (reported !== undefined) return [reported];
+  // Members report a second bucket only after a promise.
+  const users = reports.flatMap(({ member, bucket }) => (bucket === undefined ? [] : [{ member, bucket }]));
+  const [one] = users.sort((a, b) => a.bucket.id - b.bucket.id);
+  const other = one && users.find(({ bucket }) => !isSameBucket(bucket, one.bucket));
+  if (one === undefined || other === undefined) return [];
+  return [
+    `${one.member} uses ${describeBucket(one.bucket)}, but ${other.member} uses ${describeBucket(other.bucket)}: give ` +
+      'all members the same bucket and JetStream domain (jetstreamDomain, --js-domain)',
   ];
 }

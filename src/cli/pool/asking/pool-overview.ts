@@ -3,7 +3,7 @@ import { quorumSize } from '../../../election/quorum.js';
 import type { ElectionName } from '../../../pool/core/ids.js';
 import type { MemberReport } from '../../../pool/wire/bucket-json.js';
 import type { ElectionReport, Report } from '../../../pool/wire/control.js';
-import { conflictsOf } from './conflicts.js';
+import { bucketTroubleOf, conflictsOf } from './conflicts.js';
 import { notInStepOf, type VoterLag } from './not-in-step.js';
 import { isShardOf, type SpreadOverview, spreadsOf, spreadsOfMembers } from './spread-overview.js';
 
@@ -111,7 +111,7 @@ export function overviewOfMembers(
     servers,
     isUnreachable: isSilent && memberCount === 0,
     missing,
-    troubles,
+    troubles: [...troubles, ...bucketTroubleOf(reports)],
   };
 }
 
