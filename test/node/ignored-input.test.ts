@@ -121,6 +121,7 @@ describe('NATS addresses', () => {
     ['wss://n1:1', ['tls://n1:1']],
     ['nats://n1:1/orders?token=secret', ['nats://n1:1']],
     ['nats://me:secret%@n1', ['nats://n1']],
+    ['n1,\ntcp://me:secret@n2', ['n1', 'nats://me:secret@n2']],
     ['n1,tls://n2,', ['n1', 'tls://n2']],
     ['', []],
   ])('%o becomes %o, with a warning that shows no secret', (servers, repaired) => {
@@ -128,6 +129,22 @@ describe('NATS addresses', () => {
     expect(tolerantOptions({ servers }, ({ message }) => messages.push(message))).toEqual({ servers: repaired });
     expect(messages).toEqual([expect.not.stringContaining('secret')]);
   });
+
+  test.each(['nats://me:secret,x@n1', 'nats://me:secret/,x@n1', 'nats://me:se,tcp://secret,x@n1'])(
+    'a password with a comma is in no warning or error: %s',
+    async (servers) => {
+      const warnings = recordWarnings();
+      const messages = [];
+      try {
+        new NatsRpcDriver({ servers });
+      } catch ({ message }) {
+        messages.push(message);
+      }
+      messages.push(...(await warnings()).map(({ message }) => message));
+      expect(messages).not.toEqual([]);
+      expect(messages.join()).not.toContain('secret');
+    },
+  );
 
   test('options without a mistake stay the same object, so that a getter is read for every connection', () => {
     const options = { servers: ['n1, [::1]:4222', '::1', 'TLS://u:p%25@n2/'], token: 'x' };

@@ -1,12 +1,12 @@
 // The NATS clients ignore unknown options, and the parts of an address that they do not use. Release d0ad369 passed
 // options to the client unchecked, so its entry points (NatsRpcDriver, NatsInquirer and the command line) repair such
-// options and warn. Pools on JetStream and NatsLink refuse them.
+// options and warn. Pool.join on JetStream and NatsLink refuse them.
 import { GraftError } from '../../protocol/errors.js';
 import type { OnIgnored } from '../../protocol/option-names.js';
 import { warnIgnored } from '../warnings.js';
 import { type NatsSource, withoutMistakenNames } from './check-options.js';
 import { isNatsConnection, type NatsConnectOptions } from './connection/connection-like.js';
-import { describeAddress } from './own-connection/server-address.js';
+import { type GivenAddress, splitServers } from './own-connection/server-address.js';
 
 /** Applies {@link tolerantOptions} if `source` is an object of options. Anything else is left to `checkSource`. */
 export function tolerantSource(source: NatsSource): NatsSource {
@@ -17,11 +17,11 @@ export function tolerantSource(source: NatsSource): NatsSource {
 /** Returns `given` without what the NATS clients would ignore, and passes each such part to `onIgnored`. */
 export function tolerantOptions(given: NatsConnectOptions, onIgnored: OnIgnored): NatsConnectOptions {
   const options = withoutMistakenNames(given, onIgnored);
-  const list = [options.servers ?? []].flat();
-  if (list.length === 0 || list.some((text) => typeof text !== 'string')) return options;
-  const addresses = list.flatMap((text) => text.split(','));
+  const addresses = splitServers(options.servers);
+  if (addresses.some(({ text }) => typeof text !== 'string')) return options;
   const repaired = addresses.flatMap((address) => repairAddress(address, onIgnored) ?? []);
-  if (repaired.length === addresses.length && repaired.every((text, at) => text === addresses[at])) return options;
+  if (repaired.length === addresses.length && repaired.every((text, at) => text === addresses[at]?.text))
+    return options;
   return { ...options, servers: repaired };
 }
 
@@ -30,11 +30,9 @@ const PARTS = /^(?:([a-z][a-z\d+.-]*):\/\/)?(.*@)?([^/?#]*)(.*)$/is;
 /** Schemes that ask for encryption. They become `tls://`, so that nothing is sent in plain text. */
 const ENCRYPTED: ReadonlySet<string> = new Set(['tls', 'ssl', 'wss', 'https']);
 
-function repairAddress(address: string, onIgnored: OnIgnored): string | undefined {
+function repairAddress({ text: address, shown }: GivenAddress, onIgnored: OnIgnored): string | undefined {
   const ignore = (what: string): void =>
-    onIgnored(
-      new GraftError('INVALID_OPTION', `the NATS server ${describeAddress(address.replace(/[?#][^@]*$/, ''))} ${what}`),
-    );
+    onIgnored(new GraftError('INVALID_OPTION', `the NATS server ${shown} ${what}`));
   if (address.trim() === '') {
     ignore('is empty: give nats://host:port');
     return undefined;

@@ -32,12 +32,11 @@ const ADDRESS = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:(.*)@)?(\[[\da-f:.]+\]|[^\s:/?#
  * @throws GraftError `INVALID_OPTION` for an address with a part that would be ignored. The error shows no password.
  */
 export function parseServers({ servers, port, tls }: NatsConnectOptions): ServerList {
-  const given = [servers ?? []].flat().flatMap((text) => (typeof text === 'string' ? text.split(',') : [text]));
+  const given = splitServers(servers);
   if (given.length > 0 && port !== undefined) {
     throw new GraftError('INVALID_OPTION', `port is ${describe(port)}, and servers are given: write host:port there`);
   }
-  const texts = given.length === 0 ? [`127.0.0.1:${port ?? DEFAULT_PORT}`] : given;
-  const parsed = texts.map(parseAddress);
+  const parsed = (given.length === 0 ? splitServers(`127.0.0.1:${port ?? DEFAULT_PORT}`) : given).map(parseAddress);
   const needsTls = parsed.some(({ scheme }) => scheme === 'tls');
   if (needsTls && tls === null) {
     throw new GraftError(
@@ -48,17 +47,21 @@ export function parseServers({ servers, port, tls }: NatsConnectOptions): Server
   return { addresses: parsed.map(({ address }) => address), needsTls };
 }
 
-function parseAddress(text: unknown): { readonly scheme: string; readonly address: ServerAddress } {
-  if (typeof text !== 'string') throw refuse(text, 'give nats://host:port');
+function parseAddress({ text, shown }: GivenAddress): { readonly scheme: string; readonly address: ServerAddress } {
+  if (typeof text !== 'string') throw refuse(shown, 'give nats://host:port');
   const [, scheme = 'nats', userInfo, host = '', port = String(DEFAULT_PORT)] =
     ADDRESS.exec(isIPv6(text) ? `[${text}]` : text.trim()) ?? [];
-  if (host === '' || Number(port) > 65_535) throw refuse(text, 'give nats://host:port, and nothing after the port');
-  if (!SCHEMES.has(scheme.toLowerCase())) throw refuse(text, `${scheme}:// is not supported: give nats:// or tls://`);
-  const address = { hostPort: `${host}:${port}`, host: host.replace(/^\[|\]$/g, ''), login: readLogin(userInfo, text) };
+  if (host === '' || Number(port) > 65_535) throw refuse(shown, 'give nats://host:port, and nothing after the port');
+  if (!SCHEMES.has(scheme.toLowerCase())) throw refuse(shown, `${scheme}:// is not supported: give nats:// or tls://`);
+  const address = {
+    hostPort: `${host}:${port}`,
+    host: host.replace(/^\[|\]$/g, ''),
+    login: readLogin(userInfo, shown),
+  };
   return { scheme: scheme.toLowerCase(), address };
 }
 
-function readLogin(userInfo: string | undefined, text: string): Login | undefined {
+function readLogin(userInfo: string | undefined, shown: string): Login | undefined {
   if (userInfo === undefined || userInfo === '') return undefined;
   const colon = userInfo.indexOf(':');
   try {
@@ -68,15 +71,30 @@ function readLogin(userInfo: string | undefined, text: string): Login | undefine
       pass: decodeURIComponent(userInfo.slice(colon + 1)),
     };
   } catch {
-    throw refuse(text, 'a % in a user, password or token is written %25');
+    throw refuse(shown, 'a % in a user, password or token is written %25');
   }
 }
 
-function refuse(text: unknown, advice: string): GraftError {
-  return new GraftError('INVALID_OPTION', `the NATS server ${describeAddress(text)} cannot be used: ${advice}`);
+function refuse(shown: string, advice: string): GraftError {
+  return new GraftError('INVALID_OPTION', `the NATS server ${shown} cannot be used: ${advice}`);
 }
 
-/** Describes an address for a message, without its login. */
-export function describeAddress(text: unknown): string {
-  return describe(typeof text === 'string' ? text.replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/i, '$1…@') : text);
+/** One entry of `servers`, and how a message may show it. */
+export interface GivenAddress {
+  readonly text: string;
+  /** Has no login and no query. */
+  readonly shown: string;
+}
+
+/** Splits `servers` at its commas. An entry that is no string is passed on as it is, for the parser to refuse. */
+export function splitServers(servers: NatsConnectOptions['servers']): readonly GivenAddress[] {
+  return [servers ?? []].flat().flatMap((entry) => {
+    if (typeof entry !== 'string') return [{ text: entry, shown: describe(entry) }];
+    return entry.split(',').map((text, index, all) => {
+      // This may be the first part of a password that has a comma in it.
+      const mayBeSecret = !text.includes('@') && all.slice(index).some((later) => later.includes('@'));
+      const withoutLogin = text.trim().replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/is, '$1…@');
+      return { text, shown: mayBeSecret ? `at position ${index + 1}` : describe(withoutLogin.replace(/[?#].*/s, '')) };
+    });
+  });
 }
