@@ -75,7 +75,8 @@ export class SetGuard {
       return `${foreign} and is ignored: this voter belongs to ${describeSet(own)}. ${remedy}`;
     return (
       `${foreign}. ${this.#settings.id} has a new directory: it does not start a second set, and joins an existing one only ` +
-      `if --voters (voters) clearly means that one. ${remedy}. Then restart this voter`
+      `if --voters (voters) clearly means that one. ${remedy}. Then restart this voter. If the new voters are to ` +
+      'replace that set, restart the members too'
     );
   }
 }

@@ -76,15 +76,16 @@ export class SetChoice {
   }
 
   /**
-   * Stays with the followed set, unless `set` is its successor: it was created after the followed one fell silent, as when
-   * all directories were lost. A set from elsewhere is older than that, so it cannot take over during an outage.
+   * Stays with the followed set, unless `set` is its successor: it has the same names and was created after the followed
+   * one fell silent, as when all directories were lost. A set from elsewhere is older than that, and a stray voter that is
+   * started during an outage has another name.
    */
   #keepOrSucceed(followed: HeardSet, set: HeardSet, nowMs: number): HeardSet {
     if (set === followed) return followed;
     const { wallMs, promiseMs } = this.#last;
     // Only the number of a first list is a time of creation. It must also be above the old list's, or tokens would fall.
     const isNew = set.list.set === undefined && set.list.number > Math.max(wallMs, followed.list.number);
-    if (isNew && set.firstHeardMs > followed.lastHeardMs) {
+    if (isNew && namesOf(set) === namesOf(followed) && set.firstHeardMs > followed.lastHeardMs) {
       // Other members may hold leases of the former set for so long.
       return set.hasQuorum(nowMs) && nowMs >= set.firstHeardMs + promiseMs ? set : followed;
     }
@@ -94,6 +95,11 @@ export class SetChoice {
     }
     return followed;
   }
+}
+
+/** Seats are sorted by name, so equal names give equal strings. */
+function namesOf({ list }: HeardSet): string {
+  return list.seats.map(({ voter }) => voter).join();
 }
 
 function describeContest(sets: readonly HeardSet[]): string {

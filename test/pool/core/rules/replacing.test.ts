@@ -120,7 +120,7 @@ describe('a single voter that comes back with an empty directory, and with optio
       .startVoters('v1')
       .run(5_000);
     expect(stage.voter('v1')?.status(stage.nowMs)).toMatchObject({ membership: 'listed' });
-    expect(stage.reports).toEqual(['v2', 'v3', 'm1', 'm2'].map((id) => `${id}: FOREIGN_VOTER`));
+    expect(stage.reports.toSorted()).toEqual(['m1', 'm2', 'v2', 'v3'].map((id) => `${id}: FOREIGN_VOTER`));
   });
 });
 

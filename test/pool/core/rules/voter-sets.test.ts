@@ -125,6 +125,21 @@ describe('voters with empty directories', () => {
     expect(killAll(stage, ['m1', 'm2']).startMembers('m3').run(5_000).leaders()).toEqual([]);
   });
 
+  test('with other names do not take over the members during an outage, so tokens do not fall afterwards', () => {
+    const stage = killAll(production(), OWN)
+      .run(1_000)
+      .configure({ voters: ['dev'] });
+    stage.addMachine('dev').loseDisk('dev', AFTERWARDS).startVoters('dev').run(5_000);
+    expect([memberships(stage, ['dev']), stage.leaders()]).toEqual([['listed'], []]);
+    expect(stage.reports).toContain('m1: FOREIGN_VOTER');
+    stage
+      .kill('dev')
+      .configure({ voters: OWN })
+      .startVoters(...OWN)
+      .run(3_000);
+    expect(stage.events.at(-1)).toMatch(/leads 1002$/);
+  });
+
   test('succeed a set that has lost all its directories, without a restart of the members', () => {
     const stage = killAll(production(), OWN);
     for (const id of OWN) stage.loseDisk(id, AFTERWARDS);
