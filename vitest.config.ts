@@ -2,7 +2,7 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { compiledLibrary } from './scripts/compiled-library.mjs';
 
-/** `quick` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
+/** `quick`, `named` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
 const mode = process.env['GRAFT_TESTS'];
 
 /** Real servers, processes and pages. Most of their time is waiting, so several files run at a time. */
@@ -39,7 +39,7 @@ const overRealServers = [
 /** Real clocks decide these: somebody was blocked or stopped for so long. Few files at a time, so that none starves another. */
 const onRealTime = ['test/processes/**/*.test.ts', 'test/thread/**/*.test.ts'];
 /**
- * These run only with `--all`, in their usual project. Each is expensive, and repeats on real processes or at a larger size
+ * These run only with `--all`, or when their path is given. Each is expensive, and repeats on real processes or at a larger size
  * what cheaper tests check, or tests a development tool.
  */
 const expensive = [
@@ -49,9 +49,9 @@ const expensive = [
   'test/client/accounts.test.ts',
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
-  'test/docs/{cli,client,dashboard,observability,pools}.test.ts',
+  'test/docs/{cli,client,dashboard,observability,pools,replica}.test.ts',
   'test/drivers/http/{election,peer-gone}.test.ts',
-  'test/drivers/nats/passing-trouble.test.ts',
+  'test/drivers/nats/{delivery,exit,passing-trouble}.test.ts',
   'test/fuzz/fuzz.test.ts',
   'test/jetstream/{command-line,shards}.test.ts',
   'test/model/{reachability,symmetry}.test.ts',
@@ -64,9 +64,9 @@ const expensive = [
   'test/replica/nats/message-size.test.ts',
   'test/simulation/bugs/caught.test.ts',
   'test/simulation/timings.test.ts',
-  'test/storage/lock-race.test.ts',
+  'test/storage/{disk-faults,lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
-  'test/thread/{end,hooks,renewed-credentials}.test.ts',
+  'test/thread/{end,hooks,node,renewed-credentials}.test.ts',
 ];
 /** These run only with `--all` too. Most of their time is waiting, so two files run at a time. */
 const long = 'test/**/*.long.test.ts';

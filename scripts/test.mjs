@@ -11,6 +11,9 @@ const given = process.argv.slice(2);
 const runsAll = given.includes('--all');
 // `long` and `long, alone` are projects in vitest.config.ts.
 const args = runsAll ? given.filter((one) => one !== '--all') : ['--project=!long*', ...given];
+// Files or folders that are named run even if they are expensive.
+const namesFiles = given.some((one) => /^(\.\/)?test\//.test(one));
+const mode = runsAll ? 'all' : namesFiles ? 'named' : 'quick';
 
 try {
   ensureDependencies();
@@ -20,8 +23,8 @@ try {
   if (runsAll) await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS });
   const vitest = spawn(process.execPath, [join(project, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
     cwd: project,
-    // GRAFT_TESTS is read by test/support/rounds.ts.
-    env: { ...process.env, GRAFT_NATS_SERVER: path, GRAFT_TESTS: runsAll ? 'all' : 'quick' },
+    // GRAFT_TESTS is read by vitest.config.ts and test/support/rounds.ts.
+    env: { ...process.env, GRAFT_NATS_SERVER: path, GRAFT_TESTS: mode },
     stdio: 'inherit',
   });
   // Ctrl-C reaches vitest as well. It must end first, since it stops the servers and nodes that its tests have started.
