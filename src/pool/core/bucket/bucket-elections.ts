@@ -328,9 +328,12 @@ export class BucketElections {
 
   /** The session that has to be over before the election is free (rule J4, takeover); `undefined` if there is none. */
   #holderOf({ entry: { record } }: BucketElection, { nowMs }: Instant): OtherSession | undefined {
-    const { own, others } = this.parts;
+    const { own, others, identity } = this.parts;
     if (record === undefined || record.isFree || record.session === own.session) return undefined;
-    return others.get(record.session) ?? others.of({ ...record, nowMs });
+    const holder = others.get(record.session) ?? others.of({ ...record, nowMs });
+    // A late claim for a lost bucket can land in the new one (rule J12, new bucket).
+    if (!identity.owns(record)) holder.forgetConfirmations();
+    return holder;
   }
 
   #turnOf(one: BucketElection, vacantSinceMs: number, { nowMs }: Instant): Turn {

@@ -83,6 +83,14 @@ export class OtherSession {
     this.#confirmedMs = this.#knownSinceMs(renewal) ?? nowMs;
   }
 
+  /**
+   * Goes by the key alone, because the renewals that were heard of were confirmed by another bucket. Safety does not rest
+   * on confirmations: the write that ends a session expects the revision that was read.
+   */
+  forgetConfirmations(): void {
+    this.#confirmed = Math.min(this.#confirmed, this.#key?.renewal ?? 0);
+  }
+
   /** Takes in a reading of the session's key. */
   read({ revision, session: record }: ReadValue, nowMs: number): void {
     if (record?.isOver === true) {

@@ -169,3 +169,11 @@ describe('two buckets', () => {
     expect(stage.violation).toBeUndefined();
   });
 });
+
+// Their keys named a session of the lost bucket, whose late renewals were taken for ones that the new bucket had confirmed.
+test.each([14_070, 15_003])(
+  'a claim for a lost bucket that lands in the new one does not block it (seed %i)',
+  (seed) => {
+    expect(new BucketWorld({ seed }).run().violation).toBeUndefined();
+  },
+);
