@@ -42,7 +42,7 @@ export class BucketElection {
   drainedTerm: Term | undefined;
   /** True while the application wants this member to take part. */
   isWanted = true;
-  /** The time at which to take part again after a step-down. */
+  /** The time at which to take part again after a step-down, or after the bucket has lost a write. */
   returnMs = Number.NEGATIVE_INFINITY;
   /** The term in which this member leads; `undefined` while it does not. */
   leads: Term | undefined;

@@ -466,6 +466,8 @@ export class BucketElections {
   #learn(one: BucketElection, { revision, record }: ElectionEntry, { nowMs }: Instant): void {
     if (record !== undefined) this.parts.identity.noteRecord(record);
     const news = one.learn({ revision, record }, nowMs);
+    // The lost write may have elected another member, which needs time to notice the loss as well.
+    if (news === 'lost') one.returnMs = Math.max(one.returnMs, nowMs + this.parts.settings.promiseMs);
     if (news === 'same' || one.leads === undefined) return;
     one.takenMs = nowMs;
     this.#lose(one, 'leaseExpired');

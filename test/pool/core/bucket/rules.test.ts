@@ -110,3 +110,16 @@ test('if the bucket has lost confirmed renewals, and the leader is dead, another
   stage.bucket.forget(5_000);
   expect(stage.untilLedByOther('m1')).toBeLessThan(30_000);
 });
+
+test('if the bucket has lost a handover, the former leader waits until its successor has noticed too', () => {
+  const stage = new BucketStage({ mayReport: ['SECOND_LEADER'] }).start('m1').run(5_000).start('m2');
+  // With an election of its own, m2 has a session from before the handover, which survives the loss.
+  stage.tell('m2', { kind: 'join', election: 'other' }).run(5_000);
+  stage.tell('m1', { kind: 'stepDown', election: ELECTION }).run(50);
+  expect(stage.leaders()).toEqual(['m2']);
+  stage.bucket.forget(50);
+  // So m2 does not hear of the claim of m1, and has to find the loss by itself.
+  stage.links.cut('m1', 'm2');
+  expect(stage.run(40_000).violation).toBeUndefined();
+  expect([stage.machine('m2').reported, stage.leaders().length]).toEqual([['SECOND_LEADER'], 1]);
+});
