@@ -208,7 +208,11 @@ describe.concurrent('graft step-down', () => {
     await using cluster = await startVoters('steps', { allowStepDown: true });
     const from = cluster.leader?.id;
     const [to = ''] = VOTERS.filter((id) => id !== from);
-    const { code, stdout } = await graftHere(ask('steps', 'step-down', '--to', to, '--json'));
+    // The leader refuses, and keeps leading, until that voter has answered one of its heartbeats.
+    const { code, stdout } = await vi.waitUntil(async () => {
+      const result = await graftHere(ask('steps', 'step-down', '--to', to, '--json'));
+      return !result.stderr.includes('NO_HEIR') && result;
+    }, 20_000);
     expect([code, JSON.parse(stdout)]).toEqual([
       0,
       { from, to, term: cluster.leader?.term, tookMs: expect.any(Number) },
