@@ -91,3 +91,8 @@ test('plans have one to five voters and members, new and kept journals, and ever
     ...['restart', 'rollingRestart', 'split', 'stepDown', 'storm', 'suspend', 'wallJump'],
   ]);
 });
+
+// The member had given a shard up and forgotten its term. Delayed invitations then made it campaign in that term again.
+test('a member does not lead a shard twice with one token', async () => {
+  expect(await runPoolWorld(281_734_238)).toMatchObject({ verdict: 'passed' });
+});

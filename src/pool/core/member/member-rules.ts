@@ -16,6 +16,9 @@ import { PendingEnds } from './pending-ends.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 
+/** The most elections whose term a member remembers after it has left them. The oldest is forgotten first. */
+const MAX_LEFT_TERMS = 20_000;
+
 /**
  * The rules of one member: a state machine without a clock, a timer, randomness or IO of its own. Everything that it
  * does is the {@link MemberOutcome} of a {@link MemberInput}.
@@ -47,6 +50,11 @@ export class MemberRules {
   readonly #shares = new Shares();
   /** The first frame that names the present shard groups. */
   #groupsIn: FrameNumber = 0;
+  /**
+   * The newest term of each election that this member has left. A delayed invitation names an older one, and voters repeat
+   * a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
+   */
+  readonly #leftTerms = new Map<ElectionName, number>();
   /** The newest frame with claims. */
   #claimsIn: FrameNumber = 0;
   readonly #schedule: FrameSchedule;
@@ -338,6 +346,15 @@ export class MemberRules {
     this.#ends.remove(participation);
     this.#claims.delete(participation.election);
     this.#participations.delete(participation.election);
+    this.#rememberTerm(participation);
+  }
+
+  #rememberTerm({ election, newestTerm }: Participation): void {
+    const term = Math.max(newestTerm, this.#leftTerms.get(election) ?? 0);
+    this.#leftTerms.delete(election);
+    this.#leftTerms.set(election, term);
+    const [oldest] = this.#leftTerms.keys();
+    if (oldest !== undefined && this.#leftTerms.size > MAX_LEFT_TERMS) this.#leftTerms.delete(oldest);
   }
 
   // ------------------------------------------------------------ answers
@@ -376,6 +393,7 @@ export class MemberRules {
       for (const { voter } of this.voters.all) participation.forget(voter);
       participation.newestTerm = 0;
     }
+    this.#leftTerms.clear();
     this.voters.clear();
   }
 
@@ -432,7 +450,7 @@ export class MemberRules {
       if (open.voters.length < voters.quorum) continue;
       this.invitations.delete(election);
       const known = this.#participations.get(election);
-      const newestTerm = Math.max(open.term, known?.newestTerm ?? 0);
+      const newestTerm = Math.max(open.term, known?.newestTerm ?? 0, this.#leftTerms.get(election) ?? 0);
       if (newestTerm >= Number.MAX_SAFE_INTEGER) {
         const text = `election ${election} has reached the greatest term, which some member has made up: rename it`;
         this.#outbox.reportOnce('TERM_EXHAUSTED', text);
