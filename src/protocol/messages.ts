@@ -122,8 +122,8 @@ export interface HeartbeatResponse {
   /** The voter's priority as an heir, 0 to 255 (rule 10). */
   readonly priority: number;
   /**
-   * The voter may have lost a log with a later term. Its promise prolongs a lease, and begins none (rule 7). From a
-   * replica it means that its directory has no seat, and the response does not count at all (rule 22).
+   * The voter may have lost a log with a later term. Its response can renew a lease but cannot start one (rule 7). A
+   * replica sets it while it is a learner, and the leader then ignores the response (rule 22).
    */
   readonly newLog: boolean;
   /** The directory of a replica (rule 22, lost disk). Absent from other nodes, and from replicas of release 03c27d7. */

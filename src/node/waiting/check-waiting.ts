@@ -25,7 +25,7 @@ export const TRANSFER_GROUPS: WaitingGroups = {
 
 /**
  * Checks the options of the method that is called `call`.
- * @param onIgnored handles unknown options, and a value in place of the options, such as the name of the signal in
+ * @param onIgnored handles unknown options, and an argument that is not an options object, such as the signal name in
  *   `process.on('SIGUSR2', node.stepDown.bind(node))`.
  * @returns the `signal` option.
  * @throws GraftError `INVALID_OPTION`

@@ -59,7 +59,7 @@ export interface StepDownWish {
 }
 
 const LONGEST_PROMISE_MS = 600_000;
-const LONGEST_TEXT = 1_000;
+const MAX_TEXT_LENGTH = 1_000;
 
 /** The key that identifies the bucket, below that of the pool. */
 export const IDENTITY_KEY = 'bucket';
@@ -165,7 +165,7 @@ function readBucket(value: unknown): KnownBucket | undefined {
 
 /** Reads a string that ends up in logs and terminals, so it is cut short and loses its control characters. */
 function readText(value: unknown): string | undefined {
-  return typeof value === 'string' ? value.slice(0, LONGEST_TEXT).replace(/\p{Cc}/gu, '?') : undefined;
+  return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
 }
 
 function readGroup(value: unknown): ShardGroup | undefined {

@@ -5,7 +5,7 @@ import { foreignVotersOf } from './conflicts.js';
 import { votersOf } from './pool-overview.js';
 
 /** The most answers to one question that are kept. */
-const MOST_REPORTS = 1_000;
+const MAX_REPORTS = 1_000;
 
 /**
  * The answers to one question, one for each name. A replaced voter may still run beside the one that has its seat, and
@@ -50,7 +50,7 @@ export class VoterReports {
   }
 
   take(report: Report): void {
-    if (this.#reports.length < MOST_REPORTS) this.#reports.push(report);
+    if (this.#reports.length < MAX_REPORTS) this.#reports.push(report);
   }
 
   /** Groups the voters that have begun by their set. The set that is most likely in use comes first. */

@@ -6,7 +6,7 @@ export const DEFAULT_API_PREFIX = '$JS.API';
 
 /** One token of a subject. It has no wildcard, and no quote that would break a printed command. */
 const TOKEN = /^[^\s\p{Cc}.*>']+$/u;
-const LONGEST = 255;
+const MAX_LENGTH = 255;
 
 /** A value with the name under which the user gave it. */
 export interface NamedValue {
@@ -50,7 +50,9 @@ export function describeNoJetstream(apiPrefix: string): string {
 }
 
 function isSubject(value: unknown): value is string {
-  return typeof value === 'string' && value.length <= LONGEST && value.split('.').every((token) => TOKEN.test(token));
+  return (
+    typeof value === 'string' && value.length <= MAX_LENGTH && value.split('.').every((token) => TOKEN.test(token))
+  );
 }
 
 function invalid({ name, value }: NamedValue, expected: string): GraftError {

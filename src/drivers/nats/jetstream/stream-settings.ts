@@ -4,7 +4,7 @@ import { isRecord } from './jetstream-api.js';
 type StreamSettings = Readonly<Record<string, unknown>>;
 
 /** The size of the longest write with its headers, in bytes, without the name of the member. */
-const LONGEST_WRITE = 192;
+const MAX_WRITE_BYTES = 192;
 
 /** Returns the settings of a new bucket. Key-value clients open it like one of their own. */
 export function bucketSettings(bucket: string, replicas: number, maxBytes?: number): StreamSettings {
@@ -120,7 +120,7 @@ function findRefusedWrites(settings: StreamSettings, use: BucketUse): string | u
   if (settings['discard_new_per_subject'] === true) {
     return `refuses to overwrite a key, so no lease can be renewed: ${run('--no-discard-per-subject')}`;
   }
-  if (isSet(maxSize) && Number(maxSize) < LONGEST_WRITE + (use.member?.length ?? 0)) {
+  if (isSet(maxSize) && Number(maxSize) < MAX_WRITE_BYTES + (use.member?.length ?? 0)) {
     return `takes messages of ${maxSize} bytes at most, which is too small: ${run('--max-msg-size=1024')}`;
   }
   if (Array.isArray(subjects) && !subjects.some((subject) => matchKeys(String(subject), use.keys) === 'all')) {

@@ -3,7 +3,7 @@ import { NOTICES_MISSED } from './other-sessions.js';
 import type { BucketNotice, KnownBucket } from './records.js';
 
 /** The greatest number of members with another bucket that are remembered. */
-const MOST_REMEMBERED = 10_000;
+const MAX_MEMBERS = 10_000;
 
 interface ForeignMember {
   readonly notice: BucketNotice;
@@ -43,7 +43,7 @@ export class OtherBuckets {
       return false;
     }
     const known = this.#members.get(notice.session);
-    if (known === undefined && this.#members.size >= MOST_REMEMBERED) return false;
+    if (known === undefined && this.#members.size >= MAX_MEMBERS) return false;
     this.#members.set(notice.session, { notice, firstHeardMs: known?.firstHeardMs ?? nowMs, heardMs: nowMs });
     return known === undefined;
   }

@@ -4,7 +4,7 @@ import type { VoterSetId } from '../ids.js';
 import type { VoterList } from '../messages.js';
 
 /** The most sets that one process tracks (rule P11, limits). The one that was heard longest ago makes room. */
-const MOST_SETS = 8;
+const MAX_SETS = 8;
 /** The least time between two equal reports about one set. */
 const REPORT_INTERVAL_MS = 60_000;
 
@@ -90,7 +90,7 @@ export class HeardSets {
     if (known !== undefined) return known;
     const set = new HeardSet(list, nowMs);
     const [oldest] = this.#sets.filter((each) => each !== kept).sort((a, b) => a.lastHeardMs - b.lastHeardMs);
-    this.#sets = [...this.#sets.filter((each) => this.#sets.length < MOST_SETS || each !== oldest), set];
+    this.#sets = [...this.#sets.filter((each) => this.#sets.length < MAX_SETS || each !== oldest), set];
     return set;
   }
 }
