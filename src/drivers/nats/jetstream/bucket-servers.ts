@@ -25,8 +25,9 @@ export function readBucketServers(
   answer: JetstreamAnswer | undefined,
   apiPrefix: string,
 ): BucketServers {
-  if (answer === undefined)
-    return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}`, isSilent: true };
+  if (answer === undefined) {
+    return { servers: [], trouble: `bucket ${bucket} does not answer: nobody can be elected`, isSilent: true };
+  }
   if (answer.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}` };
   const { cluster } = answer.body;
   // Servers before 2.10 do not name themselves if they stand alone.
@@ -41,11 +42,10 @@ export function readBucketServers(
   return { servers, trouble: findTrouble(bucket, servers, { isClustered: isInCluster(answer.body) }) };
 }
 
-function obstacle(answer: JetstreamAnswer | undefined, apiPrefix: string): string {
-  if (answer === undefined) return 'does not answer: nobody can be elected';
-  if (answer.kind === 'error' && answer.code === JETSTREAM_ERROR.noSuchStream) return 'does not exist yet';
+function obstacle(answer: Extract<JetstreamAnswer, { readonly kind: 'error' }>, apiPrefix: string): string {
+  if (answer.code === JETSTREAM_ERROR.noSuchStream) return 'does not exist yet';
   if (isWithoutJetstream(answer)) return `cannot be used: ${describeNoJetstream(apiPrefix)}`;
-  return `cannot be used: ${answer.kind === 'error' ? answer.text : ''}`;
+  return `cannot be used: ${answer.text}`;
 }
 
 function findTrouble(
