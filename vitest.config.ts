@@ -8,10 +8,10 @@ const mode = process.env['GRAFT_TESTS'];
 /** Real servers, processes and pages. Most of their time is waiting, so several files run at a time. */
 const overRealServers = [
   'test/bench/command-line.test.ts',
-  'test/chaos/command-line.test.ts',
-  'test/chaos/link.test.ts',
-  'test/chaos/nats-network.test.ts',
-  'test/chaos/register.test.ts',
+  'test/verification/chaos/command-line.test.ts',
+  'test/verification/chaos/link.test.ts',
+  'test/verification/chaos/nats-network.test.ts',
+  'test/verification/chaos/register.test.ts',
   'test/cli/live/**/*.test.ts',
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',
@@ -28,42 +28,42 @@ const overRealServers = [
   'test/docs/readme.test.ts',
   'test/docs/replica.test.ts',
   'test/docs/simulation.test.ts',
-  'test/drivers/http/**/*.test.ts',
-  'test/drivers/nats/**/*.test.ts',
-  'test/jetstream/**/*.test.ts',
-  'test/peer/nats.test.ts',
+  'test/transport/http/**/*.test.ts',
+  'test/transport/nats/**/*.test.ts',
+  'test/pool/jetstream/**/*.test.ts',
+  'test/node/go-graft/nats.test.ts',
   'test/pool/nats/**/*.test.ts',
   'test/replica/nats/**/*.test.ts',
-  'test/simulation/bugs/caught.test.ts',
+  'test/verification/simulation/bugs/caught.test.ts',
 ];
 /** Real clocks decide these: somebody was blocked or stopped for so long. Few files at a time, so that none starves another. */
-const onRealTime = ['test/processes/**/*.test.ts', 'test/thread/**/*.test.ts'];
+const onRealTime = ['test/verification/processes/**/*.test.ts', 'test/thread/**/*.test.ts'];
 /**
  * These run only with `--all`, or when their path is given. Each is expensive, and repeats on real processes or at a larger size
  * what cheaper tests check, or tests a development tool.
  */
 const expensive = [
   'test/bench/command-line.test.ts',
-  'test/chaos/{command-line,nats-network}.test.ts',
+  'test/verification/chaos/{command-line,nats-network}.test.ts',
   'test/cli/live/{exclusive,first-process}.test.ts',
   'test/client/accounts.test.ts',
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
   'test/docs/{cli,client,dashboard,observability,pools,replica}.test.ts',
-  'test/drivers/http/{election,peer-gone}.test.ts',
-  'test/drivers/nats/{delivery,exit,passing-trouble}.test.ts',
-  'test/fuzz/fuzz.test.ts',
-  'test/jetstream/{command-line,shards}.test.ts',
-  'test/model/{reachability,symmetry}.test.ts',
+  'test/transport/http/{election,peer-gone}.test.ts',
+  'test/transport/nats/{delivery,exit,passing-trouble}.test.ts',
+  'test/verification/fuzz/fuzz.test.ts',
+  'test/pool/jetstream/{command-line,shards}.test.ts',
+  'test/verification/model/{reachability,symmetry}.test.ts',
   'test/package/ensure.test.ts',
-  'test/pool/core/rules/many-shards.test.ts',
-  'test/pool/journal/kills.test.ts',
-  'test/pool/model/model.test.ts',
-  'test/processes/{handover,outage,pause,thread}.test.ts',
-  'test/processes/replicas/kills.test.ts',
+  'test/core/pool/rules/many-shards.test.ts',
+  'test/storage/journal/kills.test.ts',
+  'test/verification/pool-model/model.test.ts',
+  'test/verification/processes/{handover,outage,pause,thread}.test.ts',
+  'test/verification/processes/replicas/kills.test.ts',
   'test/replica/nats/message-size.test.ts',
-  'test/simulation/bugs/caught.test.ts',
-  'test/simulation/timings.test.ts',
+  'test/verification/simulation/bugs/caught.test.ts',
+  'test/verification/simulation/timings.test.ts',
   'test/storage/{disk-faults,lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
   'test/thread/{end,hooks,node,renewed-credentials}.test.ts',
@@ -74,10 +74,10 @@ const long = 'test/**/*.long.test.ts';
 const longAlone = [
   'test/bench/*.long.test.ts',
   'test/node/real-clock.long.test.ts',
-  'test/processes/{short-lease,thread}.long.test.ts',
+  'test/verification/processes/{short-lease,thread}.long.test.ts',
 ];
 /** These need Go: `npm run test:interop`. */
-const withGo = 'test/interop/**';
+const withGo = 'test/verification/interop/**';
 
 const excluded = [withGo, long, ...(mode === 'quick' ? expensive : [])];
 

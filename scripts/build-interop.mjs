@@ -1,5 +1,5 @@
 // Builds the Go programs that the interop tests need: the newest nats-server, the same with a clock that can be set,
-// `frames` and `histories`. Their versions are in test/interop/go/go.mod, and they go into .cache/bin. As a command, it prints the path of the nats-server, and exits
+// `frames` and `histories`. Their versions are in test/verification/interop/go/go.mod, and they go into .cache/bin. As a command, it prints the path of the nats-server, and exits
 // with code 3 if there is no Go toolchain. It may import only modules of Node itself.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const module = join(project, 'test/interop/go');
+const module = join(project, 'test/verification/interop/go');
 const target = join(project, '.cache/bin');
 const suffix = process.platform === 'win32' ? '.exe' : '';
 

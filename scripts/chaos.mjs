@@ -30,7 +30,7 @@ for (const signal of Object.keys(BROKEN_OFF)) {
 
 try {
   ensureDependencies();
-  const { main } = await import(join(compiledChaosDir(), 'test/chaos/cli.js'));
+  const { main } = await import(join(compiledChaosDir(), 'test/verification/chaos/cli.js'));
   process.exitCode = await main(process.argv.slice(2), {
     defaultFolder: join(project, '.cache/chaos'),
     natsServer,

@@ -10,7 +10,7 @@ export function compiledLibrary() {
   return {
     folder,
     main: join(folder, 'index.js'),
-    nats: join(folder, 'drivers/nats/index.js'),
+    nats: join(folder, 'transport/nats/index.js'),
     pool: join(folder, 'pool/index.js'),
     testing: join(folder, 'testing/index.js'),
   };

@@ -6,12 +6,12 @@ import { ensureDependencies } from './ensure-dependencies.mjs';
 import { ensureNatsServer } from './ensure-nats-server.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const PARTS = ['src', 'test/fuzz', 'test/support'];
+const PARTS = ['src', 'test/verification/fuzz', 'test/support'];
 
 try {
   ensureDependencies();
   const home = compiledOnce('graft-election-fuzz', PARTS);
-  const { main } = await import(join(home, 'test/fuzz/cli.js'));
+  const { main } = await import(join(home, 'test/verification/fuzz/cli.js'));
   const { NatsServer } = await import(join(home, 'test/support/nats-server.js'));
   process.exitCode = await main(process.argv.slice(2), {
     fixtures: join(project, 'test/fixtures/go-graft'),

@@ -13,13 +13,13 @@ const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const target = process.argv[2] ?? join(project, 'src');
 
 const SOURCES = [
-  { proto: 'proto/graft.proto', namespace: 'graft', file: 'drivers/wire/graft.pb.ts' },
-  { proto: 'proto/pool.proto', namespace: 'graft.pool', file: 'pool/wire/pool.pb.ts' },
-  { proto: 'proto/replica.proto', namespace: 'graft.replica', file: 'replica/wire/replica.pb.ts' },
+  { proto: 'proto/graft.proto', namespace: 'graft', file: 'wire/election/graft.pb.ts' },
+  { proto: 'proto/pool.proto', namespace: 'graft.pool', file: 'wire/pool/pool.pb.ts' },
+  { proto: 'proto/replica.proto', namespace: 'graft.replica', file: 'wire/replica/replica.pb.ts' },
 ];
 
 function header({ proto, file }) {
-  const wire = relative(dirname(file), 'drivers/wire') || '.';
+  const wire = relative(dirname(file), 'wire') || '.';
   return `// Generated from ${proto} by \`npm run generate\`: change that file, never this one.
 import type { WireInteger, WireReader } from '${wire}/reader.js';
 import type { WireWriter } from '${wire}/writer.js';

@@ -18,7 +18,7 @@ try {
     process.exitCode = status ?? 1;
   } else {
     const { compiledModelDir } = await import('./model/compile.mjs');
-    const { main } = await import(join(compiledModelDir(), 'test/model/cli.js'));
+    const { main } = await import(join(compiledModelDir(), 'test/verification/model/cli.js'));
     process.exitCode = await main(process.argv.slice(2));
   }
 } catch (error) {

@@ -1,5 +1,5 @@
 // `npm test` and `npm run test:all`, which also work in an empty clone. Arguments after `--` go to vitest:
-// `npm test -- test/election`.
+// `npm test -- test/core/election`.
 import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -2,8 +2,13 @@ import { compiledOnce } from '../compiled-once.mjs';
 
 /**
  * Compiles the program of `npm run chaos`.
- * @returns the path of a folder with `test/chaos/` and `src/` in it.
+ * @returns the path of a folder with `test/verification/chaos/` and `src/` in it.
  */
 export function compiledChaosDir() {
-  return compiledOnce('graft-election-chaos', ['src', 'test/chaos', 'test/processes', 'test/support']);
+  return compiledOnce('graft-election-chaos', [
+    'src',
+    'test/verification/chaos',
+    'test/verification/processes',
+    'test/support',
+  ]);
 }

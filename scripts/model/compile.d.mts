@@ -1,2 +1,2 @@
-/** Compiles the model. Returns the path of a folder with `test/model/` and `src/election/` in it. */
+/** Compiles the model. Returns the path of a folder with `test/verification/model/` and `src/core/election/` in it. */
 export function compiledModelDir(): string;

@@ -1,4 +1,4 @@
-// Compiles the election and test/model for the model checker. Private names `#name` become `$name` there, so that the
+// Compiles the election and test/verification/model for the model checker. Private names `#name` become `$name` there, so that the
 // whole state of an elector can be read, copied and compared. Nothing else changes.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,19 +6,19 @@ import { fileURLToPath } from 'node:url';
 import { compiledOnce } from '../compiled-once.mjs';
 
 const PARTS = [
-  ...['src/protocol', 'src/election', 'test/model', 'test/election/twins'],
-  ...['src/pool/core', 'test/pool/model', 'test/pool/core/twins'],
-  ...['src/replica/core', 'test/replica/model', 'test/replica/core/twins'],
+  ...['src/base', 'src/core/membership', 'src/core/election', 'test/verification/model', 'test/core/election/mutants'],
+  ...['src/core/pool', 'test/verification/pool-model', 'test/core/pool/mutants'],
+  ...['src/core/replication', 'test/verification/replica-model', 'test/core/replication/mutants'],
 ];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [
-  ...['src/election', 'test/election/twins', 'src/pool/core', 'test/pool/core/twins'],
-  ...['src/replica/core', 'test/replica/core/twins'],
+  ...['src/core/election', 'test/core/election/mutants', 'src/core/pool', 'test/core/pool/mutants'],
+  ...['src/core/replication', 'test/core/replication/mutants'],
 ];
 
 /**
  * Compiles the model.
- * @returns the path of a folder with `test/model/` and `src/election/` in it.
+ * @returns the path of a folder with `test/verification/model/` and `src/core/election/` in it.
  */
 export function compiledModelDir() {
   return compiledOnce('graft-election-model', PARTS, {

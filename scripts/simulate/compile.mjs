@@ -1,4 +1,4 @@
-// Compiles src and the command of `npm run simulate`. For a deliberate bug (test/simulation/bugs/bugs.ts), it makes a
+// Compiles src and the command of `npm run simulate`. For a deliberate bug (test/verification/simulation/bugs/bugs.ts), it makes a
 // copy in which a subclass with that bug takes the place of the real class, so that whole nodes run with it.
 import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -6,20 +6,26 @@ import { fileURLToPath } from 'node:url';
 import { compiledOnce, madeOnce } from '../compiled-once.mjs';
 
 const TWINS = [
-  'test/election/twins',
-  'test/pool/core/twins',
-  'test/replica/core/twins',
-  'test/simulation/replica-bugs',
+  'test/core/election/mutants',
+  'test/core/pool/mutants',
+  'test/core/replication/mutants',
+  'test/verification/simulation/replica-bugs',
 ];
-const PARTS = ['src', 'test/simulation/world', 'test/simulation/bugs', 'test/simulation/replicas', ...TWINS];
+const PARTS = [
+  'src',
+  'test/verification/simulation/world',
+  'test/verification/simulation/bugs',
+  'test/verification/simulation/replicas',
+  ...TWINS,
+];
 /** Code that needs the real classes, also in a copy with a bug. */
-const NEEDING_REAL_CLASSES = ['test/simulation/bugs', ...TWINS];
+const NEEDING_REAL_CLASSES = ['test/verification/simulation/bugs', ...TWINS];
 
 /**
  * Compiles the simulation.
- * @param {{ readonly bug?: import('../../test/simulation/bugs/bugs.js').SoughtBug }} [options] the bug that the nodes should
+ * @param {{ readonly bug?: import('../../test/verification/simulation/bugs/bugs.js').SoughtBug }} [options] the bug that the nodes should
  *   have.
- * @returns {string} the path of a folder with `src/` and `test/simulation/` in it.
+ * @returns {string} the path of a folder with `src/` and `test/verification/simulation/` in it.
  */
 export function compiledSimulation({ bug } = {}) {
   const version = readFileSync(fileURLToPath(import.meta.url), 'utf8');

@@ -1,4 +1,4 @@
-import { GraftError, type GraftErrorCode } from '../protocol/errors.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { EXIT } from './exit-codes.js';
 
 /** An error in the command line. `graft` ends with its message and a hint at `--help`. */

@@ -1,5 +1,5 @@
-import type { NodeReport } from '../drivers/control/node-report.js';
-import type { NodeId } from '../protocol/names.js';
+import type { NodeId } from '../base/names.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 
 /** A difference between one round of questions and the next. */

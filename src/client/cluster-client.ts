@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
-import type { RefusalReason } from '../drivers/control/answer.js';
-import type { Arrival, AskFailure, Inquirer } from '../drivers/control/inquirer.js';
-import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../drivers/control/node-report.js';
-import { pause, TimeLimit } from '../drivers/time-limit.js';
-import { warnIgnored } from '../drivers/warnings.js';
-import { parseVoters } from '../election/options.js';
-import { GraftError, type GraftErrorCode } from '../protocol/errors.js';
-import { LONGEST_TIMER_MS } from '../protocol/instants.js';
-import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../protocol/option-names.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import { parseVoters } from '../core/election/options.js';
+import { pause, TimeLimit } from '../runtime/time-limit.js';
+import { warnIgnored } from '../runtime/warnings.js';
+import type { RefusalReason } from '../transport/control/answer.js';
+import type { Arrival, AskFailure, Inquirer } from '../transport/control/inquirer.js';
+import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './stall-watch.js';
 

@@ -1,5 +1,5 @@
-import type { NodeReport } from '../drivers/control/node-report.js';
-import type { ClusterName, NodeId } from '../protocol/names.js';
+import type { ClusterName, NodeId } from '../base/names.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import { troublesOf } from './troubles.js';
 
 /** The status of the nodes of a cluster. Each node answers at its own instant within one round of questions. */

@@ -1,7 +1,7 @@
-import type { NodeReport } from '../drivers/control/node-report.js';
-import type { Timings } from '../election/options.js';
-import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../timings/advise-timings.js';
-import { type Measured, NOTHING_MEASURED, type Spread, worstOf } from '../timings/measured.js';
+import type { Timings } from '../core/election/options.js';
+import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../core/tuning/advise-timings.js';
+import { type Measured, NOTHING_MEASURED, type Spread, worstOf } from '../core/tuning/measured.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 
 /** The measurements of all nodes of a cluster, and the timings that follow from them. */

@@ -3,12 +3,17 @@
  * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
  */
 
-export type { NodeReport } from '../drivers/control/node-report.js';
-export type { Timings } from '../election/options.js';
-export type { ReplicaStatus } from '../protocol/replica-status.js';
-export type { State } from '../protocol/roles.js';
-export type { RecommendedTimings, TimingsAdvice, TimingsReason, TimingsVerdict } from '../timings/advise-timings.js';
-export type { Measured, Spread } from '../timings/measured.js';
+export type { ReplicaStatus } from '../base/replica-status.js';
+export type { State } from '../base/roles.js';
+export type { Timings } from '../core/election/options.js';
+export type {
+  RecommendedTimings,
+  TimingsAdvice,
+  TimingsReason,
+  TimingsVerdict,
+} from '../core/tuning/advise-timings.js';
+export type { Measured, Spread } from '../core/tuning/measured.js';
+export type { NodeReport } from '../transport/control/node-report.js';
 export { type ClusterChange, changesBetween } from './changes.js';
 export {
   type CallLimit,

@@ -1,4 +1,4 @@
-import type { NodeReport } from '../drivers/control/node-report.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 
 /** A node is stalled when it has failed to keep up with the leader, without any progress, for this many milliseconds. */

@@ -1,5 +1,5 @@
-import type { NodeReport } from '../drivers/control/node-report.js';
-import type { NodeId } from '../protocol/names.js';
+import type { NodeId } from '../base/names.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 
 /** Finds signs of a wrongly configured or broken cluster, and words them. */
 export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {

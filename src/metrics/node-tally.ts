@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { VoteRefusal } from '../base/vote-refusal.js';
 import type { TraceEvents, TraceMessage } from '../node/events/trace-events.js';
 import type { NodeStatus } from '../node/health/status.js';
-import type { VoteRefusal } from '../protocol/vote-refusal.js';
 import { type Instruments, labelsOf, type NodeLabels } from './instruments.js';
 import type { CounterLike, HistogramLike, Labels } from './prom-client-like.js';
 

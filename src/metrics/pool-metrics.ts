@@ -1,6 +1,6 @@
-import type { VoterStatus } from '../pool/core/status.js';
+import type { GraftErrorCode } from '../base/errors.js';
+import type { VoterStatus } from '../core/pool/status.js';
 import type { MembershipStatus } from '../pool/member/status.js';
-import type { GraftErrorCode } from '../protocol/errors.js';
 import type { GaugeLike, Labels, RegistryLike } from './prom-client-like.js';
 import { RegistryMetrics, type RegistryOptions } from './registry-metrics.js';
 

@@ -1,7 +1,7 @@
+import type { GraftErrorCode } from '../base/errors.js';
+import type { State } from '../base/roles.js';
+import { WORK_STATES } from '../base/work-state.js';
 import type { NodeStatus } from '../node/health/status.js';
-import type { GraftErrorCode } from '../protocol/errors.js';
-import type { State } from '../protocol/roles.js';
-import { WORK_STATES } from '../protocol/work-state.js';
 
 /** A value that is read from a node at every scrape, by the clock of that instant. */
 export interface MetricReading {

@@ -1,4 +1,4 @@
-import { GraftError } from '../protocol/errors.js';
+import { GraftError } from '../base/errors.js';
 import type {
   CounterLike,
   GaugeLike,

@@ -1,7 +1,7 @@
-import { warn } from '../drivers/warnings.js';
-import { GraftError } from '../protocol/errors.js';
-import { describe } from '../protocol/names.js';
-import type { DurableState } from '../storage/term-log.js';
+import { GraftError } from '../base/errors.js';
+import { describe } from '../base/names.js';
+import { warn } from '../runtime/warnings.js';
+import type { DurableState } from '../storage/vote-file/term-log.js';
 
 /**
  * Checks what `open()` of a log has returned, since that may be the user's code. Without a term that can be compared, a

@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { Term } from '../protocol/messages.js';
-import type { NodeId } from '../protocol/names.js';
-import type { State } from '../protocol/roles.js';
+import type { Term } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
+import type { State } from '../base/roles.js';
+import type { LeadOptions } from '../runtime/work/lead-options.js';
+import type { Work } from '../runtime/work/leader-task.js';
 import type { Listener, NodeEvents } from './events/events.js';
 import type { NodeStatus } from './health/status.js';
-import type { LeadOptions } from './work/lead-options.js';
-import type { Work } from './work/leader-task.js';
 
 /** Options of a call that waits. */
 export interface Waiting {

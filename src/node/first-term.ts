@@ -1,6 +1,6 @@
-import type { ElectionOptions } from '../election/options.js';
-import type { Term } from '../protocol/messages.js';
-import type { Clock } from './loop/clock.js';
+import type { Term } from '../base/messages.js';
+import type { ElectionOptions } from '../core/election/options.js';
+import type { Clock } from '../runtime/clock.js';
 
 /**
  * The first term of a node that was given none: the wall time in milliseconds. Terms grow by elections, and each of

@@ -1,12 +1,12 @@
-import type { Elector } from '../election/elector.js';
-import type { Settings } from '../election/options.js';
-import type { Seats } from '../election/seats.js';
-import type { GraftError } from '../protocol/errors.js';
-import type { NodeId } from '../protocol/names.js';
-import type { ReplicaStatus } from '../protocol/replica-status.js';
+import type { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { ReplicaStatus } from '../base/replica-status.js';
+import type { Elector } from '../core/election/elector.js';
+import type { Settings } from '../core/election/options.js';
+import type { Seats } from '../core/membership/seats.js';
+import type { WorkStatus } from '../runtime/work/leader-tasks.js';
 import type { EventLoopDelay } from './health/event-loop-delay.js';
 import type { Node } from './node.js';
-import type { WorkStatus } from './work/leader-tasks.js';
 import type { PrepareHeir } from './work/leadership-transfer.js';
 
 /** Shows a node to its user in another thread. */

@@ -1,17 +1,23 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { warmUpDriver } from '../drivers/rpc-driver.js';
-import { untilAborted } from '../drivers/until-aborted.js';
-import type { Effect } from '../election/effects.js';
-import { Elector } from '../election/elector.js';
-import { type Settings, settle } from '../election/options.js';
-import { causeText } from '../protocol/cause.js';
-import { GraftError } from '../protocol/errors.js';
-import type { Message, ProcessLocation, Term } from '../protocol/messages.js';
-import { type NodeId, parseNodeId } from '../protocol/names.js';
-import type { ReplicaStatus } from '../protocol/replica-status.js';
-import type { State } from '../protocol/roles.js';
-import type { DurableState } from '../storage/term-log.js';
+import { causeText } from '../base/cause.js';
+import { GraftError } from '../base/errors.js';
+import type { Message, ProcessLocation, Term } from '../base/messages.js';
+import { type NodeId, parseNodeId } from '../base/names.js';
+import type { ReplicaStatus } from '../base/replica-status.js';
+import type { State } from '../base/roles.js';
+import type { Effect } from '../core/election/effects.js';
+import { Elector } from '../core/election/elector.js';
+import { type Settings, settle } from '../core/election/options.js';
+import { drawIncarnation, ownId, ownLocation } from '../runtime/identity.js';
+import { SharedClock } from '../runtime/shared-clock.js';
+import { untilAborted } from '../runtime/until-aborted.js';
+import { LastWarmUp, WarmUpSchedule } from '../runtime/warm-up-schedule.js';
+import { type LeadOptions, parseLead, warnIfObserver } from '../runtime/work/lead-options.js';
+import type { Work } from '../runtime/work/leader-task.js';
+import { LeaderTasks } from '../runtime/work/leader-tasks.js';
+import type { DurableState } from '../storage/vote-file/term-log.js';
+import { warmUpDriver } from '../transport/rpc-driver.js';
 import { checkRecovered } from './check-recovered.js';
 import type { ElectionNode, TransferOptions, Waiting } from './election-node.js';
 import { EventLogger } from './events/event-logger.js';
@@ -26,24 +32,18 @@ import type { NodeStatus } from './health/status.js';
 import { StatusView } from './health/status-view.js';
 import { TimingsWatch } from './health/timings-watch.js';
 import type { HostedNode, NodeHost } from './host.js';
-import { drawIncarnation, ownId, ownLocation } from './identity.js';
 import { Loop } from './loop/loop.js';
-import { SharedClock } from './loop/shared-clock.js';
 import { type NodeOptions, type NodeSettings, parseNodeOptions } from './options.js';
 import { attempt, releaseResources } from './release-resources.js';
 import { checkWaiting, TRANSFER_GROUPS, WAITING_GROUPS } from './waiting/check-waiting.js';
 import { untilLeaderHeard } from './waiting/until-leader-heard.js';
 import { WarmUp } from './warm-up/warm-up.js';
-import { LastWarmUp, WarmUpSchedule } from './warm-up/warm-up-schedule.js';
 import { Eligibility } from './work/eligibility.js';
-import { type LeadOptions, parseLead, warnIfObserver } from './work/lead-options.js';
-import type { Work } from './work/leader-task.js';
-import { LeaderTasks } from './work/leader-tasks.js';
 import { LeadershipTransfer } from './work/leadership-transfer.js';
 
 // A node is made of these parts. Read Loop first: everything that a node does begins there.
 //
-//   Loop                 loop/       hands inputs to the Elector (src/election) and carries out its effects
+//   Loop                 loop/       hands inputs to the Elector (src/core/election) and carries out its effects
 //   Notifier, Tracer     events/     tell handlers, listeners, loggers and tracing tools what has happened
 //   LeaderTasks          work/       run the user's work under lead() while this node leads
 //   LeadershipTransfer   work/       lets work end, then hands leadership over

@@ -1,4 +1,8 @@
-import type { RpcDriver } from '../drivers/rpc-driver.js';
+import { GraftError } from '../base/errors.js';
+import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { describe, type NodeId, parseNodeId } from '../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import type { Rng } from '../base/random.js';
 import {
   CLUSTER_GROUP,
   ELECTION_OPTIONS,
@@ -7,20 +11,16 @@ import {
   parseTimings,
   settle,
   TIMINGS_GROUP,
-} from '../election/options.js';
-import { GraftError } from '../protocol/errors.js';
-import { LONGEST_TIMER_MS } from '../protocol/instants.js';
-import { describe, type NodeId, parseNodeId } from '../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../protocol/option-names.js';
-import type { Rng } from '../protocol/random.js';
-import { FileLog } from '../storage/file-log.js';
-import { MemoryLog } from '../storage/memory-log.js';
-import type { TermLog } from '../storage/term-log.js';
+} from '../core/election/options.js';
+import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
+import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
+import { SharedClock } from '../runtime/shared-clock.js';
+import { FileLog } from '../storage/vote-file/file-log.js';
+import { MemoryLog } from '../storage/vote-file/memory-log.js';
+import type { TermLog } from '../storage/vote-file/term-log.js';
+import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkHandler } from './events/handlers/check-handler.js';
 import type { Handler } from './events/handlers/handler.js';
-import { type LoggerLike, lineWriter, type WriteLine } from './events/logger.js';
-import { type Clock, steplessClock, systemClock } from './loop/clock.js';
-import { SharedClock } from './loop/shared-clock.js';
 import { checkSignal } from './waiting/check-waiting.js';
 
 /** Options of `Node.start`. */

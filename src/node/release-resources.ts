@@ -1,9 +1,9 @@
-import type { RpcDriver } from '../drivers/rpc-driver.js';
-import { causeText } from '../protocol/cause.js';
-import { GraftError } from '../protocol/errors.js';
-import type { TermLog } from '../storage/term-log.js';
+import { causeText } from '../base/cause.js';
+import { GraftError } from '../base/errors.js';
+import { within } from '../runtime/within.js';
+import type { TermLog } from '../storage/vote-file/term-log.js';
+import type { RpcDriver } from '../transport/rpc-driver.js';
 import type { Loop } from './loop/loop.js';
-import { within } from './waiting/within.js';
 
 /** The time that a closing node waits for its driver, and then for its log, if they do not answer. */
 const LIMIT_MS = 2000;

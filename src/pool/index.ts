@@ -3,21 +3,15 @@
  * copies are members, and one of them leads. A few voters elect it. docs/pool-design.md has the rules.
  */
 
-export type { Channel, ChannelContext, ChannelDriver } from '../drivers/channel-driver.js';
-export type { Waiting } from '../node/election-node.js';
-export type { Listener } from '../node/events/events.js';
-export type { LoggerLike } from '../node/events/logger.js';
-export type { LeadOptions, RetryOptions } from '../node/work/lead-options.js';
-export type { Leadership, Work } from '../node/work/leader-task.js';
-export { GraftError, type GraftErrorCode } from '../protocol/errors.js';
-export type { Term } from '../protocol/messages.js';
-export type { NodeId } from '../protocol/names.js';
-export type { WorkState } from '../protocol/work-state.js';
-export type { ElectionName, PoolName, Session } from './core/ids.js';
-export type { LossReason } from './core/member/member-io.js';
-export type { Seat, VoterList } from './core/messages.js';
-export type { VoterOptions } from './core/options.js';
-export type { Shards } from './core/shards.js';
+export { GraftError, type GraftErrorCode } from '../base/errors.js';
+export type { Term } from '../base/messages.js';
+export type { NodeId } from '../base/names.js';
+export type { WorkState } from '../base/work-state.js';
+export type { ElectionName, PoolName, Session } from '../core/pool/ids.js';
+export type { LossReason } from '../core/pool/member/member-io.js';
+export type { Seat, VoterList } from '../core/pool/messages.js';
+export type { VoterOptions } from '../core/pool/options.js';
+export type { Shards } from '../core/pool/shards.js';
 export type {
   MemberElectionStatus,
   MemberStatus,
@@ -26,9 +20,15 @@ export type {
   StoodByStatus,
   VoterElectionStatus,
   VoterStatus,
-} from './core/status.js';
-export { MemoryJournal } from './journal/memory-journal.js';
-export type { VoterJournal } from './journal/voter-journal.js';
+} from '../core/pool/status.js';
+export type { Waiting } from '../node/election-node.js';
+export type { Listener } from '../node/events/events.js';
+export type { LoggerLike } from '../runtime/logger.js';
+export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.js';
+export type { Leadership, Work } from '../runtime/work/leader-task.js';
+export { MemoryJournal } from '../storage/journal/memory-journal.js';
+export type { VoterJournal } from '../storage/journal/voter-journal.js';
+export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PoolEvents } from './member/events.js';
 export type { PoolOptions } from './member/options.js';
 export { Pool } from './member/pool.js';

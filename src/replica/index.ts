@@ -8,18 +8,15 @@
  * docs/replica.md is for users, and docs/replica-design.md has the rules.
  */
 
-export type { Channel, ChannelContext, ChannelDriver } from '../drivers/channel-driver.js';
-export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../drivers/peer-channel-driver.js';
-export type { RpcDriver } from '../drivers/rpc-driver.js';
-export type { Timings, TimingsName } from '../election/options.js';
+export { GraftError, type GraftErrorCode } from '../base/errors.js';
+export type { ClusterName, NodeId } from '../base/names.js';
+export type { ReplicaStatus } from '../base/replica-status.js';
+export type { Timings, TimingsName } from '../core/election/options.js';
 export type { ElectionNode, Waiting } from '../node/election-node.js';
 export type { Handler } from '../node/events/handlers/handler.js';
-export type { LoggerLike } from '../node/events/logger.js';
-export type { LeadOptions } from '../node/work/lead-options.js';
-export type { Leadership, Work } from '../node/work/leader-task.js';
-export { GraftError, type GraftErrorCode } from '../protocol/errors.js';
-export type { ClusterName, NodeId } from '../protocol/names.js';
-export type { ReplicaStatus } from '../protocol/replica-status.js';
+export type { LoggerLike } from '../runtime/logger.js';
+export type { LeadOptions } from '../runtime/work/lead-options.js';
+export type { Leadership, Work } from '../runtime/work/leader-task.js';
 export type {
   HardState,
   LogEntry,
@@ -34,9 +31,12 @@ export type {
   SnapshotPlace,
   StorageId,
   StoredLog,
-} from './log/log-storage.js';
+} from '../storage/segments/log-storage.js';
+export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
+export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { MapChange } from './map/map-machine.js';
 export { ReplicatedMap } from './map/replicated-map.js';
-export type { ReplicaOptions, ReplicationOptions } from './node/options.js';
-export { Replica } from './node/replica.js';
-export type { CommandCodec, Entry, StateMachine } from './node/state-machine.js';
+export type { ReplicaOptions, ReplicationOptions } from './options.js';
+export { Replica } from './replica.js';
+export type { CommandCodec, Entry, StateMachine } from './state-machine.js';

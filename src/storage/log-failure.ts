@@ -1,5 +1,5 @@
-import { causeText } from '../protocol/cause.js';
-import { GraftError, type GraftErrorCode } from '../protocol/errors.js';
+import { causeText } from '../base/cause.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.js';
 
 /**
  * Makes the error that a log or a journal throws after `error`. An error of this library stays as it is. One of the

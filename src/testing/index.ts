@@ -9,8 +9,8 @@
  * - `log-storage-suite/` has those for every `LogStorage` of a replica.
  */
 
-export { type Clock, systemClock, type Timer } from '../node/loop/clock.js';
-export type { Rng } from '../protocol/random.js';
+export type { Rng } from '../base/random.js';
+export { type Clock, systemClock, type Timer } from '../runtime/clock.js';
 export { NodeClock, type NodeClockOptions } from './clock/node-clock.js';
 export { SimulatedClock, type SimulatedClockOptions } from './clock/simulated-clock.js';
 export type { DriverCapabilities } from './driver-suite/capabilities.js';

@@ -1,4 +1,4 @@
-import type { Rng } from '../protocol/random.js';
+import type { Rng } from '../base/random.js';
 
 /**
  * Makes a random generator whose numbers depend on the seed alone (sfc32 of Doty-Humphrey's PractRand, seeded by

@@ -19,10 +19,10 @@ export interface Wall {
  */
 const TIMER_OWNERS = [
   ...[
-    'src/node/loop/clock.ts',
-    'src/node/loop/delay-watch.ts',
-    'src/drivers/nats/connection/attempt.ts',
-    'src/drivers/time-limit.ts',
+    'src/runtime/clock.ts',
+    'src/runtime/delay-watch.ts',
+    'src/transport/nats/connection/attempt.ts',
+    'src/runtime/time-limit.ts',
   ],
   'src/thread/user/pulse.ts',
   'src/cli/run/guard/ticker.ts',
@@ -33,8 +33,8 @@ const PACKAGES = ['eventemitter3', 'protobufjs/minimal.js'];
 
 /** Which files import a client package that may be installed: by its own name, since bundlers follow nothing else. */
 const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
-  ['src/drivers/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
-  ['src/drivers/http/sending/import-undici.ts', ['undici']],
+  ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
+  ['src/transport/http/sending/import-undici.ts', ['undici']],
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
@@ -70,9 +70,9 @@ const PROCESS_STARTS = ['src/thread/worker/main.ts', 'src/cli/run/guard/guard.ts
 
 export const WALLS: readonly Wall[] = [
   {
-    claim: 'src/protocol imports nothing but itself',
-    binds: inFolder('src/protocol'),
-    breaches: (file) => importing(file, ({ target }) => !target.startsWith('src/protocol/')),
+    claim: 'src/base imports nothing but itself',
+    binds: inFolder('src/base'),
+    breaches: (file) => importing(file, ({ target }) => !target.startsWith('src/base/')),
     twins: [
       { path: 'src/protocol/a.ts', text: "import { hrtime } from 'node:process';" },
       { path: 'src/protocol/a.ts', text: "import type { Lease } from '../election/leader/lease.js';" },
@@ -80,8 +80,8 @@ export const WALLS: readonly Wall[] = [
     innocent: { path: 'src/protocol/a.ts', text: "import { x } from './x.js';" },
   },
   {
-    claim: 'src/election imports nothing but itself and src/protocol',
-    binds: inFolder('src/election'),
+    claim: 'src/core/election imports nothing but itself and src/base',
+    binds: inFolder('src/core/election'),
     breaches: (file) => importing(file, ({ target }) => !/^src\/(?:protocol|election)\//.test(target)),
     twins: [
       { path: 'src/election/a.ts', text: "import { hrtime } from 'node:process';" },
@@ -93,8 +93,8 @@ export const WALLS: readonly Wall[] = [
   },
   {
     claim:
-      'src/protocol and src/election know no clock, timer, randomness, promise or process: the same inputs give the same effects',
-    binds: (path) => inFolder('src/protocol')(path) || inFolder('src/election')(path),
+      'src/base and src/core/election know no clock, timer, randomness, promise or process: the same inputs give the same effects',
+    binds: (path) => inFolder('src/base')(path) || inFolder('src/core/election')(path),
     breaches: (file) => mentioning(file, IMPURE),
     twins: IMPURE.map((word) => ({ path: 'src/election/a.ts', text: `const x = ${word};` })),
     innocent: {
@@ -104,8 +104,8 @@ export const WALLS: readonly Wall[] = [
   },
   {
     claim:
-      'src/pool/core imports nothing but itself and src/protocol, and of src/election no state: it has rules of its own',
-    binds: inFolder('src/pool/core'),
+      'src/core/pool imports nothing but itself and src/base, and of src/core/election no state: it has rules of its own',
+    binds: inFolder('src/core/pool'),
     breaches: (file) =>
       importing(
         file,
@@ -121,15 +121,16 @@ export const WALLS: readonly Wall[] = [
     innocent: { path: 'src/pool/core/a.ts', text: "import type { NodeId } from '../../protocol/names.js';" },
   },
   {
-    claim: 'src/pool/core knows no clock, timer, randomness, promise or process either',
-    binds: inFolder('src/pool/core'),
+    claim: 'src/core/pool knows no clock, timer, randomness, promise or process either',
+    binds: inFolder('src/core/pool'),
     breaches: (file) => mentioning(file, IMPURE),
     twins: IMPURE.map((word) => ({ path: 'src/pool/core/a.ts', text: `const x = ${word};` })),
     innocent: { path: 'src/pool/core/a.ts', text: "/* a Promise */ const x = 'Date';" },
   },
   {
-    claim: 'src/pool/wire turns messages into bytes, and src/pool/journal writes them down: neither knows a transport',
-    binds: (path) => inFolder('src/pool/wire')(path) || inFolder('src/pool/journal')(path),
+    claim:
+      'src/wire/pool turns messages into bytes, and src/storage/journal writes them down: neither knows a transport',
+    binds: (path) => inFolder('src/wire/pool')(path) || inFolder('src/storage/journal')(path),
     breaches: (file) =>
       importing(
         file,
@@ -149,8 +150,8 @@ export const WALLS: readonly Wall[] = [
     innocent: { path: 'src/pool/journal/a.ts', text: "import type { JournalRecord } from '../core/voter/journal.js';" },
   },
   {
-    claim: 'src/replica/log keeps a log on the disk: it knows no transport, no clock and no election',
-    binds: inFolder('src/replica/log'),
+    claim: 'src/storage/segments keeps a log on the disk: it knows no transport, no clock and no election',
+    binds: inFolder('src/storage/segments'),
     breaches: (file) =>
       importing(
         file,
@@ -168,7 +169,7 @@ export const WALLS: readonly Wall[] = [
   {
     claim: 'a member of a pool has no disk: it imports no files, no log and no journal',
     binds: (path) =>
-      ['src/pool/member', 'src/pool/core/member', 'src/pool/transport'].some((each) => inFolder(each)(path)),
+      ['src/pool/member', 'src/core/pool/member', 'src/pool/transport'].some((each) => inFolder(each)(path)),
     breaches: (file) =>
       importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/journal|pool\/voter)\//.test(target)),
     twins: [
@@ -180,8 +181,8 @@ export const WALLS: readonly Wall[] = [
   },
   {
     claim:
-      'src/replica/core imports nothing but itself, src/protocol, the voters of an election and the words of a log',
-    binds: inFolder('src/replica/core'),
+      'src/core/replication imports nothing but itself, src/base, the voters of an election and the words of a log',
+    binds: inFolder('src/core/replication'),
     breaches: (file) =>
       importing(
         file,
@@ -198,8 +199,8 @@ export const WALLS: readonly Wall[] = [
     innocent: { path: 'src/replica/core/a.ts', text: "import type { LogEntry } from '../log/log-storage.js';" },
   },
   {
-    claim: 'src/replica/core knows no clock, timer, randomness, promise or process either',
-    binds: inFolder('src/replica/core'),
+    claim: 'src/core/replication knows no clock, timer, randomness, promise or process either',
+    binds: inFolder('src/core/replication'),
     breaches: (file) => mentioning(file, IMPURE),
     twins: IMPURE.map((word) => ({ path: 'src/replica/core/a.ts', text: `const x = ${word};` })),
     innocent: { path: 'src/replica/core/a.ts', text: "/* a Promise */ const x = 'Date';" },
@@ -228,8 +229,8 @@ export const WALLS: readonly Wall[] = [
   },
   {
     claim:
-      'src/timings reckons with what it is given: it imports itself, the protocol and the election, and knows no clock',
-    binds: inFolder('src/timings'),
+      'src/core/tuning reckons with what it is given: it imports itself, the protocol and the election, and knows no clock',
+    binds: inFolder('src/core/tuning'),
     breaches: (file) => [
       ...importing(file, ({ target }) => !/^src\/(?:protocol|election|timings)\//.test(target)),
       ...mentioning(file, IMPURE),
@@ -246,7 +247,7 @@ export const WALLS: readonly Wall[] = [
     binds: inFolder('src/storage'),
     breaches: (file) =>
       importing(file, ({ target, names }) => {
-        if (target === 'src/protocol/messages.js') return names.length === 0 || names.some((name) => name !== 'Term');
+        if (target === 'src/base/messages.js') return names.length === 0 || names.some((name) => name !== 'Term');
         return !/^(?:node:|src\/storage\/|src\/protocol\/(?:cause|errors|names)\.js$)/.test(target);
       }),
     twins: [
@@ -258,8 +259,8 @@ export const WALLS: readonly Wall[] = [
     innocent: { path: 'src/storage/a.ts', text: "import type { Term } from '../protocol/messages.js';" },
   },
   {
-    claim: 'src/drivers carries messages: it never imports the node, the log or the elector',
-    binds: inFolder('src/drivers'),
+    claim: 'src/transport carries messages: it never imports the node, the log or the elector',
+    binds: inFolder('src/transport'),
     breaches: (file) =>
       importing(file, ({ target }) => /^src\/(?:node|storage|testing)\/|^src\/election\/elector/.test(target)),
     twins: [
@@ -430,7 +431,7 @@ export const WALLS: readonly Wall[] = [
     binds: (path) => path.startsWith('src/'),
     breaches: (file) => mentioning(file, ['eval', 'Function', 'globalThis.eval', 'globalThis.Function']),
     twins: [
-      { path: 'src/drivers/wire/graft.pb.ts', text: "new Function('return 1');" },
+      { path: 'src/wire/election/graft.pb.ts', text: "new Function('return 1');" },
       { path: 'src/node/a.ts', text: "eval('1');" },
       { path: 'src/node/a.ts', text: "globalThis.eval('1');" },
     ],
@@ -472,7 +473,7 @@ export const WALLS: readonly Wall[] = [
     ],
     twins: [
       { path: 'src/node/node.ts', text: 'setTimeout(tick, 100);' },
-      { path: 'src/drivers/nats/session.ts', text: 'const timer = setInterval(() => tick(), 100);' },
+      { path: 'src/transport/nats/session.ts', text: 'const timer = setInterval(() => tick(), 100);' },
       { path: 'src/node/node.ts', text: 'await once(node, event, { signal: AbortSignal.timeout(100) });' },
       { path: 'src/node/node.ts', text: "import { setTimeout as sleep } from 'node:timers/promises';" },
     ],

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-const program = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
+const program = fileURLToPath(new URL('../../bench/main.mjs', import.meta.url));
 
 export interface BenchRun {
   readonly code: number;

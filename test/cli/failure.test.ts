@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { GraftError, type GraftErrorCode } from '../../src/base/errors.js';
 import { EXIT } from '../../src/cli/exit-codes.js';
 import { exitCodeOf } from '../../src/cli/failure.js';
-import { GraftError, type GraftErrorCode } from '../../src/protocol/errors.js';
 
 test.each<[GraftErrorCode, number]>([
   ['DRIVER_FAILED', EXIT.unreachable],

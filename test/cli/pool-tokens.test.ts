@@ -1,10 +1,10 @@
 // The term that `graft status`, `watch` and the dashboard show for a leader is the fencing token that it holds.
 import { expect, test } from 'vitest';
-import { overviewOf } from '../../src/cli/pool/asking/pool-overview.js';
+import { overviewOf } from '../../src/pool/client/pool-overview.js';
 import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
-import { decodePoolMessage } from '../../src/pool/wire/decode.js';
-import { encodePoolMessage } from '../../src/pool/wire/encode.js';
-import { POOL, Stage } from '../pool/core/stage.js';
+import { decodePoolMessage } from '../../src/wire/pool/decode.js';
+import { encodePoolMessage } from '../../src/wire/pool/encode.js';
+import { POOL, Stage } from '../core/pool/stage.js';
 
 function shown(stage, voters) {
   const reports = voters.map((id) => {

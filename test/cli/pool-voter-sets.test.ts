@@ -1,7 +1,7 @@
 // What the CLI makes of the answers of two voter sets (rule P13), and of clones (rule P14).
 import { expect, test } from 'vitest';
-import { poolTroublesOf } from '../../src/cli/pool/asking/pool-overview.js';
-import { VoterReports } from '../../src/cli/pool/asking/voter-reports.js';
+import { poolTroublesOf } from '../../src/pool/client/pool-overview.js';
+import { VoterReports } from '../../src/pool/client/voter-reports.js';
 import { seenSpread, voterReport } from './pool-reports.js';
 
 const NAMES = ['v1', 'v2', 'v3'];

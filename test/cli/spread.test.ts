@@ -1,13 +1,13 @@
 // The picture of a shard group in `graft status --pool`: a bar for each member, and what still has to move.
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
+import { parseNodeId } from '../../src/base/names.js';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
-import { spreadLines } from '../../src/cli/pool/asking/spread-lines.js';
-import { spreadsOf } from '../../src/cli/pool/asking/spread-overview.js';
-import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
-import type { PoolReport } from '../../src/pool/wire/control.js';
-import { parseNodeId } from '../../src/protocol/names.js';
+import { spreadLines } from '../../src/cli/pool/spread-lines.js';
+import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
+import { spreadsOf } from '../../src/pool/client/spread-overview.js';
+import type { PoolReport } from '../../src/wire/pool/control.js';
 
 /** Makes the report of a voter that sees members `m1`, `m2` and so on lead so many shards. */
 function report(shards: number, led: readonly number[]): PoolReport {

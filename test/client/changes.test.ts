@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import { changesBetween } from '../../src/client/changes.js';
 import { Round } from '../../src/client/cluster-status.js';
-import type { NodeReport } from '../../src/drivers/control/node-report.js';
-import { parseClusterName, parseNodeId } from '../../src/protocol/names.js';
+import type { NodeReport } from '../../src/transport/control/node-report.js';
 
 const jobs = parseClusterName('jobs');
 const [a, b, c] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];

@@ -1,14 +1,14 @@
 // What the nodes of a cluster have measured together: the worst counts, since each of them may lead tomorrow.
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { parseClusterName } from '../../src/base/names.js';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
 import { tuneLines } from '../../src/cli/text/tune-view.js';
 import { Round } from '../../src/client/cluster-status.js';
 import { adviseCluster } from '../../src/client/cluster-timings.js';
-import type { NodeReport } from '../../src/drivers/control/node-report.js';
-import { parseTimings } from '../../src/election/options.js';
-import { parseClusterName } from '../../src/protocol/names.js';
+import { parseTimings } from '../../src/core/election/options.js';
+import type { NodeReport } from '../../src/transport/control/node-report.js';
 import { FAST, steady, toldReport } from './told-voters.js';
 
 const jobs = parseClusterName('jobs');

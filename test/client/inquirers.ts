@@ -1,6 +1,6 @@
 import { ClusterClient } from '../../src/client/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../src/drivers/nats/index.js';
 import { MemoryLog, Node, type NodeOptions } from '../../src/index.js';
+import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 
 export const VOTERS = ['a', 'b', 'c'];
 

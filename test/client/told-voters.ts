@@ -1,8 +1,8 @@
 import { connect, type NatsConnection } from 'nats';
-import type { NodeReport } from '../../src/drivers/control/node-report.js';
-import { parseTimings, type Timings } from '../../src/election/options.js';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/timings/measured.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { parseTimings, type Timings } from '../../src/core/election/options.js';
+import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/core/tuning/measured.js';
+import type { NodeReport } from '../../src/transport/control/node-report.js';
 import { VERSION } from '../../src/version.js';
 
 export const steady = (ms: number, count = 1000): Spread => ({

@@ -3,8 +3,8 @@
 // Both samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
 // concurrently.
 import { describe, expect, test, vi } from 'vitest';
-import { NatsRpcDriver } from '../../src/drivers/nats/index.js';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
+import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { NatsServer } from '../support/nats-server.js';
 import {

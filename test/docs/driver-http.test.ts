@@ -1,4 +1,4 @@
-// docs/driver-http.md: each piece of TypeScript is compiled. The program of its three terminals runs in test/drivers/http.
+// docs/driver-http.md: each piece of TypeScript is compiled. The program of its three terminals runs in test/transport/http.
 import { expect, test } from 'vitest';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';

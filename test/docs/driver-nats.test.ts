@@ -1,6 +1,6 @@
 // docs/driver-nats.md: its code is compiled, and the connect options that it recommends are those of the code.
 import { expect, test } from 'vitest';
-import { RECOMMENDED_CONNECT_OPTIONS } from '../../src/drivers/nats/index.js';
+import { RECOMMENDED_CONNECT_OPTIONS } from '../../src/transport/nats/index.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { UserProject } from './user-project.js';

@@ -1,9 +1,9 @@
 // docs/observability.md: its programs run and print what stands below them, and its tables say what the code says.
 import * as prom from 'prom-client';
 import { describe, expect, test } from 'vitest';
+import { WORK_STATES } from '../../src/base/work-state.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../src/metrics/pool-metrics.js';
-import { WORK_STATES } from '../../src/protocol/work-state.js';
 import { asFiles, codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
@@ -61,7 +61,7 @@ describe('the tables', () => {
     );
     expect(channels.length).toBeGreaterThan(5);
     expect([...namesUnder('Tracing')].sort()).toEqual([...channels].sort());
-    const refusals = await membersOf('protocol/vote-refusal.ts', /^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);
+    const refusals = await membersOf('base/vote-refusal.ts', /^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);
     expect(refusals.length).toBeGreaterThan(4);
     expect([...namesUnder('Why votes are refused')].sort()).toEqual([...refusals].sort());
   });

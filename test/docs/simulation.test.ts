@@ -7,10 +7,10 @@ import { allPoolSometimes } from '../../src/testing/pools/pool-sometimes.js';
 import { everyInvariant } from '../../src/testing/simulation/invariants/index.js';
 import { drawPlan } from '../../src/testing/simulation/plan/draw-plan.js';
 import { allSometimes } from '../../src/testing/simulation/sometimes/index.js';
-import { BUGS, type Bug } from '../simulation/bugs/bugs.js';
-import { POOL_BUGS } from '../simulation/bugs/pool-bugs.js';
-import { REPLICA_BUGS } from '../simulation/replica-bugs/replica-bugs.js';
-import { REPLICA_INVARIANTS } from '../simulation/replicas/replica-invariants.js';
+import { BUGS, type Bug } from '../verification/simulation/bugs/bugs.js';
+import { POOL_BUGS } from '../verification/simulation/bugs/pool-bugs.js';
+import { REPLICA_BUGS } from '../verification/simulation/replica-bugs/replica-bugs.js';
+import { REPLICA_INVARIANTS } from '../verification/simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';
 
 const { text } = await readPage('docs/simulation.md');

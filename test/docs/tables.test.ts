@@ -1,8 +1,8 @@
 // The tables of the documentation say what the code says: error codes, options, defaults.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../src/election/leader/lease.js';
-import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/election/options.js';
+import { leaseDurationMs } from '../../src/core/election/leader/lease.js';
+import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/core/election/options.js';
 import { readPage, readPages } from './pages.js';
 import { membersOf } from './source-types.js';
 
@@ -27,7 +27,7 @@ async function namesIn(path: string): Promise<readonly string[]> {
 
 describe('docs/errors.md', () => {
   test('explains every error code that there is, and no other', async () => {
-    const codes = await membersOf('protocol/errors.ts', /^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
+    const codes = await membersOf('base/errors.ts', /^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
     expect(codes.length).toBeGreaterThan(20);
     expect([...(await namesIn('docs/errors.md'))].sort()).toEqual([...codes].sort());
   });
@@ -37,15 +37,15 @@ describe('docs/options.md', () => {
   test('lists every option and every timing that there is, and no other', async () => {
     const field = /^ {2}readonly (\w+)\??:/gm;
     const options = [
-      ...(await membersOf('election/options.ts', /^export interface ElectionOptions/m, field)),
+      ...(await membersOf('core/election/options.ts', /^export interface ElectionOptions/m, field)),
       ...(await membersOf('node/options.ts', /^export interface NodeOptions/m, field)),
     ];
-    const timings = await membersOf('election/options.ts', /^export interface Timings/m, field);
+    const timings = await membersOf('core/election/options.ts', /^export interface Timings/m, field);
     expect(options.length).toBeGreaterThan(10);
     expect(timings).toHaveLength(5);
     const ofReplicas = [
-      ...(await membersOf('replica/node/options.ts', /^export interface ReplicationOptions/m, field)),
-      ...(await membersOf('replica/node/options.ts', /^export interface ReplicaOptions/m, field)),
+      ...(await membersOf('replica/options.ts', /^export interface ReplicationOptions/m, field)),
+      ...(await membersOf('replica/options.ts', /^export interface ReplicaOptions/m, field)),
     ];
     expect(ofReplicas).toContain('machine');
     const parts = [['cluster', ['cluster.name', 'cluster.voters', 'cluster.size']] as const];

@@ -10,7 +10,7 @@ import {
   SLACK,
   STALLS_PER_LEASE,
   WRITES_OF_ELECTION,
-} from '../../src/timings/advise-timings.js';
+} from '../../src/core/tuning/advise-timings.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';

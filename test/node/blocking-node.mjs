@@ -9,9 +9,9 @@ import { pathToFileURL } from 'node:url';
 const [compiled, id, priority, clock] = process.argv.slice(2);
 const at = (path) => import(pathToFileURL(join(compiled, path)).href);
 const { Node } = await at('node/node.js');
-const { systemClock } = await at('node/loop/clock.js');
-const { MemoryLog } = await at('storage/memory-log.js');
-const { decodeFrame, encodeFrame } = await at('drivers/wire/codec.js');
+const { systemClock } = await at('runtime/clock.js');
+const { MemoryLog } = await at('storage/vote-file/memory-log.js');
+const { decodeFrame, encodeFrame } = await at('wire/election/codec.js');
 
 const say = (message) => process.connected && process.send(message);
 const wrap = (message) => Buffer.from(encodeFrame(message)).toString('base64');

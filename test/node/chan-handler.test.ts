@@ -1,8 +1,8 @@
 /** A ChanHandler never blocks the node, never grows without bound, and never leaves a reader with an outdated state. */
 import { describe, expect, test } from 'vitest';
+import { GraftError } from '../../src/base/errors.js';
+import type { State } from '../../src/base/roles.js';
 import { ChanHandler, type ObservedChange } from '../../src/node/events/handlers/chan-handler.js';
-import { GraftError } from '../../src/protocol/errors.js';
-import type { State } from '../../src/protocol/roles.js';
 import { processWarnings, Sim } from './sim.js';
 
 /** Tells a handler of states in a row, in terms from 1. */

@@ -1,9 +1,9 @@
 /** Closing hands leadership over (rule 9, leadership transfer) and forgets no vote (rule 1, term and vote). */
 import { describe, expect, test, vi } from 'vitest';
-import { untilAborted } from '../../src/drivers/until-aborted.js';
-import type { Leadership } from '../../src/node/work/leader-task.js';
-import { GraftError } from '../../src/protocol/errors.js';
-import { MemoryLog } from '../../src/storage/memory-log.js';
+import { GraftError } from '../../src/base/errors.js';
+import { untilAborted } from '../../src/runtime/until-aborted.js';
+import type { Leadership } from '../../src/runtime/work/leader-task.js';
+import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { FaultyLog } from './faulty-log.js';
 import { Recorder, Sim } from './sim.js';

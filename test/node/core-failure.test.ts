@@ -1,7 +1,7 @@
 // Rule 16: a node whose elector has thrown must not look alive. It stops leading at once, says why, and closes.
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Elector } from '../../src/election/elector.js';
+import { Elector } from '../../src/core/election/elector.js';
 import { Node } from '../../src/node/node.js';
 import { Sim } from './sim.js';
 

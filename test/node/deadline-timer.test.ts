@@ -1,7 +1,7 @@
 /** The event loop blocks between a timer and its look at the clock (docs/design.md, section 2). */
 import { expect, test } from 'vitest';
-import type { Clock } from '../../src/node/loop/clock.js';
-import { DeadlineTimer } from '../../src/node/loop/deadline-timer.js';
+import type { Clock } from '../../src/runtime/clock.js';
+import { DeadlineTimer } from '../../src/runtime/deadline-timer.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
 
 /**

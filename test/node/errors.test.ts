@@ -1,10 +1,10 @@
 /** Nothing that arrives can crash a node, stop its timers or grow its memory without bound (rule 15, interop mode). */
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import type { DriverContext, RpcDriver } from '../../src/drivers/rpc-driver.js';
-import type { Message } from '../../src/protocol/messages.js';
-import { type NodeId, parseNodeId } from '../../src/protocol/names.js';
+import type { Message } from '../../src/base/messages.js';
+import { type NodeId, parseNodeId } from '../../src/base/names.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
+import type { DriverContext, RpcDriver } from '../../src/transport/rpc-driver.js';
 import { Recorder, Sim } from './sim.js';
 
 describe('floods', () => {

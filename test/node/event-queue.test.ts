@@ -1,7 +1,7 @@
 /** The heap in the simulated clock, compared with a sorted array. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventQueue, type QueuedEvent } from '../../src/node/loop/event-queue.js';
+import { EventQueue, type QueuedEvent } from '../../src/runtime/event-queue.js';
 
 test('any mix of pushes, removals and pops leaves the queue in the order that a sorted array gives', () => {
   const step = fc.oneof(

@@ -1,10 +1,10 @@
 /** Input that has no effect, and that release d0ad369 accepted, gets a process warning instead of an error. */
 import { describe, expect, test } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../src/drivers/nats/index.js';
-import { tolerantOptions } from '../../src/drivers/nats/tolerant-options.js';
 import { ChanHandler } from '../../src/index.js';
 import { MemoryNetwork, MockRpcDriver, World } from '../../src/testing/index.js';
+import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
+import { tolerantOptions } from '../../src/transport/nats/tolerant-options.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Sim } from './sim.js';
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../src/node/loop/clock.js';
+import type { Clock, Timer } from '../../src/runtime/clock.js';
 
 /**
  * A clock that can leap ahead between two statements while no timer runs: what a process sees whose event loop was

@@ -1,6 +1,6 @@
 /** A node whose work has failed, or does not stop, leads only while no other voter can (rule 10, heir). */
 import { describe, expect, test } from 'vitest';
-import type { Work } from '../../src/node/work/leader-task.js';
+import type { Work } from '../../src/runtime/work/leader-task.js';
 import { type Member, Sim } from './sim.js';
 
 const throwing: Work = () => Promise.reject(new Error('no database'));

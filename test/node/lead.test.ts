@@ -1,6 +1,6 @@
 /** Work under lead() runs only while this node leads, and ends before leadership goes (rule 9, leadership transfer). */
 import { describe, expect, test } from 'vitest';
-import type { Leadership, Work } from '../../src/node/work/leader-task.js';
+import type { Leadership, Work } from '../../src/runtime/work/leader-task.js';
 import { recordWarnings } from '../support/warnings.js';
 import { type Member, Sim } from './sim.js';
 

@@ -3,7 +3,7 @@
  * event.
  */
 import { describe, expect, test } from 'vitest';
-import type { Clock, Timer } from '../../src/node/loop/clock.js';
+import type { Clock, Timer } from '../../src/runtime/clock.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { JumpingClock } from './jumping-clock.js';

@@ -2,10 +2,10 @@
  * A write that fails gives no vote and no leadership. The node follows on, and tries again (docs/design.md, section 5).
  */
 import { describe, expect, test } from 'vitest';
-import { decodeFrame } from '../../src/drivers/wire/codec.js';
-import { GraftError } from '../../src/protocol/errors.js';
-import type { Message } from '../../src/protocol/messages.js';
-import { parseNodeId } from '../../src/protocol/names.js';
+import { GraftError } from '../../src/base/errors.js';
+import type { Message } from '../../src/base/messages.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { decodeFrame } from '../../src/wire/election/codec.js';
 import { FaultyLog } from './faulty-log.js';
 import { type Member, Sim } from './sim.js';
 

@@ -1,10 +1,10 @@
 /** Writes of term and vote, one at a time, and the messages that wait for them (rule 1; docs/design.md, section 2). */
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Persist, Sending } from '../../src/election/effects.js';
+import type { GraftError } from '../../src/base/errors.js';
+import { parseNodeId } from '../../src/base/names.js';
+import type { Persist, Sending } from '../../src/core/election/effects.js';
 import { LogWriter, type WriteEnd } from '../../src/node/loop/log-writer.js';
-import type { GraftError } from '../../src/protocol/errors.js';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { heartbeatResponse, preVoteRefusal, voteGrant } from '../election/electors.js';
+import { heartbeatResponse, preVoteRefusal, voteGrant } from '../core/election/electors.js';
 
 interface Write {
   readonly state: Persist;

@@ -3,7 +3,7 @@ import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { pino } from 'pino';
 import { describe, expect, test, vi } from 'vitest';
-import type { LoggerLike } from '../../src/node/events/logger.js';
+import type { LoggerLike } from '../../src/runtime/logger.js';
 import { processWarnings, Sim } from './sim.js';
 
 /** A stream that keeps its text. */

@@ -1,11 +1,11 @@
 /** The loop alone, with an elector that says what the test wants: what it owes when a disk hangs. */
 import { expect, test, vi } from 'vitest';
-import type { Outcome } from '../../src/election/effects.js';
-import { Elector } from '../../src/election/elector.js';
-import type { Input } from '../../src/election/inputs.js';
-import { settle } from '../../src/election/options.js';
+import { parseNodeId } from '../../src/base/names.js';
+import type { Outcome } from '../../src/core/election/effects.js';
+import { Elector } from '../../src/core/election/elector.js';
+import type { Input } from '../../src/core/election/inputs.js';
+import { settle } from '../../src/core/election/options.js';
 import { Loop } from '../../src/node/loop/loop.js';
-import { parseNodeId } from '../../src/protocol/names.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 /** After 50 ms it wants something written. */

@@ -1,9 +1,9 @@
 // A driver's hint that a peer is gone reaches the rules, and has no other effect (rule 10, heir).
 import { expect, test } from 'vitest';
-import type { DriverContext } from '../../src/drivers/rpc-driver.js';
-import { parseNodeId } from '../../src/protocol/names.js';
+import { parseNodeId } from '../../src/base/names.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
+import type { DriverContext } from '../../src/transport/rpc-driver.js';
 import { Sim } from './sim.js';
 
 /** Five nodes; `contexts` is what each has handed to its driver. */

@@ -1,7 +1,7 @@
 /** Rule 13: the application's position travels with requests, and the application may refuse its vote. */
 import { describe, expect, test } from 'vitest';
-import { decodeFrame } from '../../src/drivers/wire/codec.js';
 import type { Handler } from '../../src/node/events/handlers/handler.js';
+import { decodeFrame } from '../../src/wire/election/codec.js';
 import { Recorder, Sim } from './sim.js';
 
 /** Hooks beside a recorder of what is told. */

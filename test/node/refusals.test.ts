@@ -1,15 +1,15 @@
 /** Mistakes that JavaScript lets pass. The first words of the message name the option and say what is wrong. */
 import { describe, expect, test } from 'vitest';
 import { ClusterClient } from '../../src/client/cluster-client.js';
-import { HttpRpcDriver } from '../../src/drivers/http/http-rpc-driver.js';
-import { NatsLink } from '../../src/drivers/nats/nats-link.js';
-import { NatsRpcDriver } from '../../src/drivers/nats/nats-rpc-driver.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
 import { ChanHandler } from '../../src/node/events/handlers/chan-handler.js';
 import { Node } from '../../src/node/node.js';
-import { FileLog } from '../../src/storage/file-log.js';
+import { FileLog } from '../../src/storage/vote-file/file-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { World } from '../../src/testing/simulation/world.js';
+import { HttpRpcDriver } from '../../src/transport/http/http-rpc-driver.js';
+import { NatsLink } from '../../src/transport/nats/nats-link.js';
+import { NatsRpcDriver } from '../../src/transport/nats/nats-rpc-driver.js';
 import { Sim } from './sim.js';
 
 /** As JavaScript calls it: nobody looks at the types. */

@@ -1,11 +1,11 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
 import { expect, test, vi } from 'vitest';
-import { SharedParts } from '../../src/drivers/shared-parts.js';
 import { MemoryLog, Node } from '../../src/index.js';
-import { MergedTimers } from '../../src/node/loop/merged-timers.js';
-import { SharedClock } from '../../src/node/loop/shared-clock.js';
-import { LastWarmUp } from '../../src/node/warm-up/warm-up-schedule.js';
+import { MergedTimers } from '../../src/runtime/merged-timers.js';
+import { SharedClock } from '../../src/runtime/shared-clock.js';
+import { LastWarmUp } from '../../src/runtime/warm-up-schedule.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { SharedParts } from '../../src/transport/shared-parts.js';
 
 test('each part is made once, for all that have the same shared parts', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];

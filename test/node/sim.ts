@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
+import type { GraftError } from '../../src/base/errors.js';
+import type { Message } from '../../src/base/messages.js';
+import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import type { Handler, StateChange } from '../../src/node/events/handlers/handler.js';
 import { Node } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
-import type { GraftError } from '../../src/protocol/errors.js';
-import type { Message } from '../../src/protocol/messages.js';
-import { parseClusterName, parseNodeId } from '../../src/protocol/names.js';
-import { MemoryLog } from '../../src/storage/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';

@@ -1,8 +1,8 @@
 /** Warnings about timings are rare, and come only if the reason lasts. */
 import { describe, expect, test } from 'vitest';
-import { parseTimings, type Timings } from '../../src/election/options.js';
+import { parseTimings, type Timings } from '../../src/core/election/options.js';
+import { type Measured, NOTHING_MEASURED } from '../../src/core/tuning/measured.js';
 import { TimingsWatch } from '../../src/node/health/timings-watch.js';
-import { type Measured, NOTHING_MEASURED } from '../../src/timings/measured.js';
 
 const MINUTE = 60_000;
 

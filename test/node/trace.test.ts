@@ -2,8 +2,8 @@
  * docs/observability.md: what is published on node:diagnostics_channel, and that it costs nothing while nobody listens.
  */
 import { describe, expect, test, vi } from 'vitest';
-import { Elector } from '../../src/election/elector.js';
-import { LEASE_MS } from '../election/electors.js';
+import { Elector } from '../../src/core/election/elector.js';
+import { LEASE_MS } from '../core/election/electors.js';
 import { on, published } from './channels.js';
 import { FaultyLog } from './faulty-log.js';
 import { Sim } from './sim.js';

@@ -3,7 +3,7 @@
  * again.
  */
 import { describe, expect, test } from 'vitest';
-import { decodeFrame } from '../../src/drivers/wire/codec.js';
+import { decodeFrame } from '../../src/wire/election/codec.js';
 import { Sim } from './sim.js';
 
 describe('transfer()', () => {

@@ -2,12 +2,12 @@
 import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type Profiler, Session } from 'node:inspector/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type Clock, systemClock, type Timer } from '../../src/node/loop/clock.js';
+import type { Message, MessageKind } from '../../src/base/messages.js';
 import { Node } from '../../src/node/node.js';
 import { WarmUp } from '../../src/node/warm-up/warm-up.js';
-import { LastWarmUp, WarmUpSchedule } from '../../src/node/warm-up/warm-up-schedule.js';
-import type { Message, MessageKind } from '../../src/protocol/messages.js';
-import { MemoryLog } from '../../src/storage/memory-log.js';
+import { type Clock, systemClock, type Timer } from '../../src/runtime/clock.js';
+import { LastWarmUp, WarmUpSchedule } from '../../src/runtime/warm-up-schedule.js';
+import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { processClock } from '../../src/thread/between/process-clock.js';
@@ -288,7 +288,7 @@ async function callsOfCore(act: () => Promise<void>): Promise<ReadonlyMap<string
     await act();
     const { result } = await session.post('Profiler.takePreciseCoverage');
     await session.post('Profiler.stopPreciseCoverage');
-    return callsIn(result.filter(({ url }) => /\/src\/election\/.*\.[jt]s/.test(url)));
+    return callsIn(result.filter(({ url }) => /\/src\/core\/election\/.*\.[jt]s/.test(url)));
   } finally {
     session.disconnect();
   }

@@ -2,10 +2,10 @@
 import { chmod, chown, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { encodeEnvelope } from '../../src/storage/envelope.js';
-import { FileLog } from '../../src/storage/file-log.js';
-import { decodeLog, encodeLog } from '../../src/storage/image.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
+import { FileLog } from '../../src/storage/vote-file/file-log.js';
+import { decodeLog, encodeLog } from '../../src/storage/vote-file/image.js';
 import { devFull, fullDisk, procInstead, readOnlyDisk } from './faulty-disk.js';
 import { LogProcess, unprivileged } from './log-process.js';
 import { scratchDirectory } from './scratch.js';

@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { decodeEnvelope, encodeEnvelope } from '../../src/storage/envelope.js';
-import type { DurableState } from '../../src/storage/term-log.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { decodeEnvelope, encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
+import type { DurableState } from '../../src/storage/vote-file/term-log.js';
 import { rounds } from '../support/rounds.js';
 import { goLog } from './scratch.js';
 

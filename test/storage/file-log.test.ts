@@ -15,11 +15,11 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { FileLog } from '../../src/storage/file-log.js';
+import { parseNodeId } from '../../src/base/names.js';
 import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../src/storage/files/log-file-system.js';
 import { nodeFileSystem } from '../../src/storage/files/node-file-system.js';
-import { decodeLog, encodeLog } from '../../src/storage/image.js';
+import { FileLog } from '../../src/storage/vote-file/file-log.js';
+import { decodeLog, encodeLog } from '../../src/storage/vote-file/image.js';
 import { goLog, scratchDirectory } from './scratch.js';
 
 const real = nodeFileSystem(process.platform);

@@ -12,9 +12,9 @@ import { pathToFileURL } from 'node:url';
 
 const [compiled, file, platform] = process.argv.slice(2);
 if (platform !== undefined) Object.defineProperty(process, 'platform', { value: platform });
-const { FileLog } = await import(pathToFileURL(join(compiled, 'storage/file-log.js')).href);
+const { FileLog } = await import(pathToFileURL(join(compiled, 'storage/vote-file/file-log.js')).href);
 const { nodeFileSystem } = await import(pathToFileURL(join(compiled, 'storage/files/node-file-system.js')).href);
-const { encodeLog } = await import(pathToFileURL(join(compiled, 'storage/image.js')).href);
+const { encodeLog } = await import(pathToFileURL(join(compiled, 'storage/vote-file/image.js')).href);
 
 let stopAt;
 const real = nodeFileSystem(process.platform);

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import type { GraftErrorCode } from '../../src/protocol/errors.js';
-import type { DurableState } from '../../src/storage/term-log.js';
+import type { GraftErrorCode } from '../../src/base/errors.js';
+import type { DurableState } from '../../src/storage/vote-file/term-log.js';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const program = fileURLToPath(new URL('log-process.mjs', import.meta.url));

@@ -3,12 +3,12 @@
  * synced, and of the rest any part, in any order, as POSIX allows.
  */
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
-import { encodeEnvelope } from '../../src/storage/envelope.js';
+import { parseNodeId } from '../../src/base/names.js';
 import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../src/storage/files/log-file-system.js';
 import { replaceFile } from '../../src/storage/files/replace-file.js';
-import { decodeLog, encodeLog, LOG_BLOCK_BYTES } from '../../src/storage/image.js';
-import { TermFile } from '../../src/storage/term-file.js';
+import { encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
+import { decodeLog, encodeLog, LOG_BLOCK_BYTES } from '../../src/storage/vote-file/image.js';
+import { TermFile } from '../../src/storage/vote-file/term-file.js';
 
 const old = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const next = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };

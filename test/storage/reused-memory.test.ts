@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { encodeBatch, encodeBatchFile } from '../../src/storage/batches.js';
-import { ReusedMemory } from '../../src/storage/reused-memory.js';
+import { encodeBatch, encodeBatchFile } from '../../src/storage/wal/batches.js';
+import { ReusedMemory } from '../../src/storage/wal/reused-memory.js';
 
 test('the next write gets the same memory', () => {
   const memory = new ReusedMemory();

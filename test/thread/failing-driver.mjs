@@ -3,8 +3,8 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { lone } from './drivers.mjs';
 
 export default async function failing({ how, name, library }) {
-  const { Elector } = await import(`${library}/election/elector.js`);
-  const { GraftError } = await import(`${library}/protocol/errors.js`);
+  const { Elector } = await import(`${library}/core/election/elector.js`);
+  const { GraftError } = await import(`${library}/base/errors.js`);
   let channel;
   return {
     ...lone(),

@@ -1,9 +1,9 @@
 // Rule 13 over two threads: the position is published ahead, with a limit to its age; a verdict is waited for, not for
 // long.
 import { describe, expect, test, vi } from 'vitest';
+import type { PreVoteRequest, VoteResponse } from '../../src/base/messages.js';
+import { parseNodeId } from '../../src/base/names.js';
 import type { GraftError, Handler } from '../../src/index.js';
-import type { PreVoteRequest, VoteResponse } from '../../src/protocol/messages.js';
-import { parseNodeId } from '../../src/protocol/names.js';
 import { processClock } from '../../src/thread/between/process-clock.js';
 import type { ThreadedNode, ThreadOptions } from '../../src/thread/index.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';

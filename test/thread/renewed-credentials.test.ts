@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
-import { NatsInquirer } from '../../src/drivers/nats/index.js';
+import { NatsInquirer } from '../../src/transport/nats/index.js';
 import { NatsOperator } from '../support/nats-jwt.js';
 import { NatsServer } from '../support/nats-server.js';
 import { LIMIT, Threads, Told } from './threads.js';

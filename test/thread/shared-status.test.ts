@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, test } from 'vitest';
-import type { MachineClocks } from '../../src/node/loop/machine-clocks.js';
+import type { MachineClocks } from '../../src/runtime/machine-clocks.js';
 import { SharedStatus, type StatusSnapshot } from '../../src/thread/between/shared-status.js';
 import { compiledSourceDir } from '../support/compiled.js';
 

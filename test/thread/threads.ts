@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BroadcastChannel } from 'node:worker_threads';
 import { onTestFinished, vi } from 'vitest';
+import type { Message } from '../../src/base/messages.js';
 import type { GraftError, Handler, StateChange } from '../../src/index.js';
-import type { Message } from '../../src/protocol/messages.js';
 import type { ThreadedNode, ThreadedNodeOptions } from '../../src/thread/index.js';
 import { compiledSourceDir } from '../support/compiled.js';
 

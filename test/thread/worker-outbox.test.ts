@@ -1,7 +1,7 @@
 // A main thread that hangs for ever must not grow memory: what the worker tells it is bounded, and nothing that matters
 // is lost.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
+import { parseNodeId } from '../../src/base/names.js';
 import type { FromWorker } from '../../src/thread/between/messages.js';
 import { packError } from '../../src/thread/between/packed-error.js';
 import { SharedStatus } from '../../src/thread/between/shared-status.js';

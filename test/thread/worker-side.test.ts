@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseNodeId } from '../../src/protocol/names.js';
+import { parseNodeId } from '../../src/base/names.js';
 import type { FromWorker } from '../../src/thread/between/messages.js';
 import { SharedStatus } from '../../src/thread/between/shared-status.js';
 import { WorkerOutbox } from '../../src/thread/worker/worker-outbox.js';

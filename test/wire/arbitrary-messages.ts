@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import type { Message, MessageKind } from '../../src/protocol/messages.js';
-import type { NodeId } from '../../src/protocol/names.js';
+import type { Message, MessageKind } from '../../src/base/messages.js';
+import type { NodeId } from '../../src/base/names.js';
 
 export const MESSAGE_KINDS = [
   'voteRequest',

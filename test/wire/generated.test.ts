@@ -8,11 +8,11 @@ import { afterAll, expect, test } from 'vitest';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const project = fileURLToPath(new URL('../../', import.meta.url));
-const codec = join(await compiledSourceDir(), 'drivers/wire/codec.js');
+const codec = join(await compiledSourceDir(), 'wire/election/codec.js');
 const scratch = mkdtempSync(join(tmpdir(), 'graft-generated-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-const GENERATED = ['drivers/wire/graft.pb.ts', 'pool/wire/pool.pb.ts', 'replica/wire/replica.pb.ts'];
+const GENERATED = ['wire/election/graft.pb.ts', 'wire/pool/pool.pb.ts', 'wire/replica/replica.pb.ts'];
 
 test.each(GENERATED)('%s is what `npm run generate` writes now', (file) => {
   execFileSync(process.execPath, [join(project, 'scripts/generate-wire.mjs'), scratch]);

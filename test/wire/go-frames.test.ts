@@ -1,7 +1,7 @@
 // Messages of Go graft are read, and Go graft would read ours as its own (docs/wire.md; rule 15, interop mode).
 import { describe, expect, test } from 'vitest';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../src/drivers/wire/codec.js';
-import type { Message, MessageKind } from '../../src/protocol/messages.js';
+import type { Message, MessageKind } from '../../src/base/messages.js';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';
 import { fromHex, type GoFrame, readGoFrames, toHex } from './fixtures.js';
 
 const KIND_OF_TYPE = { VoteRequest: 'voteRequest', VoteResponse: 'voteResponse', Heartbeat: 'heartbeat' } as const;

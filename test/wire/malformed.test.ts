@@ -2,16 +2,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/static-protobufjs.mjs';
+import { GraftError } from '../../src/base/errors.js';
+import type { Message, MessageKind } from '../../src/base/messages.js';
+import { describe as describeValue } from '../../src/base/names.js';
 import {
   decodeFrame,
   decodeMessage,
   encodeFrame,
   encodeMessage,
   MAX_PAYLOAD_BYTES,
-} from '../../src/drivers/wire/codec.js';
-import { GraftError } from '../../src/protocol/errors.js';
-import type { Message, MessageKind } from '../../src/protocol/messages.js';
-import { describe as describeValue } from '../../src/protocol/names.js';
+} from '../../src/wire/election/codec.js';
 import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
 import { fromHex } from './fixtures.js';
 

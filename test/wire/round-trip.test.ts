@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../src/drivers/wire/codec.js';
-import type { Message } from '../../src/protocol/messages.js';
+import type { Message } from '../../src/base/messages.js';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';
 import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
 
 describe('any message comes back as it was', () => {

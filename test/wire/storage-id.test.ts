@@ -1,8 +1,8 @@
 // Rule 22, lost disk: the leader can only check the directory of a heartbeat response if the encoding carries it.
 import { expect, test } from 'vitest';
-import { decodeJson, encodeJson } from '../../src/drivers/http/json-body.js';
-import { decodeFrame, encodeFrame } from '../../src/drivers/wire/codec.js';
-import { heartbeatResponse } from '../election/electors.js';
+import { decodeJson, encodeJson } from '../../src/transport/http/json-body.js';
+import { decodeFrame, encodeFrame } from '../../src/wire/election/codec.js';
+import { heartbeatResponse } from '../core/election/electors.js';
 
 test.each([
   ['protobuf', (message) => decodeFrame(encodeFrame(message))],

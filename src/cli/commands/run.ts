@@ -1,9 +1,9 @@
-import { HttpRpcDriver } from '../../drivers/http/http-rpc-driver.js';
-import { NatsRpcDriver } from '../../drivers/nats/nats-rpc-driver.js';
-import { GREATEST_FIRST_TERM } from '../../election/options.js';
+import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { GREATEST_FIRST_TERM } from '../../core/election/options.js';
 import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
 import { Node } from '../../node/node.js';
-import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
+import { HttpRpcDriver } from '../../transport/http/http-rpc-driver.js';
+import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../failure.js';
 import { transportFlags } from '../flags/cluster-flags.js';

@@ -1,9 +1,9 @@
+import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import { adviseCluster } from '../../client/cluster-timings.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { TimingsVerdict } from '../../timings/advise-timings.js';
+import type { TimingsVerdict } from '../../core/tuning/advise-timings.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { causeText } from '../../base/cause.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
-import { answerJson } from '../../drivers/http/receiving/answer.js';
-import { causeText } from '../../protocol/cause.js';
+import { answerJson } from '../../transport/http/receiving/answer.js';
 import { VERSION } from '../../version.js';
 import { UsageError } from '../failure.js';
 import type { ListenAddress } from '../flags/listen-address.js';

@@ -1,6 +1,6 @@
 import { changesBetween } from '../../client/changes.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
-import type { NodeReport } from '../../drivers/control/node-report.js';
+import type { NodeReport } from '../../transport/control/node-report.js';
 import { changeText } from '../text/change-text.js';
 import { LeaderHistory } from './leader-history.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';

@@ -1,4 +1,4 @@
-import { isLoopback } from '../../drivers/http/loopback.js';
+import { isLoopback } from '../../transport/http/loopback.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import { parseListenAddress } from '../flags/listen-address.js';
 import type { Terminal } from '../output/terminal.js';

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
-import { decodeQuestion, MAX_QUESTION_BYTES } from '../../drivers/control/question.js';
-import { answerJson } from '../../drivers/http/receiving/answer.js';
-import { readBody } from '../../drivers/http/receiving/read-body.js';
-import { GraftError } from '../../protocol/errors.js';
+import { decodeQuestion, MAX_QUESTION_BYTES } from '../../transport/control/question.js';
+import { answerJson } from '../../transport/http/receiving/answer.js';
+import { readBody } from '../../transport/http/receiving/read-body.js';
 
 const BODY_LIMITS = { maxBytes: MAX_QUESTION_BYTES, timeoutMs: 5_000 };
 

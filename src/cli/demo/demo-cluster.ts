@@ -1,6 +1,6 @@
-import { pause } from '../../drivers/time-limit.js';
 import { Node } from '../../node/node.js';
-import { MemoryLog } from '../../storage/memory-log.js';
+import { pause } from '../../runtime/time-limit.js';
+import { MemoryLog } from '../../storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../testing/network/memory-network.js';
 import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';
 

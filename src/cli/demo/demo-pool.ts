@@ -1,7 +1,7 @@
-import { pause } from '../../drivers/time-limit.js';
-import { MemoryJournal } from '../../pool/journal/memory-journal.js';
 import { Pool } from '../../pool/member/pool.js';
 import { Voter } from '../../pool/voter/voter.js';
+import { pause } from '../../runtime/time-limit.js';
+import { MemoryJournal } from '../../storage/journal/memory-journal.js';
 import { MemoryNetwork } from '../../testing/network/memory-network.js';
 import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';
 

@@ -1,6 +1,6 @@
 import { ClusterClient } from '../../client/cluster-client.js';
-import { HttpInquirer } from '../../drivers/http/http-inquirer.js';
-import { NatsInquirer } from '../../drivers/nats/nats-inquirer.js';
+import { HttpInquirer } from '../../transport/http/http-inquirer.js';
+import { NatsInquirer } from '../../transport/nats/nats-inquirer.js';
 import type { CommandCall } from '../command.js';
 import { durationText } from '../text/time-text.js';
 import type { Flag, Flags } from './flags.js';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { causeText } from '../../protocol/cause.js';
+import { causeText } from '../../base/cause.js';
 import { UsageError } from '../failure.js';
 
 /** An option of a command. */

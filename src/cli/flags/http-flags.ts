@@ -1,5 +1,5 @@
 import { access, constants } from 'node:fs/promises';
-import type { HttpTlsOptions } from '../../drivers/http/credentials/options.js';
+import type { HttpTlsOptions } from '../../transport/http/credentials/options.js';
 import { UsageError } from '../failure.js';
 import type { Flags, FlagValues } from './flags.js';
 

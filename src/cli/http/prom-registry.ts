@@ -1,5 +1,5 @@
+import { causeText } from '../../base/cause.js';
 import type { PromClientLike, RegistryLike } from '../../metrics/prom-client-like.js';
-import { causeText } from '../../protocol/cause.js';
 import { UsageError } from '../failure.js';
 import type { FlagValues } from '../flags/flags.js';
 import { parseListenAddress } from '../flags/listen-address.js';

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
-import { CredentialWatch } from '../../drivers/http/credentials/credential-watch.js';
-import { Credentials } from '../../drivers/http/credentials/credentials.js';
-import { isLoopback } from '../../drivers/http/loopback.js';
-import { PeerAuthentication } from '../../drivers/http/receiving/peer-authentication.js';
+import { CredentialWatch } from '../../transport/http/credentials/credential-watch.js';
+import { Credentials } from '../../transport/http/credentials/credentials.js';
+import { isLoopback } from '../../transport/http/loopback.js';
+import { PeerAuthentication } from '../../transport/http/receiving/peer-authentication.js';
 import { UsageError } from '../failure.js';
 import { KvRefusal } from './kv-refusal.js';
 

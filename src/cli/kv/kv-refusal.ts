@@ -1,5 +1,5 @@
-import { causeText } from '../../protocol/cause.js';
-import { GraftError } from '../../protocol/errors.js';
+import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
 
 /** The codes with which `graft kv` refuses a request, and the HTTP status of each (docs/kv.md). */
 export const KV_STATUS = {

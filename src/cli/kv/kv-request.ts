@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { readBody } from '../../drivers/http/receiving/read-body.js';
-import { describe } from '../../protocol/names.js';
+import { describe } from '../../base/names.js';
+import { readBody } from '../../transport/http/receiving/read-body.js';
 import type { KvCommand } from './kv-machine.js';
 import { KvRefusal } from './kv-refusal.js';
 

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
-import { answerJson } from '../../drivers/http/receiving/answer.js';
-import { pause } from '../../drivers/time-limit.js';
-import { describe } from '../../protocol/names.js';
+import { describe } from '../../base/names.js';
+import { pause } from '../../runtime/time-limit.js';
+import { answerJson } from '../../transport/http/receiving/answer.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
 import { KvRefusal } from './kv-refusal.js';
 import type { KvRequest, KvStreamRequest } from './kv-request.js';

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { answerJson } from '../../drivers/http/receiving/answer.js';
-import { TimeLimit } from '../../drivers/time-limit.js';
+import { TimeLimit } from '../../runtime/time-limit.js';
+import { answerJson } from '../../transport/http/receiving/answer.js';
 import { UsageError } from '../failure.js';
 import type { ListenAddress } from '../flags/listen-address.js';
 import type { KvAccess } from './kv-access.js';

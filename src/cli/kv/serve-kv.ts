@@ -1,6 +1,6 @@
-import { pause } from '../../drivers/time-limit.js';
-import type { GraftError } from '../../protocol/errors.js';
-import { Replica } from '../../replica/node/replica.js';
+import type { GraftError } from '../../base/errors.js';
+import { Replica } from '../../replica/replica.js';
+import { pause } from '../../runtime/time-limit.js';
 import type { CommandCall } from '../command.js';
 import { createDriver } from '../commands/run.js';
 import { EXIT } from '../exit-codes.js';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { GraftError } from '../../protocol/errors.js';
-import { LOCKED_NAME } from '../../replica/log/directory-log-storage.js';
-import { inspectLog, type LogInspection } from '../../replica/log/log-inspection.js';
+import { GraftError } from '../../base/errors.js';
 import { nodeFileSystem } from '../../storage/files/node-file-system.js';
+import { LOCKED_NAME } from '../../storage/segments/directory-log-storage.js';
+import { inspectLog, type LogInspection } from '../../storage/segments/log-inspection.js';
 import { lockHolderOf, lockText } from './lock-holder.js';
 import { type ShownLog, unreadable } from './shown-log.js';
 

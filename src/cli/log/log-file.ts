@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { decodeLog } from '../../storage/image.js';
+import { decodeLog } from '../../storage/vote-file/image.js';
 import { lockHolderOf, lockText } from './lock-holder.js';
 import { type ShownLog, unreadable } from './shown-log.js';
 

@@ -1,4 +1,4 @@
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 
 /** A log that was read and checked, as `graft log` shows it. */
 export interface ShownLog {

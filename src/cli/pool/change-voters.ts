@@ -1,18 +1,18 @@
-import { pause } from '../../drivers/time-limit.js';
-import { quorumSize } from '../../election/quorum.js';
-import type { VoterList } from '../../pool/core/messages.js';
-import type { Report } from '../../pool/wire/control.js';
-import { GraftError } from '../../protocol/errors.js';
-import { type NodeId, parseNodeId } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
+import type { VoterList } from '../../core/pool/messages.js';
+import { foreignVotersOf } from '../../pool/client/conflicts.js';
+import { changeVoters } from '../../pool/client/list-changer.js';
+import { votersOf } from '../../pool/client/pool-overview.js';
+import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
+import { pause } from '../../runtime/time-limit.js';
+import type { Report } from '../../wire/pool/control.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { UsageError } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { durationText } from '../text/time-text.js';
-import { foreignVotersOf } from './asking/conflicts.js';
-import { changeVoters } from './asking/list-changer.js';
-import { votersOf } from './asking/pool-overview.js';
-import { VoterInquirer } from './asking/voter-inquirer.js';
 import { POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from './pool-flags.js';
 
 const DEFAULT_LIMIT_MS = 30_000;

@@ -1,12 +1,12 @@
-import { pause } from '../../drivers/time-limit.js';
-import { parsePoolName } from '../../pool/core/ids.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import { parsePoolName } from '../../core/pool/ids.js';
+import { openInquirer } from '../../pool/client/open-inquirer.js';
+import { pause } from '../../runtime/time-limit.js';
 import type { Command } from '../command.js';
 import { PoolObservation } from '../dashboard/pool/pool-observation.js';
 import { PAGE_FLAGS, readPageFlags, servePage } from '../dashboard/serve-page.js';
 import { EXIT } from '../exit-codes.js';
 import { INTERVAL_FLAG, readIntervalFlag } from '../flags/interval-flag.js';
-import { openInquirer } from './asking/open-inquirer.js';
 import { askingPoolFlags, readTimeoutFlag } from './pool-flags.js';
 
 export const poolDashboardCommand: Command = {

@@ -1,7 +1,7 @@
-import { JetstreamBucketDriver } from '../../drivers/nats/jetstream/jetstream-bucket-driver.js';
-import { NatsRpcDriver } from '../../drivers/nats/nats-rpc-driver.js';
+import { LONGEST_TIMER_MS } from '../../base/instants.js';
 import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
-import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
+import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
 import type { CommandCall } from '../command.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import { jetstreamApiPrefix, NATS_FLAGS, natsSource } from '../flags/nats/nats-flags.js';

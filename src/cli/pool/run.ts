@@ -1,11 +1,11 @@
+import { GraftError } from '../../base/errors.js';
+import { parseElectionName } from '../../core/pool/ids.js';
+import { MAX_SHARDS } from '../../core/pool/shards.js';
 import { PoolMetrics } from '../../metrics/pool-metrics.js';
-import type { LoggerLike } from '../../node/events/logger.js';
-import { parseElectionName } from '../../pool/core/ids.js';
-import { MAX_SHARDS } from '../../pool/core/shards.js';
 import { DEFAULT_PROMISE_MS, type KeeperOptions } from '../../pool/member/keeper.js';
 import { defaultMemberName } from '../../pool/member/options.js';
 import { Pool } from '../../pool/member/pool.js';
-import { GraftError } from '../../protocol/errors.js';
+import type { LoggerLike } from '../../runtime/logger.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../failure.js';
 import type { Flags, FlagValues } from '../flags/flags.js';

@@ -1,11 +1,11 @@
-import { parsePoolName } from '../../pool/core/ids.js';
+import { parsePoolName } from '../../core/pool/ids.js';
+import { openInquirer } from '../../pool/client/open-inquirer.js';
+import { isDegraded, lacksLeader } from '../../pool/client/pool-health.js';
+import { missingOf, type PoolOverview, poolTroublesOf } from '../../pool/client/pool-overview.js';
+import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { openInquirer } from './asking/open-inquirer.js';
-import { overviewLines, voterLines } from './asking/overview-lines.js';
-import { isDegraded, lacksLeader } from './asking/pool-health.js';
-import { missingOf, type PoolOverview, poolTroublesOf } from './asking/pool-overview.js';
-import { VoterInquirer } from './asking/voter-inquirer.js';
+import { overviewLines, voterLines } from './overview-lines.js';
 import { askingPoolFlags, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from './pool-flags.js';
 
 export const poolStatusCommand: Command = {

@@ -1,11 +1,11 @@
-import { pause } from '../../drivers/time-limit.js';
-import { parseElectionName, parsePoolName } from '../../pool/core/ids.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { openInquirer } from '../../pool/client/open-inquirer.js';
+import type { ElectionOverview } from '../../pool/client/pool-overview.js';
+import { pause } from '../../runtime/time-limit.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { durationText } from '../text/time-text.js';
-import { openInquirer } from './asking/open-inquirer.js';
-import type { ElectionOverview } from './asking/pool-overview.js';
 import { JETSTREAM_FLAGS, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from './pool-flags.js';
 
 /** The same as for `graft step-down` without --pool. */

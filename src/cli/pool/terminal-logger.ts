@@ -1,4 +1,4 @@
-import type { LoggerLike } from '../../node/events/logger.js';
+import type { LoggerLike } from '../../runtime/logger.js';
 import type { Terminal } from '../output/terminal.js';
 import { withBlockAdvice } from '../text/block-advice.js';
 import { clockTime } from '../text/time-text.js';

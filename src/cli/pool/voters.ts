@@ -1,7 +1,7 @@
-import { pause } from '../../drivers/time-limit.js';
-import { DEFAULT_VOTER_OPTIONS } from '../../pool/core/options.js';
+import type { GraftError } from '../../base/errors.js';
+import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import { Voter } from '../../pool/voter/voter.js';
-import type { GraftError } from '../../protocol/errors.js';
+import { pause } from '../../runtime/time-limit.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { exitCodeOf } from '../failure.js';

@@ -1,13 +1,13 @@
-import { pause } from '../../drivers/time-limit.js';
-import { parsePoolName } from '../../pool/core/ids.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import { parsePoolName } from '../../core/pool/ids.js';
+import { openInquirer } from '../../pool/client/open-inquirer.js';
+import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
+import { pause } from '../../runtime/time-limit.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { INTERVAL_FLAG, readIntervalFlag } from '../flags/interval-flag.js';
 import { clockTime } from '../text/time-text.js';
-import { openInquirer } from './asking/open-inquirer.js';
-import { overviewLines } from './asking/overview-lines.js';
-import { overviewOf, type PoolOverview } from './asking/pool-overview.js';
+import { overviewLines } from './overview-lines.js';
 import { askingPoolFlags, readTimeoutFlag } from './pool-flags.js';
 
 /** The number of recent changes on the live screen. */

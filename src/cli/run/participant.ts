@@ -1,5 +1,5 @@
-import type { LeadOptions } from '../../node/work/lead-options.js';
-import type { Leadership } from '../../node/work/leader-task.js';
+import type { LeadOptions } from '../../runtime/work/lead-options.js';
+import type { Leadership } from '../../runtime/work/leader-task.js';
 import type { Margins } from './guard/program-deadline.js';
 
 /** One leadership that `graft run` runs a program for. */

@@ -1,5 +1,5 @@
-import { leaseDurationMs } from '../../election/leader/lease.js';
-import { DEFAULT_TIMINGS, isTimingsName, RELAXED_TIMINGS, type Timings } from '../../election/options.js';
+import { leaseDurationMs } from '../../core/election/leader/lease.js';
+import { DEFAULT_TIMINGS, isTimingsName, RELAXED_TIMINGS, type Timings } from '../../core/election/options.js';
 import { UsageError } from '../failure.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import type { Margins } from './guard/program-deadline.js';

@@ -1,10 +1,10 @@
 import { constants } from 'node:os';
-import { pause } from '../../drivers/time-limit.js';
-import { machineClocks } from '../../node/loop/machine-clocks.js';
-import { SteplessWallTime } from '../../node/loop/stepless-wall-time.js';
-import { BackOff, type BackOffOptions } from '../../node/work/back-off.js';
-import type { RetryOptions } from '../../node/work/lead-options.js';
-import type { Leadership } from '../../node/work/leader-task.js';
+import { machineClocks } from '../../runtime/machine-clocks.js';
+import { SteplessWallTime } from '../../runtime/stepless-wall-time.js';
+import { pause } from '../../runtime/time-limit.js';
+import { BackOff, type BackOffOptions } from '../../runtime/work/back-off.js';
+import type { RetryOptions } from '../../runtime/work/lead-options.js';
+import type { Leadership } from '../../runtime/work/leader-task.js';
 import { FailedRuns, isFailure, WELL_MS } from './failed-runs.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';

@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../../client/cluster-status.js';
-import type { NodeReport } from '../../drivers/control/node-report.js';
+import type { NodeReport } from '../../transport/control/node-report.js';
 import type { Terminal } from '../output/terminal.js';
 import { table } from './table.js';
 import { brief, elapsed } from './time-text.js';

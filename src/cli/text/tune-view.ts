@@ -1,7 +1,7 @@
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import type { ClusterTimings } from '../../client/cluster-timings.js';
-import { type TimingsVerdict, timingsSetting } from '../../timings/advise-timings.js';
-import type { Measured, Spread } from '../../timings/measured.js';
+import { type TimingsVerdict, timingsSetting } from '../../core/tuning/advise-timings.js';
+import type { Measured, Spread } from '../../core/tuning/measured.js';
 import type { Style, Terminal } from '../output/terminal.js';
 import { table } from './table.js';
 import { brief } from './time-text.js';

@@ -1,5 +1,5 @@
-import { GraftError, type GraftErrorCode } from '../../protocol/errors.js';
-import type { Clock } from '../loop/clock.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import type { Clock } from '../../runtime/clock.js';
 
 /** Errors that other processes, or a short trouble of this machine, can cause thousands of times a second. */
 const FLOODABLE: ReadonlySet<GraftErrorCode> = new Set([

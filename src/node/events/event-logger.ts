@@ -1,7 +1,7 @@
-import type { GraftError, GraftErrorCode } from '../../protocol/errors.js';
-import type { ChangeReason } from '../../protocol/roles.js';
+import type { GraftError, GraftErrorCode } from '../../base/errors.js';
+import type { ChangeReason } from '../../base/roles.js';
+import type { LogLevel, WriteLine } from '../../runtime/logger.js';
 import type { StateChange } from './handlers/handler.js';
-import type { LogLevel, WriteLine } from './logger.js';
 import type { Origin, TraceEvents } from './trace-events.js';
 
 /** Reasons for which leadership ends on purpose. Any other reason is logged as a warning. */

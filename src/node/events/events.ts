@@ -1,8 +1,8 @@
 import { EventEmitter } from 'eventemitter3';
-import { GraftError } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import { describe, type NodeId } from '../../protocol/names.js';
-import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../../protocol/option-names.js';
+import { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import { describe, type NodeId } from '../../base/names.js';
+import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../../base/option-names.js';
 import type { StateChange } from './handlers/handler.js';
 
 /** The events of a node: each name, and the value that listeners receive. */

@@ -1,9 +1,9 @@
-import { warn, warnIgnoredOnce } from '../../drivers/warnings.js';
-import type { GraftError, GraftErrorCode } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import type { OnIgnored } from '../../protocol/option-names.js';
-import type { State } from '../../protocol/roles.js';
-import type { Clock } from '../loop/clock.js';
+import type { GraftError, GraftErrorCode } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import type { OnIgnored } from '../../base/option-names.js';
+import type { State } from '../../base/roles.js';
+import type { Clock } from '../../runtime/clock.js';
+import { warn, warnIgnoredOnce } from '../../runtime/warnings.js';
 import { ErrorReports } from './error-reports.js';
 import type { EventLogger } from './event-logger.js';
 import { GuardedEvents, NODE_EVENTS } from './events.js';

@@ -1,7 +1,7 @@
-import type { GraftErrorCode } from '../../protocol/errors.js';
-import type { Incarnation, Term } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { VoteRefusal } from '../../protocol/vote-refusal.js';
+import type { GraftErrorCode } from '../../base/errors.js';
+import type { Incarnation, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { VoteRefusal } from '../../base/vote-refusal.js';
 import type { StateChange } from './handlers/handler.js';
 
 /** The node that an event is about. */

@@ -1,9 +1,9 @@
-import type { Elector } from '../../election/elector.js';
-import type { Input } from '../../election/inputs.js';
-import type { GraftError } from '../../protocol/errors.js';
-import type { HeartbeatResponse, Message, PreVoteRequest, Term, VoteRequest } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { VoteRefusal } from '../../protocol/vote-refusal.js';
+import type { GraftError } from '../../base/errors.js';
+import type { HeartbeatResponse, Message, PreVoteRequest, Term, VoteRequest } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { VoteRefusal } from '../../base/vote-refusal.js';
+import type { Elector } from '../../core/election/elector.js';
+import type { Input } from '../../core/election/inputs.js';
 import type { StateChange } from './handlers/handler.js';
 import type { Origin, TraceEvents } from './trace-events.js';
 import { TypedChannel } from './typed-channel.js';

@@ -1,6 +1,6 @@
-import { causeText } from '../../protocol/cause.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Message } from '../../protocol/messages.js';
+import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
+import type { Message } from '../../base/messages.js';
 import type { Handler, StateChange } from './handlers/handler.js';
 
 /** The longest position that may be sent, in bytes. It is half of the longest message. */

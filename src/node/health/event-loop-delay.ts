@@ -1,5 +1,5 @@
-import { GraftError } from '../../protocol/errors.js';
-import type { Clock, Timer } from '../loop/clock.js';
+import { GraftError } from '../../base/errors.js';
+import type { Clock, Timer } from '../../runtime/clock.js';
 
 /** Options of an {@link EventLoopDelay}. */
 export interface EventLoopDelayOptions {

@@ -1,9 +1,9 @@
-import type { Settings } from '../../election/options.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Message } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { WorkState } from '../../protocol/work-state.js';
-import type { Timers } from '../loop/clock.js';
+import { GraftError } from '../../base/errors.js';
+import type { Message } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { WorkState } from '../../base/work-state.js';
+import type { Settings } from '../../core/election/options.js';
+import type { Timers } from '../../runtime/clock.js';
 
 /** Options of a {@link LeaderWatch}. */
 export interface LeaderWatchOptions {

@@ -1,7 +1,7 @@
-import type { Input } from '../../election/inputs.js';
-import type { HeartbeatResponse } from '../../protocol/messages.js';
-import type { Measured } from '../../timings/measured.js';
-import { SlidingHistogram } from '../../timings/sliding-histogram.js';
+import type { HeartbeatResponse } from '../../base/messages.js';
+import type { Input } from '../../core/election/inputs.js';
+import type { Measured } from '../../core/tuning/measured.js';
+import { SlidingHistogram } from '../../core/tuning/sliding-histogram.js';
 
 const WINDOW_MS = 3_600_000;
 

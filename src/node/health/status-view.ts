@@ -1,11 +1,11 @@
-import type { Elector } from '../../election/elector.js';
-import { leaseLeftMs } from '../../election/leader/lease.js';
-import type { Instant } from '../../protocol/instants.js';
-import type { ProcessLocation } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { State } from '../../protocol/roles.js';
-import { judgeTimings } from '../../timings/advise-timings.js';
-import type { Measured } from '../../timings/measured.js';
+import type { Instant } from '../../base/instants.js';
+import type { ProcessLocation } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { State } from '../../base/roles.js';
+import type { Elector } from '../../core/election/elector.js';
+import { leaseLeftMs } from '../../core/election/leader/lease.js';
+import { judgeTimings } from '../../core/tuning/advise-timings.js';
+import type { Measured } from '../../core/tuning/measured.js';
 import { VERSION } from '../../version.js';
 import type { NodeStatus } from './status.js';
 

@@ -1,12 +1,12 @@
-import type { Timings } from '../../election/options.js';
-import type { GraftErrorCode } from '../../protocol/errors.js';
-import type { Incarnation, Term } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { ReplicaStatus } from '../../protocol/replica-status.js';
-import type { State } from '../../protocol/roles.js';
-import type { WorkState } from '../../protocol/work-state.js';
-import type { TimingsAdvice } from '../../timings/advise-timings.js';
-import type { Measured } from '../../timings/measured.js';
+import type { GraftErrorCode } from '../../base/errors.js';
+import type { Incarnation, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { ReplicaStatus } from '../../base/replica-status.js';
+import type { State } from '../../base/roles.js';
+import type { WorkState } from '../../base/work-state.js';
+import type { Timings } from '../../core/election/options.js';
+import type { TimingsAdvice } from '../../core/tuning/advise-timings.js';
+import type { Measured } from '../../core/tuning/measured.js';
 
 /** Everything that a node knows at one instant. */
 export interface NodeStatus {

@@ -1,11 +1,11 @@
-import type { Timings } from '../../election/options.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import type { Timings } from '../../core/election/options.js';
 import {
   adviseTimings,
   type TimingsAdvice,
   type TimingsVerdict,
   timingsSetting,
-} from '../../timings/advise-timings.js';
+} from '../../core/tuning/advise-timings.js';
 import type { Measurements } from './measurements.js';
 
 /** The time between two verdicts on the timings. A verdict counts if it is the same twice in a row. */

@@ -1,8 +1,8 @@
-import { type Persist, receiverOf, type Sending } from '../../election/effects.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Message } from '../../protocol/messages.js';
-import type { WriteNumber } from '../../protocol/write-number.js';
-import type { Timers } from './clock.js';
+import { GraftError } from '../../base/errors.js';
+import type { Message } from '../../base/messages.js';
+import type { WriteNumber } from '../../base/write-number.js';
+import { type Persist, receiverOf, type Sending } from '../../core/election/effects.js';
+import type { Timers } from '../../runtime/clock.js';
 
 /** The end of a write, as an input for the elector. */
 export type WriteEnd = { readonly kind: 'persisted'; readonly write: WriteNumber } | { readonly kind: 'persistFailed' };

@@ -1,13 +1,13 @@
-import type { Effect, Persist, Sending } from '../../election/effects.js';
-import type { Elector } from '../../election/elector.js';
-import type { Input, InputContext } from '../../election/inputs.js';
-import { causeText } from '../../protocol/cause.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Instant } from '../../protocol/instants.js';
-import type { Message } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
-import type { Clock, Timer, Timers } from './clock.js';
-import { DeadlineTimer } from './deadline-timer.js';
+import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
+import type { Instant } from '../../base/instants.js';
+import type { Message } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { Effect, Persist, Sending } from '../../core/election/effects.js';
+import type { Elector } from '../../core/election/elector.js';
+import type { Input, InputContext } from '../../core/election/inputs.js';
+import type { Clock, Timer, Timers } from '../../runtime/clock.js';
+import { DeadlineTimer } from '../../runtime/deadline-timer.js';
 import { LogWriter } from './log-writer.js';
 
 /** An input without its instant. The loop adds the instant when it hands the input to the elector. */

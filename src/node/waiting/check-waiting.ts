@@ -1,12 +1,12 @@
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import {
   checkNames,
   type OnIgnored,
   type OptionGroup,
   type OptionNames,
   throwIgnored,
-} from '../../protocol/option-names.js';
+} from '../../base/option-names.js';
 import type { TransferOptions, Waiting } from '../election-node.js';
 
 /** The options of a call that waits, if it takes more than those of {@link Waiting}. */

@@ -1,6 +1,6 @@
-import { untilAborted } from '../../drivers/until-aborted.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { NodeId } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
+import { untilAborted } from '../../runtime/until-aborted.js';
 import type { GuardedEvents, Listener } from '../events/events.js';
 
 /**

@@ -1,9 +1,9 @@
-import { Elector } from '../../election/elector.js';
-import { settle, type Timings } from '../../election/options.js';
-import type { Message, Term } from '../../protocol/messages.js';
-import { type NodeId, parseNodeId } from '../../protocol/names.js';
+import type { Message, Term } from '../../base/messages.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
+import { Elector } from '../../core/election/elector.js';
+import { settle, type Timings } from '../../core/election/options.js';
+import { SteppedClock } from '../../runtime/stepped-clock.js';
 import { Loop } from '../loop/loop.js';
-import { SteppedClock } from './stepped-clock.js';
 
 /**
  * Short timings, with few heartbeats and few questions between one election and the next, so that little has to be

@@ -1,10 +1,10 @@
-import type { Elector } from '../../election/elector.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import { describe, type NodeId } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import { describe, type NodeId } from '../../base/names.js';
+import type { Elector } from '../../core/election/elector.js';
+import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
 import type { GuardedEvents, Listener } from '../events/events.js';
 import type { Loop } from '../loop/loop.js';
-import type { LeaderTasks } from './leader-tasks.js';
 
 /** Parts of a {@link LeadershipTransfer}. */
 export interface LeadershipTransferParts {

@@ -1,17 +1,21 @@
-import type { BucketReply, OpenBucket } from '../../drivers/bucket-driver.js';
-import { leaseDurationMs } from '../../election/leader/lease.js';
-import type { Timers } from '../../node/loop/clock.js';
-import { within } from '../../node/waiting/within.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Instant } from '../../protocol/instants.js';
-import type { BucketMemberEffect, BucketMemberInput, BucketMemberOutcome } from '../core/bucket/bucket-member-io.js';
-import { BucketMemberRules } from '../core/bucket/bucket-member-rules.js';
-import type { BucketAction } from '../core/bucket/records.js';
-import type { ElectionName } from '../core/ids.js';
-import { MAX_CLAIMS } from '../core/messages.js';
-import type { ShardGroup } from '../core/shards.js';
-import type { MemberStatus } from '../core/status.js';
-import { MachineLoop } from '../machine-loop.js';
+import { GraftError } from '../../base/errors.js';
+import type { Instant } from '../../base/instants.js';
+import { leaseDurationMs } from '../../core/election/leader/lease.js';
+import type { ElectionName } from '../../core/pool/ids.js';
+import type {
+  BucketMemberEffect,
+  BucketMemberInput,
+  BucketMemberOutcome,
+} from '../../core/pool/jetstream/bucket-member-io.js';
+import { BucketMemberRules } from '../../core/pool/jetstream/bucket-member-rules.js';
+import type { BucketAction } from '../../core/pool/jetstream/records.js';
+import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import type { ShardGroup } from '../../core/pool/shards.js';
+import type { MemberStatus } from '../../core/pool/status.js';
+import type { Timers } from '../../runtime/clock.js';
+import { MachineLoop } from '../../runtime/machine-loop.js';
+import { within } from '../../runtime/within.js';
+import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
 import {
   decodeElectionRecord,
   decodeHeardWrite,
@@ -24,7 +28,7 @@ import {
   MEMBERS_EAR,
   type RollCall,
   sessionKey,
-} from '../wire/bucket-json.js';
+} from '../../wire/pool/bucket-json.js';
 import { describeBlock } from './event-loop-block.js';
 import type { BucketSettings } from './keeper.js';
 import type { Membership, MembershipPorts } from './membership.js';

@@ -1,10 +1,10 @@
-import type { LeadSettings } from '../../node/work/lead-options.js';
-import type { Work } from '../../node/work/leader-task.js';
-import { LeaderTasks, type LeaderTasksPorts } from '../../node/work/leader-tasks.js';
-import type { GraftError } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import type { WorkState } from '../../protocol/work-state.js';
-import type { ElectionName } from '../core/ids.js';
+import type { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import type { WorkState } from '../../base/work-state.js';
+import type { ElectionName } from '../../core/pool/ids.js';
+import type { LeadSettings } from '../../runtime/work/lead-options.js';
+import type { Work } from '../../runtime/work/leader-task.js';
+import { LeaderTasks, type LeaderTasksPorts } from '../../runtime/work/leader-tasks.js';
 import type { Membership } from './membership.js';
 
 /** The functions that connect the work of an election to its member. */

@@ -1,4 +1,4 @@
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 
 /**
  * Describes a block of a leader's event loop. Its session is renewed from this loop, so a longer block would cost it

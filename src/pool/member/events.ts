@@ -1,8 +1,8 @@
-import type { GraftError } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import type { OptionNames } from '../../protocol/option-names.js';
-import type { ElectionName } from '../core/ids.js';
-import type { LossReason } from '../core/member/member-io.js';
+import type { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import type { OptionNames } from '../../base/option-names.js';
+import type { ElectionName } from '../../core/pool/ids.js';
+import type { LossReason } from '../../core/pool/member/member-io.js';
 
 /** The events of a pool, each with its data. */
 export interface PoolEvents {

@@ -1,14 +1,14 @@
-import type { BucketDriver } from '../../drivers/bucket-driver.js';
-import type { ChannelDriver } from '../../drivers/channel-driver.js';
-import { checkLimit, checkSource, type NatsSource } from '../../drivers/nats/check-options.js';
-import { isNatsConnection } from '../../drivers/nats/connection/connection-like.js';
-import { parseApiPrefix } from '../../drivers/nats/jetstream/api-prefix.js';
-import { JetstreamBucketDriver } from '../../drivers/nats/jetstream/jetstream-bucket-driver.js';
-import { warnIgnored } from '../../drivers/warnings.js';
-import { LONGEST_MS } from '../../election/options.js';
-import { GraftError } from '../../protocol/errors.js';
-import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
-import { describe, parseNodeId } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { describe, parseNodeId } from '../../base/names.js';
+import { LONGEST_MS } from '../../core/election/options.js';
+import { warnIgnored } from '../../runtime/warnings.js';
+import type { BucketDriver } from '../../transport/bucket-driver.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
+import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/check-options.js';
+import { isNatsConnection } from '../../transport/nats/connection/connection-like.js';
+import { parseApiPrefix } from '../../transport/nats/jetstream/api-prefix.js';
+import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { parseDriver } from '../transport/parse-driver.js';
 
 /** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */

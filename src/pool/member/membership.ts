@@ -1,9 +1,9 @@
-import type { Timers } from '../../node/loop/clock.js';
-import type { GraftError } from '../../protocol/errors.js';
-import type { ElectionName } from '../core/ids.js';
-import type { MemberEffect } from '../core/member/member-io.js';
-import type { ShardGroup } from '../core/shards.js';
-import type { MemberStatus } from '../core/status.js';
+import type { GraftError } from '../../base/errors.js';
+import type { ElectionName } from '../../core/pool/ids.js';
+import type { MemberEffect } from '../../core/pool/member/member-io.js';
+import type { ShardGroup } from '../../core/pool/shards.js';
+import type { MemberStatus } from '../../core/pool/status.js';
+import type { Timers } from '../../runtime/clock.js';
 
 /** The functions that a membership calls in its pool. None of them may throw. */
 export interface MembershipPorts {

@@ -1,13 +1,13 @@
 import { hostname } from 'node:os';
-import { type LoggerLike, lineWriter, type WriteLine } from '../../node/events/logger.js';
-import { type Clock, steplessClock, systemClock } from '../../node/loop/clock.js';
-import { GraftError } from '../../protocol/errors.js';
-import { LONGEST_TIMER_MS } from '../../protocol/instants.js';
-import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
-import type { Rng } from '../../protocol/random.js';
-import { type PoolName, parsePoolName } from '../core/ids.js';
-import type { MemberSettings } from '../core/options.js';
+import { GraftError } from '../../base/errors.js';
+import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import type { Rng } from '../../base/random.js';
+import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
+import type { MemberSettings } from '../../core/pool/options.js';
+import { type Clock, steplessClock, systemClock } from '../../runtime/clock.js';
+import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
 import { type KeeperOptions, type KeeperSettings, parseKeeper } from './keeper.js';
 
 /** The options of `Pool.join`. */

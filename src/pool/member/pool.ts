@@ -1,18 +1,18 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { untilAborted } from '../../drivers/until-aborted.js';
+import { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
+import type { MemberEffect } from '../../core/pool/member/member-io.js';
+import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
 import type { Waiting } from '../../node/election-node.js';
 import { GuardedEvents, type Listener } from '../../node/events/events.js';
-import { type LeadOptions, type LeadSettings, parseLead } from '../../node/work/lead-options.js';
-import type { Work } from '../../node/work/leader-task.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Term } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
+import { Reporter } from '../../runtime/reporter.js';
+import { untilAborted } from '../../runtime/until-aborted.js';
+import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
+import type { Work } from '../../runtime/work/leader-task.js';
 import { VERSION } from '../../version.js';
-import { type ElectionName, type PoolName, parseElectionName } from '../core/ids.js';
-import type { MemberEffect } from '../core/member/member-io.js';
-import { groupOf, parseShards, type ShardGroup, type Shards } from '../core/shards.js';
-import { Reporter } from '../reporter.js';
 import { BucketMembership } from './bucket-membership.js';
 import { ElectionWork } from './election-work.js';
 import { POOL_EVENTS, type PoolEvents } from './events.js';

@@ -1,9 +1,9 @@
-import { onAbort } from '../../drivers/on-abort.js';
-import type { LeadSettings } from '../../node/work/lead-options.js';
-import type { Leadership, Work } from '../../node/work/leader-task.js';
-import type { GraftError } from '../../protocol/errors.js';
-import type { ElectionName } from '../core/ids.js';
-import { electionOf, type ShardGroup, shardOf } from '../core/shards.js';
+import type { GraftError } from '../../base/errors.js';
+import type { ElectionName } from '../../core/pool/ids.js';
+import { electionOf, type ShardGroup, shardOf } from '../../core/pool/shards.js';
+import { onAbort } from '../../runtime/on-abort.js';
+import type { LeadSettings } from '../../runtime/work/lead-options.js';
+import type { Leadership, Work } from '../../runtime/work/leader-task.js';
 import type { ElectionWork } from './election-work.js';
 import type { Membership } from './membership.js';
 

@@ -1,7 +1,7 @@
-import type { GraftErrorCode } from '../../protocol/errors.js';
-import type { WorkState } from '../../protocol/work-state.js';
-import type { PoolName } from '../core/ids.js';
-import type { MemberElectionStatus, MemberStatus } from '../core/status.js';
+import type { GraftErrorCode } from '../../base/errors.js';
+import type { WorkState } from '../../base/work-state.js';
+import type { PoolName } from '../../core/pool/ids.js';
+import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 
 /** The status of a member at one instant. */
 export interface MembershipStatus extends MemberStatus {

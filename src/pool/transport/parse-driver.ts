@@ -1,6 +1,6 @@
-import type { ChannelDriver } from '../../drivers/channel-driver.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
 
 /**
  * Checks the driver.

@@ -1,10 +1,10 @@
-import type { Channel, ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
-import type { PoolMessage } from '../core/messages.js';
-import type { ControlMessage } from '../wire/control.js';
-import { decodePoolMessage } from '../wire/decode.js';
-import { encodePoolMessage } from '../wire/encode.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import type { PoolMessage } from '../../core/pool/messages.js';
+import type { Channel, ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
+import type { ControlMessage } from '../../wire/pool/control.js';
+import { decodePoolMessage } from '../../wire/pool/decode.js';
+import { encodePoolMessage } from '../../wire/pool/encode.js';
 
 /** The arguments of {@link PoolChannel.open}. */
 export interface PoolChannelStart extends Omit<ChannelContext, 'receive' | 'permissions'> {

@@ -1,4 +1,4 @@
-import { isPoolName, type PoolName, type Session } from '../core/ids.js';
+import { isPoolName, type PoolName, type Session } from '../../core/pool/ids.js';
 
 /**
  * The subjects for members and voters. All subjects of a service begin with `graft-pool.` and the name of its pool. So

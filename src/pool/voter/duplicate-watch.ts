@@ -1,7 +1,7 @@
-import type { Timers } from '../../node/loop/clock.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Introduction, VoterPresence } from '../core/messages.js';
-import { type Rhythm, rhythmOf, type VoterSettings } from '../core/options.js';
+import { GraftError } from '../../base/errors.js';
+import type { Introduction, VoterPresence } from '../../core/pool/messages.js';
+import { type Rhythm, rhythmOf, type VoterSettings } from '../../core/pool/options.js';
+import type { Timers } from '../../runtime/clock.js';
 
 /** The time between two reports of a clone that stays. */
 const REPORT_INTERVAL_MS = 60_000;

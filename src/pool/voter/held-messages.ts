@@ -1,4 +1,4 @@
-import type { WriteNumber } from '../core/ids.js';
+import type { WriteNumber } from '../../core/pool/ids.js';
 
 interface HeldMessage {
   readonly after: WriteNumber;

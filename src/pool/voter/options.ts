@@ -1,13 +1,13 @@
-import type { ChannelDriver } from '../../drivers/channel-driver.js';
-import { type LoggerLike, lineWriter, type WriteLine } from '../../node/events/logger.js';
-import { type Clock, systemClock } from '../../node/loop/clock.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
-import type { Rng } from '../../protocol/random.js';
-import { settleVoter, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../core/options.js';
-import { DirectoryJournal } from '../journal/directory-journal.js';
-import type { VoterJournal } from '../journal/voter-journal.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import type { Rng } from '../../base/random.js';
+import { settleVoter, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
+import { type Clock, systemClock } from '../../runtime/clock.js';
+import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
+import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
+import type { VoterJournal } from '../../storage/journal/voter-journal.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
 import { parseDriver } from '../transport/parse-driver.js';
 
 /** The options of `Voter.start`. */

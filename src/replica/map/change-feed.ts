@@ -1,4 +1,4 @@
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 
 /** The most changes that wait for one reader. */
 const MOST_WAITING = 10_000;

@@ -1,4 +1,4 @@
-import type { Entry, StateMachine } from '../node/state-machine.js';
+import type { Entry, StateMachine } from '../state-machine.js';
 
 /** A change of a map. Without `value` the key is removed. */
 export interface MapCommand<Value> {

@@ -1,14 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { untilAborted } from '../../drivers/until-aborted.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import type { Waiting } from '../../node/election-node.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
-import { JsonCheck } from '../node/json-check.js';
-import { jsonCodec } from '../node/json-codec.js';
-import type { ReplicationOptions } from '../node/options.js';
-import { Replica } from '../node/replica.js';
-import { isThenable } from '../node/returned-values.js';
+import { untilAborted } from '../../runtime/until-aborted.js';
+import { JsonCheck } from '../json-check.js';
+import { jsonCodec } from '../json-codec.js';
+import type { ReplicationOptions } from '../options.js';
+import { Replica } from '../replica.js';
+import { isThenable } from '../returned-values.js';
 import { ChangeFeeds } from './change-feeds.js';
 import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from './map-machine.js';
 

@@ -1,4 +1,4 @@
-import { isError } from '../../protocol/cause.js';
+import { isError } from '../../base/cause.js';
 
 /** The system's name of an error, such as `ENOENT`; undefined for any other error. */
 export function errnoOf(error: unknown): string | undefined {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readlink, symlink, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 import { errnoOf } from '../files/errno.js';
 import { LifeSign, removeLifeSign } from './life-sign.js';
 import { describeSelf, formatOwner, type LockOwner, parseOwner } from './lock-owner.js';

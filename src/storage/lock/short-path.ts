@@ -1,7 +1,7 @@
 import { mkdtemp, open, rmdir, symlink, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 
 /** The longest socket path on macOS and the BSDs: `sun_path` has 104 bytes, including the terminating zero. */
 const MAX_PATH_BYTES = 103;

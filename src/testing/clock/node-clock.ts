@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../node/loop/clock.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import type { Clock, Timer } from '../../runtime/clock.js';
 
 /** Options of a {@link NodeClock}. */
 export interface NodeClockOptions {

@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert';
-import type { Clock, Timer } from '../../node/loop/clock.js';
-import { EventQueue } from '../../node/loop/event-queue.js';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
+import type { Clock, Timer } from '../../runtime/clock.js';
+import { EventQueue } from '../../runtime/event-queue.js';
 import { whenSettled } from './when-settled.js';
 
 /** The most events at one instant. More are taken for an endless loop. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../../node/loop/clock.js';
+import type { Clock } from '../../runtime/clock.js';
 
 /** Resolves when `ms` milliseconds have passed by `clock`. */
 export function timePassed(clock: Clock, ms: number): Promise<void> {

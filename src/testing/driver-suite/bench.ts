@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Message } from '../../protocol/messages.js';
-import { parseClusterName, parseNodeId } from '../../protocol/names.js';
+import type { Message } from '../../base/messages.js';
+import { parseClusterName, parseNodeId } from '../../base/names.js';
 import type { DriverCapabilities } from './capabilities.js';
 import type { SuiteLimits } from './limits.js';
 import { RecordingPeer } from './recording-peer.js';

@@ -1,7 +1,7 @@
-import type { DriverContext, RpcDriver } from '../../drivers/rpc-driver.js';
-import type { GraftError } from '../../protocol/errors.js';
-import type { Message, MessageKind } from '../../protocol/messages.js';
-import type { ClusterName, NodeId } from '../../protocol/names.js';
+import type { GraftError } from '../../base/errors.js';
+import type { Message, MessageKind } from '../../base/messages.js';
+import type { ClusterName, NodeId } from '../../base/names.js';
+import type { DriverContext, RpcDriver } from '../../transport/rpc-driver.js';
 import { isSame } from './same-message.js';
 import { roundOf } from './samples.js';
 

@@ -1,4 +1,4 @@
-import type { MessageKind } from '../../protocol/messages.js';
+import type { MessageKind } from '../../base/messages.js';
 
 /**
  * The method by which nodes send each kind of message. Questions and heartbeats go to everybody, answers and orders to

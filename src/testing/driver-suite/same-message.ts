@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Message } from '../../protocol/messages.js';
+import type { Message } from '../../base/messages.js';
 
 /**
  * Compares two messages by their content. A position may be any kind of byte array, such as a Buffer. An absent field

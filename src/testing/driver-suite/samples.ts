@@ -1,5 +1,5 @@
-import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../protocol/messages.js';
-import { type NodeId, parseNodeId } from '../../protocol/names.js';
+import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../base/messages.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
 
 const SENDER = parseNodeId('sender');
 const LONGEST_ID = parseNodeId('x'.repeat(128));

@@ -1,5 +1,5 @@
-import type { RpcDriver } from '../../drivers/rpc-driver.js';
-import type { ClusterName, NodeId } from '../../protocol/names.js';
+import type { ClusterName, NodeId } from '../../base/names.js';
+import type { RpcDriver } from '../../transport/rpc-driver.js';
 
 /** The network for one test of the suite. */
 export interface SuiteNetwork {

@@ -1,4 +1,4 @@
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 
 /** A call that a client made, with the time for which it lasted. All times come from one clock, in any unit. */
 export interface HistoryOperation {

@@ -1,6 +1,13 @@
 import assert, { AssertionError } from 'node:assert';
 import { randomInt } from 'node:crypto';
-import type { HardState, LogEntry, LogIndex, LogRecord, LogStorage, StoredLog } from '../../replica/log/log-storage.js';
+import type {
+  HardState,
+  LogEntry,
+  LogIndex,
+  LogRecord,
+  LogStorage,
+  StoredLog,
+} from '../../storage/segments/log-storage.js';
 
 /** A storage under test. */
 export interface StorageUnderTest {

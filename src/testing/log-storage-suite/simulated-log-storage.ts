@@ -1,6 +1,6 @@
-import type { Rng } from '../../protocol/random.js';
-import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../replica/log/log-storage.js';
-import { SegmentedLog } from '../../replica/log/segmented-log.js';
+import type { Rng } from '../../base/random.js';
+import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../storage/segments/log-storage.js';
+import { SegmentedLog } from '../../storage/segments/segmented-log.js';
 import { type Passage, SimulatedDisk } from '../simulation/machine/simulated-disk.js';
 
 /** The arguments of {@link SimulatedLogStorage}. */

@@ -1,5 +1,5 @@
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 
 /** One direction between two nodes, given by their ids. */
 export interface Direction {

@@ -1,5 +1,5 @@
-import type { Message } from '../../protocol/messages.js';
-import type { ClusterName, NodeId } from '../../protocol/names.js';
+import type { Message } from '../../base/messages.js';
+import type { ClusterName, NodeId } from '../../base/names.js';
 
 /** The reason for a lost frame: a cut, chance, too many frames on their way, or no process with the id. */
 export type DropReason = 'cut' | 'chance' | 'overflow' | 'noReceiver';

@@ -1,5 +1,5 @@
-import { GraftError } from '../../protocol/errors.js';
-import type { Rng } from '../../protocol/random.js';
+import { GraftError } from '../../base/errors.js';
+import type { Rng } from '../../base/random.js';
 import type { Direction } from './cuts.js';
 
 /** The delays and faults of one direction between two nodes. */

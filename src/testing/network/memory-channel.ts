@@ -1,5 +1,5 @@
-import type { Channel, ChannelContext } from '../../drivers/channel-driver.js';
-import { parseClusterName } from '../../protocol/names.js';
+import { parseClusterName } from '../../base/names.js';
+import type { Channel, ChannelContext } from '../../transport/channel-driver.js';
 import type { NodeClock } from '../clock/node-clock.js';
 import type { MemoryNetwork } from './memory-network.js';
 import { matches } from './subject-table.js';

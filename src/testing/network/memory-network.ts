@@ -1,10 +1,10 @@
-import { warnIgnored } from '../../drivers/warnings.js';
-import { encodeFrame } from '../../drivers/wire/codec.js';
-import { type Clock, systemClock } from '../../node/loop/clock.js';
-import type { Message } from '../../protocol/messages.js';
-import type { ClusterName, NodeId } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
-import type { Rng } from '../../protocol/random.js';
+import type { Message } from '../../base/messages.js';
+import type { ClusterName, NodeId } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import type { Rng } from '../../base/random.js';
+import { type Clock, systemClock } from '../../runtime/clock.js';
+import { warnIgnored } from '../../runtime/warnings.js';
+import { encodeFrame } from '../../wire/election/codec.js';
 import { seededRng } from '../random.js';
 import { Cuts, type Direction } from './cuts.js';
 import type { DropReason, FrameCounts, FrameEvent } from './frame-event.js';

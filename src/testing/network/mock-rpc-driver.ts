@@ -1,10 +1,10 @@
-import type { Channel, ChannelContext, ChannelDriver } from '../../drivers/channel-driver.js';
-import type { DriverContext, RpcDriver } from '../../drivers/rpc-driver.js';
-import { decodeFrame, encodeFrame } from '../../drivers/wire/codec.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Message } from '../../protocol/messages.js';
-import { describe, type NodeId } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
+import { GraftError } from '../../base/errors.js';
+import type { Message } from '../../base/messages.js';
+import { describe, type NodeId } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import type { Channel, ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
+import type { DriverContext, RpcDriver } from '../../transport/rpc-driver.js';
+import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
 import type { NodeClock } from '../clock/node-clock.js';
 import { openMemoryChannel } from './memory-channel.js';
 import type { Endpoint, MemoryNetwork } from './memory-network.js';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../protocol/names.js';
+import type { NodeId } from '../../base/names.js';
 
 /**
  * Tells whether a message to `subject` reaches a listener of `pattern`. A token `*` in the pattern stands for any one

@@ -1,5 +1,5 @@
-import type { Clock } from '../../node/loop/clock.js';
 import type { Pool } from '../../pool/member/pool.js';
+import type { Clock } from '../../runtime/clock.js';
 import { timePassed } from '../clock/time-passed.js';
 import { drainingWork } from '../simulation/machine/draining-work.js';
 import type { MemberPlan, PoolPlan } from './plan/pool-plan.js';

@@ -1,5 +1,5 @@
+import { GraftError } from '../../base/errors.js';
 import type { Pool } from '../../pool/member/pool.js';
-import { GraftError } from '../../protocol/errors.js';
 import type { SimulatedClock } from '../clock/simulated-clock.js';
 import { CommonFaults, type FaultyMachine } from '../simulation/faults/common-faults.js';
 import { type EndOfFault, FaultsInForce } from '../simulation/faults/faults-in-force.js';

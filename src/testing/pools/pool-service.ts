@@ -1,6 +1,6 @@
-import type { Clock } from '../../node/loop/clock.js';
+import type { Rng } from '../../base/random.js';
 import type { Pool } from '../../pool/member/pool.js';
-import type { Rng } from '../../protocol/random.js';
+import type { Clock } from '../../runtime/clock.js';
 
 /** The process that a copy of the service runs in. */
 export interface PoolServiceContext {

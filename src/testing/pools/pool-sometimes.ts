@@ -1,4 +1,4 @@
-import type { VoterDurableState } from '../../pool/core/voter/journal.js';
+import type { VoterDurableState } from '../../core/pool/voter/journal.js';
 import { SometimesOf } from '../simulation/sometimes/sometimes.js';
 import type { PoolWorldEvent, PoolWorldView } from './pool-events.js';
 

@@ -1,6 +1,6 @@
-import type { PoolMessage } from '../../pool/core/messages.js';
-import type { VoterDurableState } from '../../pool/core/voter/journal.js';
-import type { ControlMessage } from '../../pool/wire/control.js';
+import type { PoolMessage } from '../../core/pool/messages.js';
+import type { VoterDurableState } from '../../core/pool/voter/journal.js';
+import type { ControlMessage } from '../../wire/pool/control.js';
 import { describeCommonEvent, TraceOf } from '../simulation/trace.js';
 import type { PoolHearer, PoolWorldEvent } from './pool-events.js';
 

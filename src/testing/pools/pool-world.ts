@@ -1,10 +1,10 @@
 import { AssertionError } from 'node:assert';
-import type { PoolMessage } from '../../pool/core/messages.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import type { PoolMessage } from '../../core/pool/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
-import type { ControlMessage } from '../../pool/wire/control.js';
-import { decodePoolMessage } from '../../pool/wire/decode.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
+import type { ControlMessage } from '../../wire/pool/control.js';
+import { decodePoolMessage } from '../../wire/pool/decode.js';
 import { SimulatedClock } from '../clock/simulated-clock.js';
 import type { FrameEvent } from '../network/frame-event.js';
 import { publishedIn } from '../network/memory-channel.js';

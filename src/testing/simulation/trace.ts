@@ -1,4 +1,4 @@
-import type { Message } from '../../protocol/messages.js';
+import type { Message } from '../../base/messages.js';
 import type { Hearer, WorldEvent } from './invariant.js';
 import type { HearerOf, Occurrence } from './watch/watch.js';
 

@@ -1,10 +1,10 @@
 import { AssertionError } from 'node:assert';
-import { warnIgnored } from '../../drivers/warnings.js';
-import { decodeFrame } from '../../drivers/wire/codec.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
 import type { Node } from '../../node/node.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
+import { warnIgnored } from '../../runtime/warnings.js';
+import { decodeFrame } from '../../wire/election/codec.js';
 import { SimulatedClock } from '../clock/simulated-clock.js';
 import type { FrameEvent } from '../network/frame-event.js';
 import { MemoryNetwork } from '../network/memory-network.js';

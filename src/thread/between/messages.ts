@@ -1,9 +1,9 @@
-import type { ElectionOptions, Settings } from '../../election/options.js';
+import type { Incarnation, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { ElectionOptions, Settings } from '../../core/election/options.js';
 import type { StateChange } from '../../node/events/handlers/handler.js';
 import type { NodeStatus } from '../../node/health/status.js';
-import type { WorkStatus } from '../../node/work/leader-tasks.js';
-import type { Incarnation, Term } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
+import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
 import type { PackedError } from './packed-error.js';
 import type { RpcDescription } from './rpc-description.js';
 

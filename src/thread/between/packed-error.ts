@@ -1,5 +1,5 @@
-import { causeText, isError } from '../../protocol/cause.js';
-import { GraftError, type GraftErrorCode } from '../../protocol/errors.js';
+import { causeText, isError } from '../../base/cause.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 
 /** An error on its way from one thread to the other. Without packing it would lose its class and its `code`. */
 export interface PackedError {

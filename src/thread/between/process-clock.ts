@@ -1,5 +1,5 @@
-import { type Clock, systemClock } from '../../node/loop/clock.js';
-import { type MachineClocks, machineClocks } from '../../node/loop/machine-clocks.js';
+import { type Clock, systemClock } from '../../runtime/clock.js';
+import { type MachineClocks, machineClocks } from '../../runtime/machine-clocks.js';
 
 /**
  * A clock with the same origin in all threads of a process. `performance.now()` begins anew in each thread, so the end

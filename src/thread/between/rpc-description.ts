@@ -1,6 +1,6 @@
-import type { HttpDriverOptions, HttpListenOptions } from '../../drivers/http/options.js';
-import type { NatsConnectOptions } from '../../drivers/nats/connection/connection-like.js';
-import type { NatsDriverOptions } from '../../drivers/nats/nats-rpc-driver.js';
+import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/options.js';
+import type { NatsConnectOptions } from '../../transport/nats/connection/connection-like.js';
+import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
 
 /**
  * Describes the driver that the worker makes. It is plain data, since a connection, a driver or a function cannot leave

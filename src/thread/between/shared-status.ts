@@ -1,10 +1,10 @@
-import type { Elector } from '../../election/elector.js';
-import type { LeaseEnd } from '../../election/leader/lease.js';
-import { type MachineClocks, machineClocks } from '../../node/loop/machine-clocks.js';
-import { type ClockComparison, compareClocks, steplessWallMs } from '../../node/loop/stepless-wall-time.js';
-import type { Instant } from '../../protocol/instants.js';
-import type { Term } from '../../protocol/messages.js';
-import type { State } from '../../protocol/roles.js';
+import type { Instant } from '../../base/instants.js';
+import type { Term } from '../../base/messages.js';
+import type { State } from '../../base/roles.js';
+import type { Elector } from '../../core/election/elector.js';
+import type { LeaseEnd } from '../../core/election/leader/lease.js';
+import { type MachineClocks, machineClocks } from '../../runtime/machine-clocks.js';
+import { type ClockComparison, compareClocks, steplessWallMs } from '../../runtime/stepless-wall-time.js';
 
 /** A part of the node's state, all of one moment. */
 export interface StatusSnapshot {

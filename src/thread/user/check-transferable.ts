@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 
 /** A part of an option that cannot be copied into another thread. */
 interface NotTransferable {

@@ -1,8 +1,8 @@
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
 import type { NodeOptions } from '../../node/options.js';
 import { COMMON_OPTIONS, type CommonSettings, parseCommonOptions } from '../../node/options.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../protocol/option-names.js';
 import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';
 import { checkTransferable, notTransferable } from './check-transferable.js';
 

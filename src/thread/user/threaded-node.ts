@@ -1,20 +1,20 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { untilAborted } from '../../drivers/until-aborted.js';
+import { GraftError } from '../../base/errors.js';
+import type { Instant } from '../../base/instants.js';
+import type { Term } from '../../base/messages.js';
+import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
+import type { State } from '../../base/roles.js';
 import type { ElectionNode, TransferOptions, Waiting } from '../../node/election-node.js';
 import type { Listener, NodeEvents } from '../../node/events/events.js';
 import type { NodeStatus } from '../../node/health/status.js';
 import { StatusView } from '../../node/health/status-view.js';
-import { ownLocation } from '../../node/identity.js';
 import { checkWaiting, TRANSFER_GROUPS, WAITING_GROUPS } from '../../node/waiting/check-waiting.js';
 import { untilLeaderHeard } from '../../node/waiting/until-leader-heard.js';
-import { type LeadOptions, parseLead, warnIfObserver } from '../../node/work/lead-options.js';
-import type { Work } from '../../node/work/leader-task.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { Instant } from '../../protocol/instants.js';
-import type { Term } from '../../protocol/messages.js';
-import { isNodeId, type NodeId, parseNodeId } from '../../protocol/names.js';
-import type { State } from '../../protocol/roles.js';
+import { ownLocation } from '../../runtime/identity.js';
+import { untilAborted } from '../../runtime/until-aborted.js';
+import { type LeadOptions, parseLead, warnIfObserver } from '../../runtime/work/lead-options.js';
+import type { Work } from '../../runtime/work/leader-task.js';
 import type { WorkerNodeFacts } from '../between/messages.js';
 import { processClock } from '../between/process-clock.js';
 import type { StatusSnapshot } from '../between/shared-status.js';

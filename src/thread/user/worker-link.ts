@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
-import { causeText, isError } from '../../protocol/cause.js';
-import { GraftError } from '../../protocol/errors.js';
-import type { NodeId } from '../../protocol/names.js';
+import { causeText, isError } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
 import type { FromWorker, NodeCall, ToWorker, WorkerStart } from '../between/messages.js';
 import { unpackError } from '../between/packed-error.js';
 

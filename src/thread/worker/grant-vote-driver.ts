@@ -1,6 +1,6 @@
-import { type DriverContext, type RpcDriver, warmUpDriver } from '../../drivers/rpc-driver.js';
-import type { Message } from '../../protocol/messages.js';
-import type { NodeId } from '../../protocol/names.js';
+import type { Message } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import { type DriverContext, type RpcDriver, warmUpDriver } from '../../transport/rpc-driver.js';
 
 /**
  * Asks the user's `grantVote` before a request for a vote reaches the node (rule 13, application position).

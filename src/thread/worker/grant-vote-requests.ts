@@ -1,4 +1,4 @@
-import type { Clock } from '../../node/loop/clock.js';
+import type { Clock } from '../../runtime/clock.js';
 import type { WorkerOutbox } from './worker-outbox.js';
 
 /** The number of requests that may wait for an answer. */

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../node/loop/clock.js';
+import type { Clock, Timer } from '../../runtime/clock.js';
 import type { SharedStatus } from '../between/shared-status.js';
 
 /** Options of a {@link MainThreadWatch}. */

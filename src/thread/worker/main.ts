@@ -1,6 +1,6 @@
 /** The program of a {@link ThreadedNode}'s worker thread. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { GraftError } from '../../protocol/errors.js';
+import { GraftError } from '../../base/errors.js';
 import type { WorkerStart } from '../between/messages.js';
 import { SharedStatus } from '../between/shared-status.js';
 import { WorkerOutbox } from './worker-outbox.js';

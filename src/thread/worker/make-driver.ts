@@ -1,7 +1,7 @@
-import type { RpcDriver } from '../../drivers/rpc-driver.js';
-import { causeText } from '../../protocol/cause.js';
-import { GraftError } from '../../protocol/errors.js';
-import { describe } from '../../protocol/names.js';
+import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import type { RpcDriver } from '../../transport/rpc-driver.js';
 import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';
 
 /**
@@ -11,11 +11,11 @@ import type { ModuleDescription, RpcDescription } from '../between/rpc-descripti
  */
 export async function makeDriver(description: RpcDescription): Promise<RpcDriver> {
   if ('nats' in description) {
-    const { NatsRpcDriver } = await import('../../drivers/nats/index.js');
+    const { NatsRpcDriver } = await import('../../transport/nats/index.js');
     return new NatsRpcDriver(description.nats, description.options);
   }
   if ('http' in description) {
-    const { HttpRpcDriver } = await import('../../drivers/http/index.js');
+    const { HttpRpcDriver } = await import('../../transport/http/index.js');
     return new HttpRpcDriver(description.http);
   }
   return await makeByModule(description);

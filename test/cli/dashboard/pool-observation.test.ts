@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/squares.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool/pool-observation.js';
-import { overviewOf } from '../../../src/cli/pool/asking/pool-overview.js';
+import { overviewOf } from '../../../src/pool/client/pool-overview.js';
 import { seenSpread, voterReport } from '../pool-reports.js';
 
 const look = (led: readonly number[], voters = ['v1', 'v2', 'v3']) =>

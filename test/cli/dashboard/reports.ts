@@ -1,6 +1,6 @@
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type ClusterStatus, Round } from '../../../src/client/cluster-status.js';
-import type { NodeReport } from '../../../src/drivers/control/node-report.js';
-import { parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
+import type { NodeReport } from '../../../src/transport/control/node-report.js';
 
 const VOTERS = ['a', 'b', 'c'].map((id) => parseNodeId(id, 'id'));
 

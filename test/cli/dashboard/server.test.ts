@@ -11,7 +11,7 @@ import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.js';
 import { UsageError } from '../../../src/cli/failure.js';
 import { parseListenAddress } from '../../../src/cli/flags/listen-address.js';
 import { ClusterClient } from '../../../src/client/index.js';
-import type { Inquirer, Question } from '../../../src/drivers/control/inquirer.js';
+import type { Inquirer, Question } from '../../../src/transport/control/inquirer.js';
 import { following, leading, type Report, statusOf } from './reports.js';
 
 const ASSETS = new Map([['/', { type: 'text/html; charset=utf-8', body: Buffer.from('<!doctype html>') }]]);

@@ -1,16 +1,16 @@
 // The states of docs/health.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
+import { GraftError } from '../../../src/base/errors.js';
 import { exitCodeFor } from '../../../src/cli/commands/status.js';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { toneOf } from '../../../src/cli/dashboard/page/headline.js';
 import { exitCodeOf } from '../../../src/cli/failure.js';
 import { Round } from '../../../src/client/cluster-status.js';
 import { STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
-import { readArrival } from '../../../src/drivers/control/node-report.js';
-import { parseTimings } from '../../../src/election/options.js';
+import { parseTimings } from '../../../src/core/election/options.js';
+import { NOTHING_MEASURED } from '../../../src/core/tuning/measured.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
-import { GraftError } from '../../../src/protocol/errors.js';
-import { NOTHING_MEASURED } from '../../../src/timings/measured.js';
+import { readArrival } from '../../../src/transport/control/node-report.js';
 import type { HealthState } from './table.js';
 
 const TIMINGS = parseTimings('default');

@@ -1,13 +1,13 @@
 // The states of docs/health.md for pools. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
+import { GraftError } from '../../../src/base/errors.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool/pool-observation.js';
 import { exitCodeOf } from '../../../src/cli/failure.js';
-import { overviewOf, overviewOfMembers } from '../../../src/cli/pool/asking/pool-overview.js';
 import { poolExitCodeFor } from '../../../src/cli/pool/status.js';
-import { readBucketServers } from '../../../src/drivers/nats/jetstream/bucket-servers.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
+import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
 import { QuestionAnswerer } from '../../../src/pool/voter/question-answerer.js';
-import { GraftError } from '../../../src/protocol/errors.js';
+import { readBucketServers } from '../../../src/transport/nats/jetstream/bucket-servers.js';
 import type { HealthState } from './table.js';
 
 const THREE = ['v1', 'v2', 'v3'];

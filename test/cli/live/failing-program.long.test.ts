@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ClusterClient } from '../../../src/client/index.js';
-import { NatsInquirer } from '../../../src/drivers/nats/index.js';
-import { freePorts } from '../../chaos/free-ports.js';
+import { NatsInquirer } from '../../../src/transport/nats/index.js';
 import { NatsServer } from '../../support/nats-server.js';
+import { freePorts } from '../../verification/chaos/free-ports.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 
 const { sourceDir, id, voters, url, log, command } = JSON.parse(process.argv[2]);
 const { Node } = await import(`${sourceDir}/index.js`);
-const { NatsRpcDriver } = await import(`${sourceDir}/drivers/nats/index.js`);
+const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
 let child;
 const node = await Node.start({
   cluster: { name: 'stamps', voters },

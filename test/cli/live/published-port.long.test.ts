@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
 const VOTERS = ['a', 'b'];

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { NatsServer } from '../../support/nats-server.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { GraftProcess } from '../graft-process.js';
 
 const execute = promisify(execFile);

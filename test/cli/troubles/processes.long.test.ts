@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ensureFaketime } from '../../../scripts/ensure-faketime.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
-import { NatsInquirer } from '../../../src/drivers/nats/index.js';
+import { NatsInquirer } from '../../../src/transport/nats/index.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { WallClock } from '../../support/wall-clock.js';

@@ -4,7 +4,7 @@ import { isOrdered, STAMP_EVERY_MS, stamp } from './orders.mjs';
 
 const { sourceDir, node: options, url, stamps, orders } = JSON.parse(process.argv[2]);
 const { Node } = await import(`${sourceDir}/index.js`);
-const { NatsRpcDriver } = await import(`${sourceDir}/drivers/nats/index.js`);
+const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
 
 const { id } = options;
 const node = await Node.start({ ...options, rpc: new NatsRpcDriver({ servers: url }) });

@@ -6,8 +6,8 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { GraftProcess } from '../../cli/graft-process.js';
-import { nowUs } from '../../processes/clock.js';
-import type { Answer } from '../../processes/entries.js';
+import { nowUs } from '../../verification/processes/clock.js';
+import type { Answer } from '../../verification/processes/entries.js';
 import type { Installation } from './installation.js';
 
 const LIMIT_MS = 60_000;

@@ -1,5 +1,5 @@
 // What the reports of a deployment's processes show: violations of safety, and pauses in the work.
-import { overlaps, spansOfAnswers } from '../../processes/history.js';
+import { overlaps, spansOfAnswers } from '../../verification/processes/history.js';
 import type { Service } from './deployment.js';
 
 /** Returns one line for each time that two leaders of an election acted at once, or that its token did not rise. */

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { nowUs } from '../../processes/clock.js';
+import { nowUs } from '../../verification/processes/clock.js';
 import type { Deployment, Program, Service } from './deployment.js';
 import type { Installation } from './installation.js';
 import { describePauses, leadershipViolations, type Step } from './upgrade-history.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Agent, request } from 'undici';
 import { vi } from 'vitest';
-import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const execute = promisify(execFile);
 const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];

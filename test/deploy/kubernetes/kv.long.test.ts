@@ -8,7 +8,7 @@ import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { GraftProcess, graft } from '../../cli/graft-process.js';
-import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 const [clients, peers, set, budget] = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());

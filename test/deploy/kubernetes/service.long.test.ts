@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RunningService } from '../../docs/running-service.js';
 import { UserProject } from '../../docs/user-project.js';
-import { ReservedPorts } from '../../drivers/http/reserved-ports.js';
 import { samplesOf } from '../../metrics/exposition.js';
 import { NatsServer } from '../../support/nats-server.js';
+import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { only, podOf, readManifests } from './manifests.js';
 
 const { pod, container, names } = podOf(only('StatefulSet', await readManifests()));

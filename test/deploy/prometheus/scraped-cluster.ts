@@ -5,7 +5,7 @@ import { NodeMetrics } from '../../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../../src/metrics/pool-metrics.js';
 import { Node } from '../../../src/node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
-import { MemoryLog } from '../../../src/storage/memory-log.js';
+import { MemoryLog } from '../../../src/storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { type Samples, samplesOf } from '../../metrics/exposition.js';
@@ -102,7 +102,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
     rpc: new MockRpcDriver(network),
     log: new MemoryLog(),
   });
-  // Gives the node the metrics of a replica. test/replica/worlds/status.test.ts has their real values.
+  // Gives the node the metrics of a replica. test/verification/replica-worlds/status.test.ts has their real values.
   showReplica(() => ({ counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1 }));
   metrics.watch(node);
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);

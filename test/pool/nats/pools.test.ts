@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { NatsRpcDriver } from '../../../src/drivers/nats/index.js';
 import { Pool, Voter } from '../../../src/pool/index.js';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { graftHere } from '../../cli/graft-here.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';

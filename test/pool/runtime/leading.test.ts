@@ -3,7 +3,7 @@
  * promise; rule P5, lease).
  */
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '../../../src/node/loop/clock.js';
+import type { Clock } from '../../../src/runtime/clock.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { ELECTION, Job, PoolSim, VOTERS } from './pool-sim.js';

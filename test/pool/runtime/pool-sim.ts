@@ -1,4 +1,5 @@
 import { onTestFinished } from 'vitest';
+import type { GraftError } from '../../../src/base/errors.js';
 import {
   MemoryJournal,
   Pool,
@@ -7,7 +8,6 @@ import {
   type VoterStartOptions,
   type Work,
 } from '../../../src/pool/index.js';
-import type { GraftError } from '../../../src/protocol/errors.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';

@@ -1,7 +1,7 @@
 /** The errors of a pool: each begins with the problem, and causes no other damage. */
 import { describe, expect, test } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
-import { GraftError } from '../../../src/protocol/errors.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { ELECTION, PoolSim, VOTERS } from './pool-sim.js';
 

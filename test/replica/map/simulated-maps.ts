@@ -1,4 +1,4 @@
-import { parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';

@@ -1,9 +1,9 @@
 /** Commands have to fit into a message of the NATS server, whatever its limit is. Only snapshots travel in parts. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
-import { parseNodeId } from '../../../src/protocol/names.js';
-import type { AppendRequest, Proposal } from '../../../src/replica/core/messages.js';
-import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/replica/wire/messages.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
+import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/messages.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type NatsLink, NatsRpcDriver } from '../../../src/drivers/nats/index.js';
-import type { GraftError } from '../../../src/protocol/errors.js';
+import type { GraftError } from '../../../src/base/errors.js';
 import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.js';
+import { type NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 
 /** Remembers the bytes that it was given. */

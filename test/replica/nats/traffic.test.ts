@@ -1,7 +1,7 @@
 /** The bytes that a command costs on the connection of the leader. */
 import { connect } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NatsLink } from '../../../src/drivers/nats/index.js';
+import { NatsLink } from '../../../src/transport/nats/index.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/protocol/names.js';
-import { ReplicaLog } from '../../../src/replica/node/replica-log.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { ReplicaLog } from '../../../src/replica/replica-log.js';
 import { SimulatedClock } from '../../../src/testing/index.js';
 import {
   SimulatedLogStorage,

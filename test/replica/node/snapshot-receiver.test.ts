@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/protocol/names.js';
-import type { SnapshotPart } from '../../../src/replica/core/messages.js';
-import { SnapshotReceiver } from '../../../src/replica/node/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../../src/replica/node/snapshots/snapshot-sender.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import type { SnapshotPart } from '../../../src/core/replication/messages.js';
+import { SnapshotReceiver } from '../../../src/replica/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../../../src/replica/snapshots/snapshot-sender.js';
 import { SimulatedClock } from '../../../src/testing/index.js';
 
 test('a snapshot that cannot be saved is not sent again for ten seconds', async () => {

@@ -1,4 +1,4 @@
-import type { PoolOverview } from '../../pool/asking/pool-overview.js';
+import type { PoolOverview } from '../../../pool/client/pool-overview.js';
 import type { PastChange, PoolRow, PoolSnapshot } from '../page-protocol.js';
 import { electionRows, keeperRows, poolCounts, poolHeadline } from './pool-views.js';
 import { ShardMoves } from './shard-moves.js';

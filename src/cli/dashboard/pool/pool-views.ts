@@ -1,7 +1,7 @@
-import { quorumSize } from '../../../election/quorum.js';
-import { isDegraded } from '../../pool/asking/pool-health.js';
-import type { PoolOverview } from '../../pool/asking/pool-overview.js';
-import { isShardOf } from '../../pool/asking/spread-overview.js';
+import { quorumSize } from '../../../base/quorum.js';
+import { isDegraded } from '../../../pool/client/pool-health.js';
+import type { PoolOverview } from '../../../pool/client/pool-overview.js';
+import { isShardOf } from '../../../pool/client/spread-overview.js';
 import { elapsed } from '../../text/time-text.js';
 import type { PoolRow, SpreadView, StateView } from '../page-protocol.js';
 

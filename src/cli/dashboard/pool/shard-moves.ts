@@ -1,5 +1,5 @@
-import { spreadText } from '../../pool/asking/spread-lines.js';
-import type { SpreadOverview } from '../../pool/asking/spread-overview.js';
+import type { SpreadOverview } from '../../../pool/client/spread-overview.js';
+import { spreadText } from '../../pool/spread-lines.js';
 import type { PastChange, SpreadView } from '../page-protocol.js';
 import { counted } from './pool-views.js';
 

@@ -1,11 +1,11 @@
 import { access, constants } from 'node:fs/promises';
-import { checkSource } from '../../../drivers/nats/check-options.js';
-import type { NatsConnectOptions } from '../../../drivers/nats/connection/connection-like.js';
-import { parseApiPrefix } from '../../../drivers/nats/jetstream/api-prefix.js';
-import { tolerantOptions } from '../../../drivers/nats/tolerant-options.js';
-import { warnIgnored, warnIgnoredOnce } from '../../../drivers/warnings.js';
-import { GraftError } from '../../../protocol/errors.js';
-import { describe } from '../../../protocol/names.js';
+import { GraftError } from '../../../base/errors.js';
+import { describe } from '../../../base/names.js';
+import { warnIgnored, warnIgnoredOnce } from '../../../runtime/warnings.js';
+import { checkSource } from '../../../transport/nats/check-options.js';
+import type { NatsConnectOptions } from '../../../transport/nats/connection/connection-like.js';
+import { parseApiPrefix } from '../../../transport/nats/jetstream/api-prefix.js';
+import { tolerantOptions } from '../../../transport/nats/tolerant-options.js';
 import { UsageError } from '../../failure.js';
 import type { Flags, FlagValues } from '../flags.js';
 import type { TLS_FLAGS } from '../tls-flags.js';

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { GraftError } from '../../../protocol/errors.js';
+import { GraftError } from '../../../base/errors.js';
 import type { FromGuard, RunNews, RunNumber, RunOrder, ToGuard } from './guard-messages.js';
 import type { ProgramLeaseEnd } from './program-lease-end.js';
 

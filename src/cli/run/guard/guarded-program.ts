@@ -1,4 +1,4 @@
-import { GraftError } from '../../../protocol/errors.js';
+import { GraftError } from '../../../base/errors.js';
 import type { ProgramEnd, RunNews, RunNumber, RunOrder } from './guard-messages.js';
 import type { GuardProcess } from './guard-process.js';
 import { signalGroup } from './process-group.js';

@@ -1,5 +1,5 @@
-import { machineClocks } from '../../../node/loop/machine-clocks.js';
-import { type ClockComparison, type SteplessWallTime, steplessWallMs } from '../../../node/loop/stepless-wall-time.js';
+import { machineClocks } from '../../../runtime/machine-clocks.js';
+import { type ClockComparison, type SteplessWallTime, steplessWallMs } from '../../../runtime/stepless-wall-time.js';
 
 /**
  * An instant by both clocks (rule 8, lease). The monotonic clock counts from the start of the machine, and is the same

@@ -1,5 +1,5 @@
-import { GraftError } from '../../../protocol/errors.js';
-import { describe } from '../../../protocol/names.js';
+import { GraftError } from '../../../base/errors.js';
+import { describe } from '../../../base/names.js';
 import { checkHooks } from './check-handler.js';
 import type { Handler, StateChange } from './handler.js';
 import { NewestQueue } from './newest-queue.js';

@@ -1,7 +1,7 @@
-import { warnIgnored } from '../../../drivers/warnings.js';
-import { GraftError } from '../../../protocol/errors.js';
-import { describe } from '../../../protocol/names.js';
-import { nearestName, type OptionNames } from '../../../protocol/option-names.js';
+import { GraftError } from '../../../base/errors.js';
+import { describe } from '../../../base/names.js';
+import { nearestName, type OptionNames } from '../../../base/option-names.js';
+import { warnIgnored } from '../../../runtime/warnings.js';
 import type { Handler } from './handler.js';
 
 const HOOKS: OptionNames<Handler> = { stateChange: true, asyncError: true, currentState: true, grantVote: true };

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
-import { warmUpDriver } from '../../../drivers/rpc-driver.js';
-import type { MessageKind } from '../../../protocol/messages.js';
+import type { MessageKind } from '../../../base/messages.js';
+import { warmUpDriver } from '../../../transport/rpc-driver.js';
 import { isSame } from '../same-message.js';
 import { heartbeat, SAMPLES, voteRequest, voteResponse } from '../samples.js';
 import type { DriverCase } from './driver-case.js';

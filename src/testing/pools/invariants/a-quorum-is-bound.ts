@@ -1,6 +1,6 @@
-import { quorumSize } from '../../../election/quorum.js';
-import type { Session } from '../../../pool/core/ids.js';
-import type { VoterStatus } from '../../../pool/core/status.js';
+import { quorumSize } from '../../../base/quorum.js';
+import type { Session } from '../../../core/pool/ids.js';
+import type { VoterStatus } from '../../../core/pool/status.js';
 import { instant } from '../../simulation/invariants/ground-rules.js';
 import type { PoolInvariant, PoolVoterView, PoolWorldEvent, PoolWorldView } from '../pool-events.js';
 

@@ -1,4 +1,4 @@
-import type { GraftErrorCode } from '../../../protocol/errors.js';
+import type { GraftErrorCode } from '../../../base/errors.js';
 import { instant } from '../../simulation/invariants/ground-rules.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../pool-events.js';
 

@@ -1,4 +1,4 @@
-import { electionOf, parseShards } from '../../../pool/core/shards.js';
+import { electionOf, parseShards } from '../../../core/pool/shards.js';
 import { instant } from '../../simulation/invariants/ground-rules.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../pool-events.js';
 import { LOOK_EVERY_MS } from './all-is-well-after-healing.js';

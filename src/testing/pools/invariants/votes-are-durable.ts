@@ -1,6 +1,6 @@
-import { type ElectionName, parsePoolName, type Session } from '../../../pool/core/ids.js';
-import type { Answer, Frame } from '../../../pool/core/messages.js';
-import type { VoterDurableState } from '../../../pool/core/voter/journal.js';
+import { type ElectionName, parsePoolName, type Session } from '../../../core/pool/ids.js';
+import type { Answer, Frame } from '../../../core/pool/messages.js';
+import type { VoterDurableState } from '../../../core/pool/voter/journal.js';
 import { instant } from '../../simulation/invariants/ground-rules.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../pool-events.js';
 

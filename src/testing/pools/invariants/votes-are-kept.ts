@@ -1,4 +1,4 @@
-import type { VoterDurableState } from '../../../pool/core/voter/journal.js';
+import type { VoterDurableState } from '../../../core/pool/voter/journal.js';
 import { instant } from '../../simulation/invariants/ground-rules.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../pool-events.js';
 

@@ -1,4 +1,4 @@
-import type { Session } from '../../../pool/core/ids.js';
+import type { Session } from '../../../core/pool/ids.js';
 import { Pool } from '../../../pool/member/pool.js';
 import type { MembershipStatus } from '../../../pool/member/status.js';
 import type { FaultyMachine } from '../../simulation/faults/common-faults.js';

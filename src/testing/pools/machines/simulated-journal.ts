@@ -1,8 +1,8 @@
-import type { WriteNumber } from '../../../pool/core/ids.js';
-import type { JournalRecord, VoterDurableState } from '../../../pool/core/voter/journal.js';
-import { OpenJournal } from '../../../pool/journal/open-journal.js';
-import type { JournalPorts, VoterJournal } from '../../../pool/journal/voter-journal.js';
+import type { WriteNumber } from '../../../core/pool/ids.js';
+import type { JournalRecord, VoterDurableState } from '../../../core/pool/voter/journal.js';
 import type { LogFileSystem } from '../../../storage/files/log-file-system.js';
+import { OpenJournal } from '../../../storage/journal/open-journal.js';
+import type { JournalPorts, VoterJournal } from '../../../storage/journal/voter-journal.js';
 
 /** The path of the journal on the disk of every simulated voter. */
 export const JOURNAL_PATH = '/journal';

@@ -1,11 +1,11 @@
-import type { JournalId } from '../../../pool/core/ids.js';
-import type { VoterStatus } from '../../../pool/core/status.js';
-import { VoterDurableState } from '../../../pool/core/voter/journal.js';
-import { decodeJournal, encodeEverything } from '../../../pool/journal/journal-file.js';
+import { parseNodeId } from '../../../base/names.js';
+import type { JournalId } from '../../../core/pool/ids.js';
+import type { VoterStatus } from '../../../core/pool/status.js';
+import { VoterDurableState } from '../../../core/pool/voter/journal.js';
 import { Voter } from '../../../pool/voter/voter.js';
-import { parseNodeId } from '../../../protocol/names.js';
-import { encodeBatchFile } from '../../../storage/batches.js';
 import type { LogFileSystem } from '../../../storage/files/log-file-system.js';
+import { decodeJournal, encodeEverything } from '../../../storage/journal/journal-file.js';
+import { encodeBatchFile } from '../../../storage/wal/batches.js';
 import type { FaultyMachine } from '../../simulation/faults/common-faults.js';
 import { ProcessHost, type SimulatedProcess } from '../../simulation/machine/process-host.js';
 import { SimulatedDisk, type WriteStep } from '../../simulation/machine/simulated-disk.js';

@@ -1,10 +1,10 @@
-import type { Channel } from '../../../drivers/channel-driver.js';
-import { drawIncarnation } from '../../../node/identity.js';
-import { ListChange } from '../../../pool/core/list/list-change.js';
+import { parseNodeId } from '../../../base/names.js';
+import { ListChange } from '../../../core/pool/reconfiguration/list-change.js';
 import { AMONG_VOTERS } from '../../../pool/transport/subjects.js';
-import { decodePoolMessage } from '../../../pool/wire/decode.js';
-import { encodePoolMessage } from '../../../pool/wire/encode.js';
-import { parseNodeId } from '../../../protocol/names.js';
+import { drawIncarnation } from '../../../runtime/identity.js';
+import type { Channel } from '../../../transport/channel-driver.js';
+import { decodePoolMessage } from '../../../wire/pool/decode.js';
+import { encodePoolMessage } from '../../../wire/pool/encode.js';
 import { openMemoryChannel } from '../../network/memory-channel.js';
 import { derivedRng } from '../../simulation/plan/derived-rng.js';
 import type { PoolMachinePorts } from './pool-machine-ports.js';

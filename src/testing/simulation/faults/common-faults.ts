@@ -1,4 +1,4 @@
-import type { Clock } from '../../../node/loop/clock.js';
+import type { Clock } from '../../../runtime/clock.js';
 import type { Direction } from '../../network/cuts.js';
 import type { MemoryNetwork } from '../../network/memory-network.js';
 import type { WriteFaults } from '../machine/write-faults.js';

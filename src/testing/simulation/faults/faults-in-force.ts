@@ -1,4 +1,4 @@
-import type { Clock } from '../../../node/loop/clock.js';
+import type { Clock } from '../../../runtime/clock.js';
 
 /** Reports the beginning or the end of a fault: in words, and with the fault itself. */
 export type TellFault<Fault> = (text: string, of?: { readonly begins?: Fault; readonly ends?: Fault }) => void;

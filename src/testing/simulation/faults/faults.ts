@@ -1,4 +1,4 @@
-import { GraftError } from '../../../protocol/errors.js';
+import { GraftError } from '../../../base/errors.js';
 import type { SimulatedClock } from '../../clock/simulated-clock.js';
 import type { MemoryNetwork } from '../../network/memory-network.js';
 import type { WorldEvent } from '../invariant.js';

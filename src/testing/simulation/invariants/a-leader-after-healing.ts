@@ -1,4 +1,4 @@
-import { quorumSize } from '../../../election/quorum.js';
+import { quorumSize } from '../../../base/quorum.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { type Plan, WRITE_STEPS } from '../plan/plan.js';
 import { clocksKeepTime, type GroundRules, instant, quorumsOverlap } from './ground-rules.js';

@@ -1,4 +1,4 @@
-import type { VoteRequest, VoteResponse } from '../../../protocol/messages.js';
+import type { VoteRequest, VoteResponse } from '../../../base/messages.js';
 
 interface Campaign {
   readonly term: number;

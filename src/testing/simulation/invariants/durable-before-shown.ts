@@ -1,5 +1,5 @@
-import type { Message } from '../../../protocol/messages.js';
-import type { DurableState } from '../../../storage/term-log.js';
+import type { Message } from '../../../base/messages.js';
+import type { DurableState } from '../../../storage/vote-file/term-log.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { instant } from './ground-rules.js';
 

@@ -1,4 +1,4 @@
-import type { Heartbeat } from '../../../protocol/messages.js';
+import type { Heartbeat } from '../../../base/messages.js';
 
 /** The number of rounds that are remembered for each leader. It sends fewer in any lease. */
 const ROUNDS_KEPT = 256;

@@ -1,5 +1,5 @@
-import { quorumSize } from '../../../election/quorum.js';
-import type { Heartbeat, Message, VoteResponse } from '../../../protocol/messages.js';
+import type { Heartbeat, Message, VoteResponse } from '../../../base/messages.js';
+import { quorumSize } from '../../../base/quorum.js';
 import type { WorldEvent } from '../invariant.js';
 import { CampaignTimes } from './campaign-times.js';
 import { HeartbeatTimes } from './heartbeat-times.js';

@@ -1,5 +1,5 @@
-import { quorumSize } from '../../../election/quorum.js';
-import type { HeartbeatResponse, Incarnation } from '../../../protocol/messages.js';
+import type { HeartbeatResponse, Incarnation } from '../../../base/messages.js';
+import { quorumSize } from '../../../base/quorum.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import type { Plan } from '../plan/plan.js';
 import { type GroundRules, instant, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';

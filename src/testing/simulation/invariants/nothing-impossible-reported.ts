@@ -1,4 +1,4 @@
-import type { GraftErrorCode } from '../../../protocol/errors.js';
+import type { GraftErrorCode } from '../../../base/errors.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { type GroundRules, instant } from './ground-rules.js';
 

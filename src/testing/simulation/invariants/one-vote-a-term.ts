@@ -1,4 +1,4 @@
-import type { DurableState } from '../../../storage/term-log.js';
+import type { DurableState } from '../../../storage/vote-file/term-log.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { instant } from './ground-rules.js';
 

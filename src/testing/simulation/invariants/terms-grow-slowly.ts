@@ -1,5 +1,5 @@
-import { quorumSize } from '../../../election/quorum.js';
-import type { PreVoteRequest } from '../../../protocol/messages.js';
+import type { PreVoteRequest } from '../../../base/messages.js';
+import { quorumSize } from '../../../base/quorum.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { type GroundRules, instant, ROUNDING_MS } from './ground-rules.js';
 

@@ -1,4 +1,4 @@
-import type { VoteRequest } from '../../../protocol/messages.js';
+import type { VoteRequest } from '../../../base/messages.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { instant } from './ground-rules.js';
 

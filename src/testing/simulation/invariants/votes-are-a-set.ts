@@ -1,4 +1,4 @@
-import { quorumSize } from '../../../election/quorum.js';
+import { quorumSize } from '../../../base/quorum.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { type GroundRules, instant } from './ground-rules.js';
 

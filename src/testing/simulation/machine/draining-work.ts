@@ -1,5 +1,5 @@
-import type { Clock } from '../../../node/loop/clock.js';
-import type { Work } from '../../../node/work/leader-task.js';
+import type { Clock } from '../../../runtime/clock.js';
+import type { Work } from '../../../runtime/work/leader-task.js';
 import { timePassed } from '../../clock/time-passed.js';
 
 /** Makes work that goes on until it is told to end, and then needs `drainMs` milliseconds for it. */

@@ -1,11 +1,11 @@
+import { parseNodeId } from '../../../base/names.js';
+import type { State } from '../../../base/roles.js';
 import { checkHandler } from '../../../node/events/handlers/check-handler.js';
 import type { Handler } from '../../../node/events/handlers/handler.js';
 import { Node } from '../../../node/node.js';
-import { parseNodeId } from '../../../protocol/names.js';
-import type { State } from '../../../protocol/roles.js';
-import { NEW_STATE } from '../../../storage/envelope.js';
-import { decodeLog, encodeLog } from '../../../storage/image.js';
-import type { DurableState } from '../../../storage/term-log.js';
+import { NEW_STATE } from '../../../storage/vote-file/envelope.js';
+import { decodeLog, encodeLog } from '../../../storage/vote-file/image.js';
+import type { DurableState } from '../../../storage/vote-file/term-log.js';
 import type { MemberView, WorldEvent } from '../invariant.js';
 import { derivedRng } from '../plan/derived-rng.js';
 import type { Death, MachinePlan, Plan } from '../plan/plan.js';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../node/loop/clock.js';
-import { causeText } from '../../../protocol/cause.js';
-import { GraftError, type GraftErrorCode } from '../../../protocol/errors.js';
-import type { Rng } from '../../../protocol/random.js';
+import { causeText } from '../../../base/cause.js';
+import { GraftError, type GraftErrorCode } from '../../../base/errors.js';
+import type { Rng } from '../../../base/random.js';
+import type { Clock } from '../../../runtime/clock.js';
 import { NodeClock } from '../../clock/node-clock.js';
 import type { MemoryNetwork } from '../../network/memory-network.js';
 import { MockRpcDriver } from '../../network/mock-rpc-driver.js';

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../node/loop/clock.js';
+import type { Clock, Timer } from '../../../runtime/clock.js';
 
 /** The clock of a service. It counts the timers of the service, since no rule limits them. */
 export class ServiceClock implements Clock {

@@ -1,7 +1,7 @@
+import type { Rng } from '../../../base/random.js';
 import type { Handler } from '../../../node/events/handlers/handler.js';
-import type { Clock } from '../../../node/loop/clock.js';
 import type { Node } from '../../../node/node.js';
-import type { Rng } from '../../../protocol/random.js';
+import type { Clock } from '../../../runtime/clock.js';
 
 /** The process that a service runs in. */
 export interface ServiceContext {

@@ -1,4 +1,4 @@
-import type { Rng } from '../../../protocol/random.js';
+import type { Rng } from '../../../base/random.js';
 import type { FileIdentity, LogFileHandle, SegmentFileSystem } from '../../../storage/files/log-file-system.js';
 import type { Overwrite } from '../../../storage/files/overwritten-file.js';
 

@@ -1,6 +1,6 @@
 import type { LogFileSystem } from '../../../storage/files/log-file-system.js';
-import { TermFile } from '../../../storage/term-file.js';
-import type { DurableState, TermLog } from '../../../storage/term-log.js';
+import { TermFile } from '../../../storage/vote-file/term-file.js';
+import type { DurableState, TermLog } from '../../../storage/vote-file/term-log.js';
 
 /** The path of the log on every simulated disk. */
 export const LOG_PATH = '/graft.log';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../node/loop/clock.js';
-import type { Rng } from '../../../protocol/random.js';
+import type { Rng } from '../../../base/random.js';
+import type { Clock } from '../../../runtime/clock.js';
 import { type DiskPlan, WRITE_STEPS } from '../plan/plan.js';
 import type { Passage, WriteStep } from './simulated-disk.js';
 

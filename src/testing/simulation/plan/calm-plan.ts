@@ -1,5 +1,11 @@
-import { type Cluster, parseTimings, parseVoters, type Timings, type TimingsName } from '../../../election/options.js';
-import type { OptionNames } from '../../../protocol/option-names.js';
+import type { OptionNames } from '../../../base/option-names.js';
+import {
+  type Cluster,
+  parseTimings,
+  parseVoters,
+  type Timings,
+  type TimingsName,
+} from '../../../core/election/options.js';
 import type { MachinePlan, NetworkPlan, Plan } from './plan.js';
 
 /** Options of a plan without faults. */

@@ -1,4 +1,4 @@
-import type { Rng } from '../../../protocol/random.js';
+import type { Rng } from '../../../base/random.js';
 import { seededRng } from '../../random.js';
 
 /**

@@ -1,5 +1,5 @@
-import { GraftError } from '../../../protocol/errors.js';
-import type { Rng } from '../../../protocol/random.js';
+import { GraftError } from '../../../base/errors.js';
+import type { Rng } from '../../../base/random.js';
 
 /** Draws the parts of a plan. */
 export class PlanRandom {

@@ -1,4 +1,4 @@
-import type { Cluster, Timings } from '../../../election/options.js';
+import type { Cluster, Timings } from '../../../core/election/options.js';
 
 /**
  * Everything that a seed decides about a world before anything happens in it. It is plain data, which can be printed

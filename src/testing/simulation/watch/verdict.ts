@@ -1,4 +1,4 @@
-import { causeText, isError } from '../../../protocol/cause.js';
+import { causeText, isError } from '../../../base/cause.js';
 import type { Breach } from './watch.js';
 import { InvariantViolation } from './watched-time.js';
 

@@ -1,0 +1,500 @@
+import type { Instant } from '../../../base/instants.js';
+import type { ElectionName } from '../ids.js';
+import type { LossReason } from '../member/member-io.js';
+import { MAX_CLAIMS } from '../messages.js';
+import { electionOf, type ShardGroup } from '../shards.js';
+import type { MemberElectionStatus } from '../status.js';
+import { BucketElection, type ElectionClaim, type ElectionEntry, type Turn } from './bucket-election.js';
+import type { BucketIdentity } from './bucket-identity.js';
+import type { BucketOutbox } from './bucket-outbox.js';
+import { BucketShares } from './bucket-shares.js';
+import { Holders, type MemberParts } from './holders.js';
+import type { OtherBuckets } from './other-buckets.js';
+import type { OtherSession } from './other-session.js';
+import type { OtherSessions } from './other-sessions.js';
+import { type OwnSession, renewEveryMs } from './own-session.js';
+import type { HeardWrite, ReleasedElection, ShardCount } from './records.js';
+
+/** The time for which a member waits for the one before it in the order (rule J7, order). */
+const TURN_MS = 500;
+/** The pause between two looks at how many shards this member leads (rule J9, fair share). */
+const BALANCE_EVERY_MS = 100;
+/** The number of promises for which a member must have been there before others hand shards over to it. */
+const SETTLED_AFTER = 2;
+/** The number of elections in one notice: some 30 KB. */
+const RELEASED_AT_ONCE = 200;
+
+/** The parts of a member that its elections use. */
+export interface BucketElectionsStart extends MemberParts {
+  readonly outbox: BucketOutbox;
+  readonly own: OwnSession;
+  readonly others: OtherSessions;
+  readonly identity: BucketIdentity;
+  readonly otherBuckets: OtherBuckets;
+}
+
+/** The elections in which a member takes part: it leads them, waits for its turn, or hands them over. */
+export class BucketElections {
+  protected readonly parts: BucketElectionsStart;
+  readonly #holders: Holders;
+  readonly #elections = new Map<ElectionName, BucketElection>();
+  readonly #shares = new BucketShares();
+  #auditMs = Number.NEGATIVE_INFINITY;
+  #balanceMs = Number.NEGATIVE_INFINITY;
+  /** The number of further shards that this member may take, by group. */
+  readonly #room = new Map<ElectionName, number>();
+
+  constructor(parts: BucketElectionsStart) {
+    this.parts = parts;
+    this.#holders = new Holders(parts);
+  }
+
+  get size(): number {
+    return this.#elections.size;
+  }
+
+  /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
+  isLeader(election: ElectionName, at: Instant): boolean {
+    return this.#elections.get(election)?.leads !== undefined && this.#leaseLeftMs(at) > 0;
+  }
+
+  /** True while this member leads any election. */
+  get isLeading(): boolean {
+    for (const { leads } of this.#elections.values()) if (leads !== undefined) return true;
+    return false;
+  }
+
+  /** The rest of the lease, which needs both a renewed session and a recent read of the bucket's id (rule J11). */
+  #leaseLeftMs(at: Instant): number {
+    return Math.min(this.parts.own.leaseLeftMs(at), this.parts.identity.leaseLeftMs(at));
+  }
+
+  /** True while some election that this member has given up may not be free for others yet. */
+  get isHandingOver(): boolean {
+    return [...this.#elections.values()].some(({ freeMs }) => freeMs !== Number.POSITIVE_INFINITY);
+  }
+
+  /** The sessions that hold these elections, as far as this member knows. */
+  get holders(): ReadonlySet<number | undefined> {
+    return new Set([...this.#elections.values()].map(({ entry }) => entry.record?.session));
+  }
+
+  /** True while this member takes part in a group of shards. */
+  get hasGroups(): boolean {
+    return this.#shares.groups.length > 0;
+  }
+
+  /**
+   * The groups of which this member wants its share, with the number of shards that it leads; `undefined` if there are
+   * none. A group in which it refuses a shard is left out. Otherwise a copy on which everything fails would get one shard
+   * after the other. A member to which the bucket is silent can take nothing.
+   */
+  get groups(): readonly ShardCount[] | undefined {
+    if (this.parts.requests.isSilent || this.parts.otherBuckets.isBlocked) return undefined;
+    const wanted = this.#shares.groups.filter(({ isPaused }) => isPaused !== true);
+    if (wanted.length === 0) return undefined;
+    return wanted.map(({ group }) => ({ group, led: this.#takenOf(group).length }));
+  }
+
+  status(at: Instant): readonly MemberElectionStatus[] {
+    const { own } = this.parts;
+    // A member waits for shards by the thousand.
+    const wanted = [...this.#elections.values()].filter(({ isWanted, group, isTaken }) => {
+      return isWanted && (group === undefined || isTaken);
+    });
+    return wanted.map((one) => {
+      const { election, leads } = one;
+      const leaseLeftMs = leads === undefined ? 0 : this.#leaseLeftMs(at);
+      if (leaseLeftMs > 0) return { election, role: 'leading', term: leads, leaseLeftMs, standingBy: [] };
+      const role = one.isElected(own.session) ? 'standing' : 'waiting';
+      return { election, role, term: undefined, leaseLeftMs: 0, standingBy: [] };
+    });
+  }
+
+  // ------------------------------------------------------------ rules
+
+  /**
+   * Tells whether a session has to be ended before somebody takes its place: it could renew its lease (rule J4,
+   * takeover).
+   */
+  protected mustEnd(holder: OtherSession): boolean {
+    return !holder.isOver;
+  }
+
+  /**
+   * Tells whether a claim may still count, seconds after it was made, when the election is not wanted any more (rule
+   * J5).
+   */
+  protected mayCount(claim: ElectionClaim | undefined): boolean {
+    return claim !== undefined;
+  }
+
+  // ------------------------------------------------------------ calls of the application
+
+  /** Takes part in all elections of a group, to lead a fair share of them (rule J9, fair share). */
+  joinGroup(given: ShardGroup): void {
+    this.#shares.join(given);
+    for (let shard = 0; shard < given.shards; shard++) this.join(electionOf(given.group, shard));
+  }
+
+  /** Takes no further shards of the group. Those that this member leads are left one by one, when their work has ended. */
+  leaveGroup(group: ElectionName, at: Instant): void {
+    this.#shares.leave(group);
+    for (const one of this.#elections.values()) {
+      if (one.group === group && one.leads === undefined) this.leave(one.election, at);
+    }
+  }
+
+  join(election: ElectionName): void {
+    this.#shares.accept(election);
+    const known = this.#elections.get(election);
+    const group = this.#shares.groupOf(election);
+    if (known !== undefined) {
+      known.isWanted = true;
+    } else if (group !== undefined || this.size < MAX_CLAIMS || this.#countNamed() < MAX_CLAIMS) {
+      this.#elections.set(election, new BucketElection(election, group));
+    } else {
+      const text = `election ${election} is one too many: a member takes part in ${MAX_CLAIMS} elections at most`;
+      this.parts.outbox.report('POOL_FULL', text);
+    }
+  }
+
+  /** Counts the elections that were joined by their names. Shards have a limit of their own. */
+  #countNamed(): number {
+    return [...this.#elections.values()].filter(({ group }) => group === undefined).length;
+  }
+
+  leave(election: ElectionName, at: Instant): void {
+    this.#shares.refuse(election);
+    const left = this.#elections.get(election);
+    if (left === undefined) return;
+    left.isWanted = false;
+    this.#giveUp([left], at);
+  }
+
+  stepDown(election: ElectionName, at: Instant): void {
+    const led = this.#elections.get(election);
+    if (led?.leads === undefined) return;
+    led.returnMs = at.nowMs + this.parts.settings.promiseMs;
+    if (led.group !== undefined && !led.isHandedOver) led.drainedTerm = led.leads;
+    this.#giveUp([led], at);
+  }
+
+  /** Gives up everything, for good. */
+  close(at: Instant): void {
+    this.#giveUp([...this.#elections.values()], at);
+  }
+
+  // ------------------------------------------------------------ writes and notices of others
+
+  /** Takes in that somebody writes to the key of an election. The write may be refused. */
+  hear({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
+    const one = this.#elections.get(election);
+    if (one === undefined || record.session === this.parts.own.session) return;
+    one.greatestTerm = Math.max(one.greatestTerm, record.term);
+    // Taking over what this member has given up is as it should be. Taking over what it leads must never be.
+    // Either way the key tells whether the write counts.
+    if (one.leads !== undefined || one.freeMs !== Number.POSITIVE_INFINITY) one.forgetReading();
+  }
+
+  /**
+   * Takes in that a leader has given elections up. That stays true of these revisions, however late the notice comes.
+   */
+  hearReleased(released: readonly ReleasedElection[], at: Instant): void {
+    for (const { election, revision, record, isDrained } of released) {
+      const one = this.#elections.get(election);
+      if (one === undefined || record.session === this.parts.own.session) continue;
+      // The revisions of another bucket mean nothing in this one.
+      if (!this.parts.identity.owns(record)) continue;
+      this.#learn(one, { revision, record: { ...record, isFree: true } }, at);
+      if (isDrained === true) one.drainedTerm = record.term;
+    }
+  }
+
+  // ------------------------------------------------------------ leadership
+
+  /** Ends all leadership if the lease has run out. An answer that comes later does not revive it (rule J2, lease). */
+  endLapsed(at: Instant): void {
+    if (this.#leaseLeftMs(at) <= 0) this.resign();
+  }
+
+  /** Ends all leadership at once, without a handover. */
+  resign(): void {
+    for (const one of this.#elections.values()) this.#lose(one, 'leaseExpired');
+  }
+
+  /** Ends all leadership, and forgets what the keys held (rule J12, new bucket). */
+  restart(): void {
+    this.resign();
+    for (const [election, one] of this.#elections) this.#elections.set(election, one.inNewBucket());
+  }
+
+  #lose(one: BucketElection, reason: LossReason): void {
+    if (one.leads === undefined) return;
+    this.parts.outbox.lose(one.election, one.leads, reason);
+    one.leads = undefined;
+    one.isHandedOver = false;
+  }
+
+  /** Ends leadership first, and then tells the others, past the bucket (rule J6, handover). */
+  #giveUp(given: readonly BucketElection[], { nowMs }: Instant): void {
+    const { own, outbox } = this.parts;
+    const released: ReleasedElection[] = [];
+    for (const one of given) {
+      const { revision, record } = one.entry;
+      this.#lose(one, 'gaveUp');
+      if (record?.session !== own.session || record.isFree) continue;
+      // Any other claim may still be under way, and may count.
+      if (one.isElected(own.session)) one.claim = undefined;
+      one.learn({ revision, record: { ...record, isFree: true } }, nowMs);
+      one.freeMs = nowMs + TURN_MS;
+      released.push({ election: one.election, revision, record, ...(one.isDrained && { isDrained: true }) });
+    }
+    for (let from = 0; from < released.length; from += RELEASED_AT_ONCE) {
+      outbox.tell({ kind: 'released', elections: released.slice(from, from + RELEASED_AT_ONCE) });
+    }
+  }
+
+  /** Begins to lead where this member was elected, once its session has a lease that does not end soon. */
+  #lead(one: BucketElection, at: Instant): void {
+    const { settings, identity, outbox } = this.parts;
+    const { record } = one.entry;
+    // The claim may have gone to a bucket that was recreated a moment ago, and knows nothing of the present leader.
+    if (record === undefined || !identity.verifySince(one.changedMs)) return;
+    if (this.#leaseLeftMs(at) <= settings.promiseMs / 4) return;
+    one.leads = record.term;
+    one.claim = undefined;
+    outbox.win(one.election, record.term);
+  }
+
+  // ------------------------------------------------------------ what is due
+
+  /** Does everything that is due. @returns true if this member needs a living session for it. */
+  goOn(at: Instant): boolean {
+    let needsSession = false;
+    this.#room.clear();
+    for (const one of this.#elections.values()) needsSession = this.#advance(one, at) || needsSession;
+    this.balance(at);
+    this.#audit(at);
+    return needsSession;
+  }
+
+  #advance(one: BucketElection, at: Instant): boolean {
+    const { requests, wake, own, identity, otherBuckets } = this.parts;
+    this.#reportTaken(one);
+    const isActive = one.claim !== undefined || (one.isWanted && one.isHeldBy(own.session));
+    if (one.request?.isWaiting === true) return isActive;
+    if (one.readMs === undefined || one.readMs < requests.resumedMs || at.nowMs >= one.readAgainMs) {
+      this.#read(one, at);
+      return isActive;
+    }
+    wake.note(one.readAgainMs);
+    if (one.leads !== undefined) return true;
+    // A new bucket reuses revisions, so a write based on old knowledge could overwrite its leader (rule J11).
+    if (identity.leaseLeftMs(at) <= 0) return isActive;
+    if (!one.isWanted || at.nowMs < one.returnMs) {
+      this.#handOver(one, at);
+      return false;
+    }
+    if (otherBuckets.isBlocked || !identity.hasWaited(at)) return false;
+    if (!one.isElected(own.session)) return this.#takeOver(one, at);
+    this.#lead(one, at);
+    return true;
+  }
+
+  /** Takes an election over if it is vacant and this member's turn has come. @returns true if it is doing so. */
+  #takeOver(one: BucketElection, at: Instant): boolean {
+    const { wake } = this.parts;
+    const holder = this.#holderOf(one, at);
+    const sinceMs = holder === undefined ? one.changedMs : this.#holders.vacantSinceMs(holder, at);
+    if (sinceMs === Number.POSITIVE_INFINITY) return false;
+    const turn = this.#turnOf(one, sinceMs, at);
+    if (at.nowMs < turn.dueMs) {
+      wake.note(turn.dueMs);
+      return false;
+    }
+    // Whoever has its share leaves shards to others, unless nobody takes them (rule J9, fair share).
+    const lastMs = turn.dueMs + this.parts.settings.promiseMs;
+    if (at.nowMs < lastMs && !one.isDrained && this.#hasItsShare(one, at)) {
+      wake.note(lastMs);
+      return false;
+    }
+    // A member that comes earlier in the order may have taken over.
+    if (!turn.isFirst && (one.readMs ?? 0) < turn.dueMs) this.#read(one, at);
+    else if (holder !== undefined && this.mustEnd(holder)) this.#holders.end(holder, at);
+    else this.#claim(one, at);
+    return true;
+  }
+
+  /** The session that has to be over before the election is free (rule J4, takeover); `undefined` if there is none. */
+  #holderOf({ entry: { record } }: BucketElection, { nowMs }: Instant): OtherSession | undefined {
+    const { own, others, identity } = this.parts;
+    if (record === undefined || record.isFree || record.session === own.session) return undefined;
+    const holder = others.get(record.session) ?? others.of({ ...record, nowMs });
+    // A late claim for a lost bucket can land in the new one (rule J12, new bucket).
+    if (!identity.owns(record)) holder.forgetConfirmations();
+    return holder;
+  }
+
+  #turnOf(one: BucketElection, vacantSinceMs: number, { nowMs }: Instant): Turn {
+    const { own, others } = this.parts;
+    const { turn, entry } = one;
+    if (turn?.vacantSinceMs === vacantSinceMs) return turn;
+    // A turn that has come stays. Otherwise it would be counted anew once the silent session is ended.
+    if (turn !== undefined && nowMs >= turn.dueMs && nowMs >= vacantSinceMs) return turn;
+    const rivals = one.group === undefined ? undefined : this.#rivalsFor(one.group, nowMs);
+    const before = others.countBefore(one.election, {
+      own: own.session,
+      holder: entry.record?.session,
+      nowMs,
+      ...(rivals && { rivals }),
+    });
+    one.turn = { vacantSinceMs, dueMs: vacantSinceMs + before * TURN_MS, isFirst: before === 0 };
+    return one.turn;
+  }
+
+  // ------------------------------------------------------------ shares
+
+  /** The shards of a group that this member leads, or is about to lead. */
+  #takenOf(group: ElectionName): readonly BucketElection[] {
+    return [...this.#elections.values()].filter((one) => one.group === group && one.isTaken);
+  }
+
+  #shareOf(group: ElectionName, others: readonly OtherSession[]): number {
+    const { settings, own } = this.parts;
+    return this.#shares.shareOf(group, { member: settings.name, session: own.session }, others);
+  }
+
+  /** Tells whether this member leads as many shards as it should. Counts once for each input. */
+  #hasItsShare({ group }: BucketElection, { nowMs }: Instant): boolean {
+    if (group === undefined) return false;
+    const room =
+      this.#room.get(group) ??
+      this.#shareOf(group, this.parts.others.sharing(group, nowMs)) - this.#takenOf(group).length;
+    this.#room.set(group, room);
+    return room <= 0;
+  }
+
+  /** The members that may take a free shard: those that led fewer than their share when they were last heard. */
+  #rivalsFor(group: ElectionName, nowMs: number): readonly OtherSession[] {
+    const sharing = this.parts.others.sharing(group, nowMs);
+    const { shards = 0 } = this.#shares.groups.find((each) => each.group === group) ?? {};
+    const most = Math.ceil(shards / (sharing.length + 1));
+    return sharing.filter(({ groups }) => groups.some((each) => each.group === group && each.led < most));
+  }
+
+  /** Hands shards over if this member leads more than its share, one in a hundred at a time. */
+  protected balance(at: Instant): void {
+    if (at.nowMs < this.#balanceMs) return;
+    const { settings, others, outbox, wake } = this.parts;
+    const settledMs = at.nowMs - SETTLED_AFTER * settings.promiseMs;
+    for (const { group, shards } of this.#shares.groups) {
+      const led = this.#takenOf(group).filter(({ leads }) => leads !== undefined);
+      const staying = led.filter(({ isHandedOver }) => !isHandedOver);
+      const settled = others.sharing(group, at.nowMs).filter(({ sinceMs }) => sinceMs <= settledMs);
+      const surplus = staying.length - this.#shareOf(group, settled);
+      if (surplus <= 0) continue;
+      this.#balanceMs = at.nowMs + BALANCE_EVERY_MS;
+      wake.note(this.#balanceMs);
+      const room = Math.ceil(shards / 100) - (led.length - staying.length);
+      // Those go first that this member has led for the longest time.
+      const oldest = [...staying].sort((one, other) => one.changedMs - other.changedMs);
+      for (const one of oldest.slice(0, Math.max(0, Math.min(surplus, room)))) {
+        one.isHandedOver = true;
+        outbox.handOver(one.election);
+      }
+    }
+  }
+
+  /** Frees an election that this member does not want. A claim from before may still elect it. */
+  #handOver(one: BucketElection, at: Instant): void {
+    const { settings, own, wake } = this.parts;
+    if (one.isElected(own.session)) this.#giveUp([one], at);
+    if (this.mayCount(one.claim)) one.freeMs = Math.min(one.freeMs, at.nowMs);
+    if (one.freeMs === Number.POSITIVE_INFINITY) {
+      if (one.isWanted) wake.note(one.returnMs);
+      else if (one.takenMs === undefined) this.#elections.delete(one.election);
+    } else if (at.nowMs < one.freeMs) {
+      wake.note(one.freeMs);
+    } else {
+      const { name: member, promiseMs } = settings;
+      const { revision, record = { session: own.session, member, term: 0, promiseMs } } = one.entry;
+      this.#write(one, { expected: one.claim?.expected ?? revision, record: { ...record, isFree: true } }, at);
+    }
+  }
+
+  // ------------------------------------------------------------ requests
+
+  #read(one: BucketElection, at: Instant): void {
+    const { requests } = this.parts;
+    if (!requests.hasRoom) return;
+    one.request = requests.ask({ kind: 'readElection', election: one.election }, at, (answer, now) => {
+      if (answer.kind === 'value') this.#learn(one, { revision: answer.revision, record: answer.election }, now);
+    });
+  }
+
+  #claim(one: BucketElection, at: Instant): void {
+    const { settings, own, outbox } = this.parts;
+    const { revision, record } = one.entry;
+    // The same claim is repeated, since the first one may count after all.
+    if (one.claim?.expected !== revision || one.claim.record.session !== own.session) {
+      // The wall clock makes tokens rise even if the servers have lost confirmed writes (rule J8, token).
+      const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, Math.floor(at.wallMs));
+      if (term > Number.MAX_SAFE_INTEGER) {
+        outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the greatest term: rename it`);
+        return;
+      }
+      const { name: member, promiseMs } = settings;
+      one.claim = { expected: revision, record: { session: own.session, member, term, promiseMs, isFree: false } };
+      const room = one.group === undefined ? undefined : this.#room.get(one.group);
+      if (one.group !== undefined && room !== undefined) this.#room.set(one.group, room - 1);
+    }
+    this.#write(one, one.claim, at);
+  }
+
+  #write(one: BucketElection, { expected, record: claimed }: ElectionClaim, at: Instant): void {
+    const { requests, identity } = this.parts;
+    if (!requests.hasRoom) return;
+    const record = { ...claimed, bucket: identity.bucket?.id };
+    const { election } = one;
+    one.request = requests.ask({ kind: 'writeElection', election, expected, record }, at, (answer, now) => {
+      if (answer.kind === 'written') this.#learn(one, { revision: answer.revision, record }, now);
+      else one.forgetReading();
+    });
+  }
+
+  #learn(one: BucketElection, { revision, record }: ElectionEntry, { nowMs }: Instant): void {
+    if (record !== undefined) this.parts.identity.noteRecord(record);
+    const news = one.learn({ revision, record }, nowMs);
+    // The lost write may have elected another member, which needs time to notice the loss as well.
+    if (news === 'lost') one.returnMs = Math.max(one.returnMs, nowMs + this.parts.settings.promiseMs);
+    if (news === 'same' || one.leads === undefined) return;
+    one.takenMs = nowMs;
+    this.#lose(one, 'leaseExpired');
+  }
+
+  /** Reports a second leader, once the id shows that the bucket has not simply been recreated (rule J11, identity). */
+  #reportTaken(one: BucketElection): void {
+    if (one.takenMs === undefined || !this.parts.identity.verifySince(one.takenMs)) return;
+    one.takenMs = undefined;
+    const text =
+      `election ${one.election} was taken while this member led it: the servers have lost what they had confirmed, or ` +
+      'somebody has changed the bucket';
+    this.parts.outbox.report('SECOND_LEADER', text);
+  }
+
+  /** Reads one key after the other, seldom. A notice of a change may have been lost. */
+  #audit(at: Instant): void {
+    const { settings, wake } = this.parts;
+    if (at.nowMs >= this.#auditMs) {
+      this.#auditMs = at.nowMs + renewEveryMs(settings.promiseMs);
+      let oldest: BucketElection | undefined;
+      for (const one of this.#elections.values()) {
+        if (one.request?.isWaiting === true || one.readMs === undefined) continue;
+        if (oldest?.readMs === undefined || one.readMs < oldest.readMs) oldest = one;
+      }
+      if (oldest !== undefined) this.#read(oldest, at);
+    }
+    wake.note(this.#auditMs);
+  }
+}

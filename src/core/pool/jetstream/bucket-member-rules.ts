@@ -1,0 +1,333 @@
+import type { Instant } from '../../../base/instants.js';
+import type { Rng } from '../../../base/random.js';
+import type { ElectionName, Session } from '../ids.js';
+import type { MemberStatus } from '../status.js';
+import { BucketElections, type BucketElectionsStart } from './bucket-elections.js';
+import { BucketIdentity, type BucketIdentityStart } from './bucket-identity.js';
+import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
+import { BucketOutbox } from './bucket-outbox.js';
+import { BucketRequests } from './bucket-requests.js';
+import type { MemberParts } from './holders.js';
+import { describeBucket, OtherBuckets } from './other-buckets.js';
+import { OtherSessions } from './other-sessions.js';
+import { OwnSession, renewEveryMs } from './own-session.js';
+import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
+import { WakeTime } from './wake-time.js';
+
+/** The longest wait for an answer before a request is repeated. It is a third of the promise if that is shorter. */
+const LONGEST_PATIENCE_MS = 1_000;
+/** The interval of notices of all waiting members together, so that a pool of hundreds is not busy with them. */
+const PRESENT_EVERY_MS = 100;
+
+/** The settings and the randomness of a member. */
+export interface BucketMemberStart {
+  readonly settings: BucketMemberSettings;
+  readonly rng: Rng;
+}
+
+/**
+ * A member of a pool whose votes are kept by a bucket of JetStream (docs/jetstream-design.md). A function of its
+ * inputs, as `MemberRules` is.
+ */
+export class BucketMemberRules {
+  readonly #settings: BucketMemberSettings;
+  readonly #outbox = new BucketOutbox();
+  readonly #wake = new WakeTime();
+  readonly #requests: BucketRequests;
+  readonly #own: OwnSession;
+  readonly #others: OtherSessions;
+  readonly #elections: BucketElections;
+  readonly #identity: BucketIdentity;
+  readonly #otherBuckets: OtherBuckets;
+  #presentMs = Number.POSITIVE_INFINITY;
+  #everyMs: number;
+  /** The last announcement of the bucket; `undefined` if the next one is due. */
+  #announced: BucketNotice | undefined;
+  #isConflictReported = false;
+  /** The earliest time of the next pass through all elections. */
+  #passMs = Number.NEGATIVE_INFINITY;
+  #closeMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  constructor({ settings, rng }: BucketMemberStart) {
+    const patienceMs = Math.min(LONGEST_PATIENCE_MS, settings.promiseMs / 3);
+    const requests = new BucketRequests(this.#outbox, { patienceMs, forgetMs: settings.promiseMs });
+    const parts = { settings, requests, wake: this.#wake };
+    this.#settings = settings;
+    this.#requests = requests;
+    this.#own = this.createOwnSession(parts, rng);
+    this.#others = this.createOtherSessions(parts);
+    this.#identity = this.createIdentity({ ...parts, rng, replaced: () => this.#restart() });
+    this.#otherBuckets = this.createOtherBuckets();
+    this.#everyMs = renewEveryMs(settings.promiseMs);
+    this.#elections = this.createElections({
+      ...parts,
+      outbox: this.#outbox,
+      own: this.#own,
+      others: this.#others,
+      identity: this.#identity,
+      otherBuckets: this.#otherBuckets,
+    });
+  }
+
+  /** The present session of this member. Another one follows if others end it. */
+  get session(): Session {
+    return this.#own.session;
+  }
+
+  /** The bucket that this member uses; `undefined` until its id has been read. */
+  get bucket(): KnownBucket | undefined {
+    return this.#identity.bucket;
+  }
+
+  /** The text of `BUCKET_DIFFERS` while another member uses another bucket; `undefined` otherwise. */
+  get conflict(): string | undefined {
+    const [own, { conflict: other, isBlocked }] = [this.bucket, this.#otherBuckets];
+    if (own === undefined || other === undefined) return undefined;
+    const { name } = this.#settings;
+    return (
+      `${name} uses ${describeBucket(own)}, but ${other.member} uses ${describeBucket(other.bucket)}, so ` +
+      `${isBlocked ? name : other.member} does not campaign: give all members the same bucket and JetStream domain ` +
+      '(jetstreamDomain, --js-domain)'
+    );
+  }
+
+  /** True while some election that this member has given up may not be free for others yet. */
+  get isHandingOver(): boolean {
+    return this.#elections.isHandingOver;
+  }
+
+  /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
+  isLeader(election: ElectionName, at: Instant): boolean {
+    return this.#elections.isLeader(election, at);
+  }
+
+  status(at: Instant): MemberStatus {
+    const { name } = this.#settings;
+    return { name, session: this.session, voters: [], elections: this.#elections.status(at) };
+  }
+
+  handle(input: BucketMemberInput): BucketMemberOutcome {
+    if (!this.#isClosed) {
+      this.#requests.expire(input.nowMs);
+      this.#elections.endLapsed(input);
+      this.#take(input);
+      this.#goOn(input);
+    }
+    const nextDeadlineMs = this.#isClosed ? Number.POSITIVE_INFINITY : Math.min(this.#wake.ms, this.#requests.nextMs);
+    return { effects: this.#outbox.drain(), nextDeadlineMs };
+  }
+
+  // ------------------------------------------------------------ parts
+
+  protected createOwnSession(parts: MemberParts, rng: Rng): OwnSession {
+    return new OwnSession(parts, rng);
+  }
+
+  protected createOtherSessions({ settings }: MemberParts): OtherSessions {
+    return new OtherSessions(settings);
+  }
+
+  protected createIdentity(start: BucketIdentityStart): BucketIdentity {
+    return new BucketIdentity(start);
+  }
+
+  protected createOtherBuckets(): OtherBuckets {
+    return new OtherBuckets();
+  }
+
+  protected createElections(start: BucketElectionsStart): BucketElections {
+    return new BucketElections(start);
+  }
+
+  // ------------------------------------------------------------ inputs
+
+  #take(input: BucketMemberInput): void {
+    switch (input.kind) {
+      case 'start':
+        this.#presentMs = input.nowMs;
+        break;
+      case 'join':
+        if (this.#closeMs === Number.POSITIVE_INFINITY) this.#elections.join(input.election);
+        break;
+      case 'joinGroup':
+        if (this.#closeMs === Number.POSITIVE_INFINITY) this.#elections.joinGroup(input.group);
+        // The others have to know soon, so that they leave it a share.
+        this.#presentMs = input.nowMs;
+        break;
+      case 'leaveGroup':
+        this.#elections.leaveGroup(input.group, input);
+        this.#presentMs = input.nowMs;
+        break;
+      case 'leave':
+        this.#elections.leave(input.election, input);
+        break;
+      case 'stepDown':
+        this.#elections.stepDown(input.election, input);
+        break;
+      case 'answer':
+        this.#takeAnswer(input);
+        break;
+      case 'heard':
+        this.#hear(input.write, input);
+        break;
+      case 'notice':
+        this.#note(input.notice, input);
+        break;
+      case 'deadline':
+        break;
+      case 'close':
+        this.#close(input);
+        break;
+    }
+  }
+
+  /** Takes in an answer. Tells the others if it has confirmed a renewal, so that they know the session to be alive. */
+  #takeAnswer(input: Extract<BucketMemberInput, { readonly kind: 'answer' }>): void {
+    const before = this.#own.confirmed;
+    this.#requests.answer(input.number, input.answer, input);
+    const { confirmed: renewal } = this.#own;
+    if (renewal > before) this.#outbox.tell({ kind: 'confirmed', session: this.session, renewal });
+  }
+
+  /** Takes in that somebody writes to a key. The write may be refused. */
+  #hear(write: HeardWrite, { nowMs }: Instant): void {
+    this.#identity.notePromise(write.record.promiseMs);
+    if (write.kind === 'writeElection') this.#elections.hear(write);
+    else if (write.session !== this.session) this.#others.hear(write.session, write.record, nowMs);
+  }
+
+  #note(notice: Notice, at: Instant): void {
+    const { nowMs } = at;
+    switch (notice.kind) {
+      case 'present':
+        if (notice.session !== this.session) this.#others.notePresence(notice, nowMs);
+        break;
+      case 'absent':
+        this.#others.noteAbsence(notice.session);
+        this.#otherBuckets.forget(notice.session);
+        break;
+      case 'bucket':
+        if (notice.session !== this.session) this.#noteBucket(notice, at);
+        break;
+      case 'confirmed':
+        this.#others.get(notice.session)?.confirm(notice.renewal, nowMs);
+        break;
+      case 'released':
+        this.#elections.hearReleased(notice.elections, at);
+        break;
+    }
+  }
+
+  #noteBucket(notice: BucketNotice, { nowMs }: Instant): void {
+    this.#identity.notePromise(notice.promiseMs);
+    if (!this.#otherBuckets.hear(notice, this.bucket, nowMs)) return;
+    // Either the sender has to learn of this bucket before it is elected, or this bucket has been recreated.
+    this.#announced = undefined;
+    this.#identity.verifySince(nowMs);
+  }
+
+  /** Starts over in a new bucket (rule J12, new bucket). */
+  #restart(): void {
+    this.#elections.restart();
+    this.#outbox.tell({ kind: 'absent', session: this.session });
+    this.#own.restart();
+    this.#others.clear();
+    this.#requests.clear();
+    this.#announced = undefined;
+    this.#presentMs = Number.NEGATIVE_INFINITY;
+    const text =
+      `bucket ${this.bucket?.location} has lost its keys: it was deleted or purged, or NATS came back with an empty ` +
+      'store. Elections resume when the old leases have expired';
+    this.#outbox.report('BUCKET_RECREATED', text);
+  }
+
+  /** Ends the session. This one write frees all elections that the member led (rule J6, handover). */
+  #close(at: Instant): void {
+    if (this.#closeMs !== Number.POSITIVE_INFINITY) return;
+    this.#closeMs = at.nowMs + this.#settings.promiseMs;
+    this.#elections.close(at);
+    this.#outbox.tell({ kind: 'absent', session: this.session });
+    this.#own.end(at);
+  }
+
+  // ------------------------------------------------------------ due work
+
+  /**
+   * Returns a millisecond for each fifty elections. Ten members with 1,000 elections hear thousands of answers and writes.
+   * With a pass for each, their renewals would come too late (rule J10, limits).
+   */
+  protected pauseBetweenPassesMs(): number {
+    return Math.min(Math.floor(this.#elections.size / 50), this.#settings.promiseMs / 50);
+  }
+
+  #goOn(at: Instant): void {
+    this.#wake.clear();
+    if (this.#closeMs !== Number.POSITIVE_INFINITY) {
+      this.#goOnClosing(at);
+      return;
+    }
+    if (at.nowMs < this.#passMs) {
+      this.#wake.note(this.#passMs);
+      return;
+    }
+    this.#passMs = at.nowMs + this.pauseBetweenPassesMs();
+    const { bucket } = this;
+    if (bucket !== undefined) this.#goOnIn(bucket, at);
+    this.#identity.goOn(at);
+  }
+
+  #goOnIn(bucket: KnownBucket, at: Instant): void {
+    this.#heedOtherBuckets(bucket, at);
+    const needsSession = this.#elections.goOn(at);
+    if (needsSession) this.#own.renew(at);
+    // The id is read with every renewal. Out of step, the two would leave a leader less time to ride out an outage.
+    this.#identity.verifySince(this.#own.sentMs);
+    // The renewals of a session are notices of presence too. They name no groups.
+    const isSilent = needsSession && !this.#elections.hasGroups;
+    if (at.nowMs >= this.#presentMs) this.#sayPresent(at, { aloud: !isSilent });
+    this.#wake.note(this.#presentMs);
+    this.#announce(bucket, at);
+  }
+
+  /** Applies rule J13 (one bucket), and reports a conflict once. */
+  #heedOtherBuckets(bucket: KnownBucket, { nowMs }: Instant): void {
+    this.#otherBuckets.update(bucket, nowMs);
+    if (this.#otherBuckets.mustResign) this.#elections.resign();
+    const { conflict } = this;
+    if (conflict !== undefined && !this.#isConflictReported) this.#outbox.report('BUCKET_DIFFERS', conflict);
+    this.#isConflictReported = conflict !== undefined;
+  }
+
+  /** Announces the bucket, unless it may be gone. Members of its successor would be blocked for nothing. */
+  #announce(bucket: KnownBucket, at: Instant): void {
+    const { isLeading } = this.#elections;
+    if (this.#announced?.isLeading === isLeading || this.#identity.leaseLeftMs(at) <= 0) return;
+    const { name: member, promiseMs } = this.#settings;
+    const { session } = this;
+    this.#announced = { kind: 'bucket', session, member, bucket, isLeading, promiseMs, everyMs: this.#everyMs };
+    this.#outbox.tell(this.#announced);
+  }
+
+  #goOnClosing(at: Instant): void {
+    if (!this.#own.isOver && at.nowMs < this.#closeMs) {
+      this.#own.renew(at);
+      this.#wake.note(this.#closeMs);
+      return;
+    }
+    this.#isClosed = true;
+    this.#outbox.close();
+  }
+
+  #sayPresent({ nowMs }: Instant, { aloud }: { readonly aloud: boolean }): void {
+    const { name: member, promiseMs } = this.#settings;
+    this.#others.forgetAbsent(nowMs, this.#elections.holders);
+    const everyMs = Math.max(renewEveryMs(promiseMs), (this.#others.countPresent(nowMs) + 1) * PRESENT_EVERY_MS);
+    this.#presentMs = nowMs + everyMs;
+    this.#everyMs = everyMs;
+    this.#announced = undefined;
+    if (!aloud) return;
+    const { groups } = this.#elections;
+    this.#outbox.tell({ kind: 'present', session: this.session, member, everyMs, groups });
+  }
+}

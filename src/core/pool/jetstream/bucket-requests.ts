@@ -1,0 +1,121 @@
+import type { Instant } from '../../../base/instants.js';
+import type { RequestNumber } from './bucket-member-io.js';
+import type { BucketOutbox } from './bucket-outbox.js';
+import type { BucketAction, BucketAnswer } from './records.js';
+
+/** The greatest number of requests under way, besides urgent ones. A thousand elections may need one each at a time. */
+const MOST_WAITING = 32;
+
+/** The state of one request. */
+export interface OpenRequest {
+  /** True until the answer has come, or has taken too long to go on waiting. */
+  readonly isWaiting: boolean;
+}
+
+interface SentRequest {
+  isWaiting: boolean;
+  readonly isUrgent: boolean;
+  readonly sentMs: number;
+  readonly take: (answer: BucketAnswer, at: Instant) => void;
+}
+
+/** Sends requests to the bucket, and hands each answer to the part of the member that has asked. */
+export class BucketRequests {
+  readonly #outbox: BucketOutbox;
+  /** The longest wait for an answer, and the age from which a late answer is of no use. */
+  readonly #patienceMs: number;
+  readonly #forgetMs: number;
+  readonly #sent = new Map<RequestNumber, SentRequest>();
+  #newest: RequestNumber = 0;
+  #waiting = 0;
+  #heardMs = Number.NEGATIVE_INFINITY;
+  /** True if a request was not answered, and nothing was since. The server that leads the stream may have died. */
+  #isSilent = false;
+  #resumedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(outbox: BucketOutbox, options: { readonly patienceMs: number; readonly forgetMs: number }) {
+    this.#outbox = outbox;
+    this.#patienceMs = options.patienceMs;
+    this.#forgetMs = options.forgetMs;
+  }
+
+  /** The time of the first answer after the last silence of the bucket; `-Infinity` if it was never silent. */
+  get resumedMs(): number {
+    return this.#resumedMs;
+  }
+
+  /** True while the bucket does not answer this member. */
+  get isSilent(): boolean {
+    return this.#isSilent;
+  }
+
+  /**
+   * Tells whether another request may be sent that is not urgent. While the bucket is silent, one at a time is enough.
+   */
+  get hasRoom(): boolean {
+    return this.#waiting < (this.#isSilent ? 1 : MOST_WAITING);
+  }
+
+  /**
+   * @param isUrgent a request that does not count for {@link hasRoom}: the renewal of a session must not wait for
+   * others.
+   */
+  ask(
+    action: BucketAction,
+    { nowMs }: Instant,
+    take: (answer: BucketAnswer, at: Instant) => void,
+    { isUrgent = false } = {},
+  ): OpenRequest {
+    const request = { isWaiting: true, isUrgent, sentMs: nowMs, take };
+    this.#newest += 1;
+    this.#sent.set(this.#newest, request);
+    if (!isUrgent) this.#waiting += 1;
+    this.#outbox.ask(this.#newest, action);
+    return request;
+  }
+
+  /** Hands over an answer, even a late one. */
+  answer(number: RequestNumber, answer: BucketAnswer, at: Instant): void {
+    this.#heardMs = at.nowMs;
+    if (this.#isSilent) this.#resume(at);
+    const request = this.#sent.get(number);
+    if (request === undefined) return;
+    this.#sent.delete(number);
+    this.#endWaiting(request);
+    request.take(answer, at);
+  }
+
+  /** Ends all waiting: requests that were sent while the bucket was silent are most likely lost. */
+  #resume({ nowMs }: Instant): void {
+    this.#isSilent = false;
+    this.#resumedMs = nowMs;
+    for (const request of this.#sent.values()) this.#endWaiting(request);
+  }
+
+  /** Drops all requests. Their answers are ignored, since they may come from a bucket that is gone. */
+  clear(): void {
+    for (const request of this.#sent.values()) this.#endWaiting(request);
+    this.#sent.clear();
+  }
+
+  /** Ends the waiting of requests that have taken too long. */
+  expire(nowMs: number): void {
+    for (const [number, request] of this.#sent) {
+      if (nowMs < request.sentMs + this.#patienceMs) return;
+      if (request.isWaiting && request.sentMs >= this.#heardMs) this.#isSilent = true;
+      this.#endWaiting(request);
+      if (nowMs >= request.sentMs + this.#forgetMs) this.#sent.delete(number);
+    }
+  }
+
+  /** The time at which the next request will have taken too long; `Infinity` if none waits. */
+  get nextMs(): number {
+    for (const { isWaiting, sentMs } of this.#sent.values()) if (isWaiting) return sentMs + this.#patienceMs;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  #endWaiting(request: SentRequest): void {
+    if (request.isWaiting && !request.isUrgent) this.#waiting -= 1;
+    request.isWaiting = false;
+  }
+}

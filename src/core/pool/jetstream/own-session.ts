@@ -1,0 +1,170 @@
+import type { Instant } from '../../../base/instants.js';
+import type { Rng } from '../../../base/random.js';
+import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../election/leader/lease.js';
+import type { Session } from '../ids.js';
+import type { OpenRequest } from './bucket-requests.js';
+import type { MemberParts } from './holders.js';
+import type { BucketAnswer, ReadValue, Revision } from './records.js';
+
+const LARGEST_ID = 2 ** 48 - 1;
+const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
+
+/**
+ * The interval of renewals. After a crash the others wait for the rest of the promise, so rare renewals bring the next
+ * leader sooner. Before the lease ends, there is time for two more renewals if one has failed.
+ */
+export function renewEveryMs(promiseMs: number): number {
+  return promiseMs * 0.6;
+}
+
+/** The wait before a renewal that is not confirmed is followed by the next one: a ninth of the promise, a second at most. */
+export function retryAfterMs(promiseMs: number): number {
+  return Math.min(promiseMs / 9, 1_000);
+}
+
+/** Draws the random number that names a session or a bucket. */
+export function drawId(rng: Rng): number {
+  return 1 + Math.floor(rng.next() * LARGEST_ID);
+}
+
+/** A renewal that the bucket has not confirmed yet. */
+interface SentRenewal {
+  readonly renewal: number;
+  readonly sentAt: Instant;
+}
+
+/**
+ * The session of this member, and its lease, which holds for all elections that the member leads (rule J1, session;
+ * rule J2, lease). A new session follows one that others have ended.
+ */
+export class OwnSession {
+  readonly #parts: MemberParts;
+  readonly #rng: Rng;
+  #session: Session;
+  /** The newest confirmed revision of the session's key. */
+  #revision: Revision = 0;
+  #renewal = 0;
+  #confirmed = 0;
+  #unconfirmed: readonly SentRenewal[] = [];
+  #lease: LeaseEnd = OVER;
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #sentMs = Number.NEGATIVE_INFINITY;
+  #isEnding = false;
+  #isOver = false;
+  #reading: OpenRequest | undefined;
+
+  constructor(parts: MemberParts, rng: Rng) {
+    this.#parts = parts;
+    this.#rng = rng;
+    this.#session = drawId(rng);
+  }
+
+  get session(): Session {
+    return this.#session;
+  }
+
+  /** The number of the newest confirmed renewal; 0 before the first one. */
+  get confirmed(): number {
+    return this.#confirmed;
+  }
+
+  /** The time at which the newest renewal was sent. */
+  get sentMs(): number {
+    return this.#sentMs;
+  }
+
+  /** The rest of the lease in milliseconds; 0 once either clock has ended it. */
+  leaseLeftMs(at: Instant): number {
+    return leaseLeftMs(this.#lease, at);
+  }
+
+  /** True once the bucket has confirmed the end of the session; see {@link end}. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Writes to the session's key if that is due. Repeats a write that is not confirmed soon. */
+  renew(at: Instant): void {
+    if (at.nowMs >= this.#dueMs) this.#write(at);
+    this.#parts.wake.note(this.#dueMs);
+  }
+
+  /** Has the next writes say that the session is over. That frees all elections that it led (rule J6, handover). */
+  end({ nowMs }: Instant): void {
+    this.#isEnding = true;
+    this.#isOver = this.#renewal === 0;
+    this.#dueMs = nowMs;
+  }
+
+  /**
+   * Chooses the instant from which a lease counts: the sending of the renewal, not its confirmation (rule J2, lease).
+   */
+  protected countsFrom(sentAt: Instant, _confirmedAt: Instant): Instant {
+    return sentAt;
+  }
+
+  #write(at: Instant): void {
+    const { settings, requests } = this.#parts;
+    const { name: member, promiseMs } = settings;
+    const [session, expected, isOver] = [this.#session, this.#revision, this.#isEnding];
+    this.#renewal += 1;
+    this.#sentMs = at.nowMs;
+    const sent = { renewal: this.#renewal, sentAt: at };
+    this.#unconfirmed = [...this.#unconfirmed.filter(({ sentAt }) => at.nowMs < sentAt.nowMs + promiseMs), sent];
+    this.#dueMs = at.nowMs + retryAfterMs(promiseMs);
+    const record = { member, renewal: this.#renewal, confirmed: this.#confirmed, promiseMs, isOver };
+    const take = (answer: BucketAnswer, now: Instant) => {
+      if (session !== this.#session) return;
+      if (answer.kind !== 'written') this.#look(expected, now);
+      else if (isOver) this.#isOver = true;
+      else this.#confirm(sent, answer.revision, now);
+    };
+    requests.ask({ kind: 'writeSession', session, expected, record }, at, take, { isUrgent: true });
+  }
+
+  #confirm({ renewal, sentAt }: SentRenewal, revision: Revision, at: Instant): void {
+    if (revision <= this.#revision) return;
+    this.#revision = revision;
+    this.#confirmed = renewal;
+    this.#unconfirmed = this.#unconfirmed.filter((sent) => sent.renewal > renewal);
+    const { promiseMs, maxClockDrift } = this.#parts.settings;
+    const { nowMs, wallMs } = this.countsFrom(sentAt, at);
+    const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
+    this.#lease = { endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs };
+    if (!this.#isEnding) this.#dueMs = sentAt.nowMs + renewEveryMs(promiseMs);
+  }
+
+  /**
+   * Finds out why a write was refused. Either an earlier write counts whose answer was lost (rule J5, lost answers), or
+   * others have ended this session, or the bucket has lost a write that it had confirmed.
+   */
+  #look(expected: Revision, at: Instant): void {
+    // If the answer to another write has come meanwhile, it explains the refusal.
+    if (expected !== this.#revision || this.#reading?.isWaiting === true) return;
+    const session = this.#session;
+    const take = (answer: BucketAnswer, now: Instant) => {
+      const isNews = session === this.#session && expected === this.#revision;
+      if (answer.kind === 'value' && isNews) this.#compare(answer, now);
+    };
+    this.#reading = this.#parts.requests.ask({ kind: 'readSession', session }, at, take, { isUrgent: true });
+  }
+
+  #compare({ revision, session: record }: ReadValue, at: Instant): void {
+    if (revision === this.#revision) return;
+    const landed = this.#unconfirmed.find(({ renewal }) => renewal === record?.renewal);
+    if (record?.isOver === false && landed !== undefined) this.#confirm(landed, revision, at);
+    else this.restart();
+  }
+
+  /** Abandons the session and its lease, and starts another one. */
+  restart(): void {
+    this.#isOver = this.#isEnding;
+    this.#session = drawId(this.#rng);
+    this.#revision = 0;
+    this.#renewal = 0;
+    this.#confirmed = 0;
+    this.#unconfirmed = [];
+    this.#lease = OVER;
+    this.#dueMs = Number.NEGATIVE_INFINITY;
+  }
+}

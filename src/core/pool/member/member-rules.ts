@@ -1,0 +1,576 @@
+import type { Instant } from '../../../base/instants.js';
+import type { Rng } from '../../../base/random.js';
+import { type LeaseEnd, leaseLeftMs } from '../../election/leader/lease.js';
+import type { ElectionName, FrameNumber, Session } from '../ids.js';
+import { type Answer, type ClaimKind, type Invitation, MAX_CLAIMS } from '../messages.js';
+import type { MemberSettings } from '../options.js';
+import type { MemberStatus } from '../status.js';
+import { quorumEnd, type VoterLink, VoterLinks } from '../voter/voter-links.js';
+import { type ClaimNeed, ClaimQueue } from './claim-queue.js';
+import { type FrameNeeds, FrameSchedule } from './frame-schedule.js';
+import { Invitations } from './invitations.js';
+import type { LossReason, MemberInput, MemberOutcome, MemberStart } from './member-io.js';
+import { MemberOutbox } from './member-outbox.js';
+import { NEVER, Participation } from './participation.js';
+import { PendingEnds } from './pending-ends.js';
+import { SetChoice } from './set-choice.js';
+import { Shares } from './shares.js';
+
+/** The most elections whose term a member remembers after it has left them. The oldest is forgotten first. */
+const MAX_LEFT_TERMS = 20_000;
+
+/**
+ * The rules of one member: a state machine without a clock, a timer, randomness or IO of its own. Everything that it
+ * does is the {@link MemberOutcome} of a {@link MemberInput}.
+ *
+ * ```text
+ * MemberRules ── VoterLinks      what it knows about the voters, and when it sent which frame
+ *       ├─────── SetChoice       the voter set that it follows, if several answer
+ *       ├─────── Participation   for each election: its claim, the voters that stand by it, its lease
+ *       ├─────── PendingEnds     which of these end together, so that no answer has to touch them all
+ *       ├─────── ClaimQueue      the claims that some voter does not know yet
+ *       ├─────── Invitations     the voters that have invited it, until they are a quorum
+ *       ├─────── Shares          its share of each shard group
+ *       ├─────── FrameSchedule   when it sends the next frame
+ *       └─────── MemberOutbox    its effects, in order
+ * ```
+ *
+ * Each `protected` method holds one rule. Tests override it, to take the rule away and see the harm.
+ */
+export class MemberRules {
+  readonly settings: MemberSettings;
+  readonly session: Session;
+  protected readonly voters: VoterLinks;
+  protected readonly invitations = new Invitations();
+  readonly #rng: Rng;
+  readonly #outbox = new MemberOutbox();
+  readonly #participations = new Map<ElectionName, Participation>();
+  readonly #ends = new PendingEnds();
+  readonly #claims = new ClaimQueue();
+  readonly #shares = new Shares();
+  /** The first frame that names the present shard groups. */
+  #groupsIn: FrameNumber = 0;
+  /**
+   * The newest term of each election that this member has left. A delayed invitation names an older one, and voters repeat
+   * a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
+   */
+  readonly #leftTerms = new Map<ElectionName, number>();
+  /** The newest frame with claims. */
+  #claimsIn: FrameNumber = 0;
+  readonly #schedule: FrameSchedule;
+  readonly #setChoice = new SetChoice(this.#outbox);
+  /** The time at which a `close` ends, even if voters have not answered. */
+  #closeMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  constructor({ settings, session, rng }: MemberStart) {
+    this.settings = settings;
+    this.session = session;
+    this.#rng = rng;
+    this.voters = this.createVoterLinks();
+    this.#schedule = new FrameSchedule(this.voters);
+  }
+
+  /**
+   * Tells whether this member leads the election at this instant, by the clocks (rule P5, lease): never true a moment
+   * too long.
+   */
+  isLeader(election: ElectionName, at: Instant): boolean {
+    const participation = this.#participations.get(election);
+    return participation?.kind === 'leads' && leaseLeftMs(this.#leaseOf(participation), at) > 0;
+  }
+
+  /** The first frame that says everything that this member was told so far. */
+  get tellingFrame(): FrameNumber {
+    return this.#schedule.isHurried ? this.voters.nextFrame : this.voters.nextFrame - 1;
+  }
+
+  /** Takes one input, and returns its effects. */
+  handle(input: MemberInput): MemberOutcome {
+    if (!this.#isClosed) {
+      // Comes first: the input must not revive a lease that has run out (rule P5).
+      this.#endWhatIsOver(input);
+      this.#take(input);
+      if (input.nowMs >= this.#schedule.nextMs(this.#needs())) this.#sendFrame(input);
+      this.#closeIfDone(input.nowMs);
+    }
+    return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs(input.nowMs) };
+  }
+
+  /** The voters on the newest list, with the newest frame that each has answered. */
+  get links(): readonly Readonly<VoterLink>[] {
+    return this.voters.all;
+  }
+
+  status(at: Instant): MemberStatus {
+    const elections = [...this.#participations.values()].flatMap((participation) => {
+      return participation.status(at, this.#leaseOf(participation)) ?? [];
+    });
+    const voters = this.voters.all.map((link) => ({
+      voter: link.voter,
+      answeredMs: link.answered === 0 ? undefined : at.nowMs - this.voters.sentAtMs(link.answered),
+    }));
+    return { name: this.settings.name, session: this.session, voters, elections };
+  }
+
+  // ------------------------------------------------------------ rules
+
+  protected createVoterLinks(): VoterLinks {
+    return new VoterLinks(this.settings.maxClockDrift);
+  }
+
+  /** Tells whether an answer comes from the voter set that this member follows (rule P13, voter sets). */
+  protected isFollowed(answer: Answer, at: Instant): boolean {
+    const wasContested = this.isContested();
+    const verdict = this.#setChoice.hear(answer, this.voters.sentAtMs(answer.frame), at);
+    if (verdict === 'switched' || this.isContested() !== wasContested) this.#withdraw(at.nowMs);
+    if (verdict === 'switched') this.#forgetVoters();
+    return verdict !== 'foreign';
+  }
+
+  /** Tells whether two voter sets could elect this member, and it does not know which is the right one (rule P13). */
+  protected isContested(): boolean {
+    return this.#setChoice.isContested;
+  }
+
+  /**
+   * Returns the length of a candidacy. It is random: otherwise, two candidates that share the votes would give up at
+   * the same instant, and would try again together (rule P6, both sides know the same).
+   */
+  protected candidacyMs(): number {
+    return this.voters.pace.leaseMs * (0.5 + this.#rng.next() / 2);
+  }
+
+  /** Returns the voters whose promises make the lease of this election (rule P5). */
+  protected supporters({ standingBy }: Participation): readonly VoterLink[] {
+    return this.voters.all.filter(({ voter }) => standingBy.has(voter));
+  }
+
+  /** Forgets everything that a voter has said. It has restarted, or has forgotten this session (rule P5). */
+  protected forgetStancesOf(link: VoterLink, participation: Participation): void {
+    participation.forget(link.voter);
+  }
+
+  /**
+   * Tells whether a voter has not acknowledged the present claim yet (rule P6). Voters that do not answer are left out.
+   */
+  protected hasToSay({ acknowledgedBy }: Participation): boolean {
+    return this.voters.all.some(({ voter, epoch }) => epoch !== 0 && !acknowledgedBy.has(voter));
+  }
+
+  /**
+   * Returns how many voters must find that this member leads too many shards. One voter alone may hear members that no
+   * quorum would elect (rule P12, fair share).
+   */
+  protected shareQuorum(): number {
+    return this.voters.quorum;
+  }
+
+  /** Returns how many elections of a group may be handed over at a time: one in a hundred (rule P12, fair share). */
+  protected mostHandedOver(shards: number): number {
+    return Math.ceil(shards / 100);
+  }
+
+  /**
+   * Returns the most claims that a frame repeats: this member's part of what one frame can carry. After the restart of a
+   * voter, all members repeat all their shards, and the other voters have to read that too (rule P11, limits).
+   */
+  protected mostRepeated(): number {
+    return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#shares.shards));
+  }
+
+  /**
+   * Returns the most claims that a frame repeats while no quorum has answered the last ones. The voters are busy then, and
+   * would get even more to do (rule P11, limits).
+   */
+  protected mostRepeatedUnheard(): number {
+    return 10;
+  }
+
+  // ------------------------------------------------------------ inputs
+
+  #take(input: MemberInput): void {
+    const { nowMs } = input;
+    switch (input.kind) {
+      case 'start':
+        this.#schedule.hurry(nowMs);
+        break;
+      case 'join':
+        this.#join(input.election, nowMs);
+        break;
+      case 'leave':
+        this.#shares.refuse(input.election);
+        this.#giveUp(this.#participations.get(input.election), 'leaves', nowMs);
+        break;
+      case 'joinGroup':
+        if (this.#closeMs !== Number.POSITIVE_INFINITY) break;
+        this.#shares.join(input.group);
+        this.#sayGroups(nowMs);
+        break;
+      case 'leaveGroup':
+        this.#shares.leave(input.group);
+        this.invitations.keepOnly((election) => this.#isWilling(election));
+        this.#sayGroups(nowMs);
+        break;
+      case 'stepDown':
+        this.#stepDown(this.#participations.get(input.election), nowMs);
+        break;
+      case 'answer':
+        this.#hear(input.answer, input);
+        break;
+      case 'invitation':
+        this.#consider(input.invitation, input);
+        break;
+      case 'deadline':
+        break;
+      case 'close':
+        this.#shares.clear();
+        for (const participation of this.#participations.values()) this.#giveUp(participation, 'leaves', nowMs);
+        this.#closeMs = nowMs + this.voters.pace.promiseMs;
+        break;
+    }
+  }
+
+  #join(election: ElectionName, nowMs: number): void {
+    if (this.#closeMs !== Number.POSITIVE_INFINITY) return;
+    if (this.#shares.has(election)) {
+      this.#shares.accept(election);
+      return;
+    }
+    let participation = this.#participations.get(election);
+    if (participation !== undefined && participation.kind !== 'leaves') return;
+    if (participation === undefined) {
+      if (this.#isFull()) {
+        this.#outbox.reportOnce(
+          'POOL_FULL',
+          `election ${election} is left out: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
+        );
+        return;
+      }
+      participation = new Participation(election);
+      this.#participations.set(election, participation);
+    }
+    participation.isShard = false;
+    this.#giveUp(participation, 'waits', nowMs);
+  }
+
+  #isFull(): boolean {
+    if (this.#participations.size < MAX_CLAIMS) return false;
+    return [...this.#participations.values()].filter(({ isShard }) => !isShard).length >= MAX_CLAIMS;
+  }
+
+  #stepDown(participation: Participation | undefined, nowMs: number): void {
+    if (participation?.kind !== 'stands' && participation?.kind !== 'leads') return;
+    this.#giveUp(participation, 'leaves', nowMs);
+    if (participation.isShard) return;
+    participation.returnMs = nowMs + 2 * this.voters.pace.promiseMs;
+    this.#ends.sort(participation);
+  }
+
+  /** Ends the leadership first, and then tells the voters at once (rule P8, handover). */
+  #giveUp(
+    participation: Participation | undefined,
+    kind: Extract<ClaimKind, 'waits' | 'leaves'>,
+    nowMs: number,
+    reason: LossReason = 'gaveUp',
+  ): void {
+    if (participation === undefined) return;
+    if (participation.kind === 'leads') {
+      this.#shares.lose(participation.election);
+      this.#outbox.lose(participation.election, participation.term, reason);
+    }
+    this.invitations.delete(participation.election);
+    participation.returnMs = Number.POSITIVE_INFINITY;
+    // A member waits for shards by naming their group.
+    participation.change(participation.isShard ? 'leaves' : kind, 0, this.voters.nextFrame);
+    this.#note(participation);
+    if (participation.isShard) this.#schedule.gather(nowMs);
+    else this.#schedule.hurry(nowMs);
+  }
+
+  /** Notes that a participation has a new claim. */
+  #note(participation: Participation): void {
+    this.#claims.add(participation.election);
+    this.#ends.sort(participation);
+  }
+
+  #sayGroups(nowMs: number): void {
+    this.#groupsIn = this.voters.nextFrame;
+    this.#schedule.hurry(nowMs);
+  }
+
+  // ------------------------------------------------------------ ends
+
+  /** Returns the end of a lease: the time until which a quorum stands by this member for sure (rule P5). */
+  #leaseOf(participation: Participation): LeaseEnd {
+    const promised = this.#promisedUntil(participation);
+    return participation.kind === 'leads' && participation.endMs > promised.endMs ? participation : promised;
+  }
+
+  /** Returns the end of the promises of a quorum, each in the voter's present epoch. */
+  #promisedUntil(participation: Participation): LeaseEnd {
+    return quorumEnd(this.voters.quorum, this.supporters(participation)) ?? NEVER;
+  }
+
+  /** Keeps the present leases. An old promise holds until its end, even after the voter has begun a new epoch. */
+  #keepLeases(): void {
+    for (const participation of this.#participations.values()) {
+      if (participation.kind === 'leads') participation.lastUntil(this.#leaseOf(participation));
+    }
+  }
+
+  /** Ends leases and candidacies that are over, and returns to elections after a step-down. */
+  #endWhatIsOver(at: Instant): void {
+    for (const elections of [...this.#ends.groups()]) {
+      for (const participation of this.#overAmong(elections, at)) {
+        this.#giveUp(participation, 'waits', at.nowMs, 'leaseExpired');
+      }
+    }
+  }
+
+  /** Returns the participations that are over. All of `elections` end for the same reason. */
+  #overAmong(elections: ReadonlySet<ElectionName>, at: Instant): readonly Participation[] {
+    const over: Participation[] = [];
+    for (const election of elections) {
+      const participation = this.#participations.get(election);
+      if (participation === undefined) continue;
+      // The voters renew these leases all together.
+      if (participation.kind === 'leads' && leaseLeftMs(this.#promisedUntil(participation), at) > 0) break;
+      if (participation.isOver(at)) over.push(participation);
+      else if (participation.isShard && participation.kind !== 'leads') break;
+    }
+    return over;
+  }
+
+  #drop(participation: Participation): void {
+    this.#ends.remove(participation);
+    this.#claims.delete(participation.election);
+    this.#participations.delete(participation.election);
+    this.#rememberTerm(participation);
+  }
+
+  #rememberTerm({ election, newestTerm }: Participation): void {
+    const term = Math.max(newestTerm, this.#leftTerms.get(election) ?? 0);
+    this.#leftTerms.delete(election);
+    this.#leftTerms.set(election, term);
+    const [oldest] = this.#leftTerms.keys();
+    if (oldest !== undefined && this.#leftTerms.size > MAX_LEFT_TERMS) this.#leftTerms.delete(oldest);
+  }
+
+  // ------------------------------------------------------------ answers
+
+  #hear(answer: Answer, at: Instant): void {
+    if (!this.isFollowed(answer, at)) return;
+    if (this.voters.mayVoid(answer)) this.#keepLeases();
+    const news = this.voters.take(answer, at);
+    const link = this.voters.link(answer.voter);
+    if (news === 'none' || link === undefined) return;
+    if (news === 'newEpoch') this.#meetAnew(link, at.nowMs);
+    for (const stance of answer.stances) {
+      const participation = this.#participations.get(stance.election);
+      const supporters = participation?.standingBy.size;
+      participation?.note(answer.voter, stance, answer.frame);
+      if (participation !== undefined && participation.standingBy.size !== supporters) this.#ends.sort(participation);
+      if (participation?.kind === 'leaves') this.#dropIfKnown(participation);
+      if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
+    }
+    for (const elections of [...this.#ends.standing()]) this.#count(elections, at);
+    if (this.#shares.size > 0) this.#hearShares(answer);
+  }
+
+  /** Ends every leadership and candidacy, and tells the voters whether this member takes shards. */
+  #withdraw(nowMs: number): void {
+    for (const participation of this.#participations.values()) {
+      const { kind } = participation;
+      if (kind === 'leads' || kind === 'stands') this.#giveUp(participation, 'waits', nowMs, 'leaseExpired');
+    }
+    this.invitations.keepOnly(() => false);
+    this.#sayGroups(nowMs);
+  }
+
+  #forgetVoters(): void {
+    for (const participation of this.#participations.values()) {
+      for (const { voter } of this.voters.all) participation.forget(voter);
+      participation.newestTerm = 0;
+    }
+    this.#leftTerms.clear();
+    this.voters.clear();
+  }
+
+  #meetAnew(link: VoterLink, nowMs: number): void {
+    for (const participation of this.#participations.values()) {
+      this.forgetStancesOf(link, participation);
+      this.#ends.sort(participation);
+      if (participation.isShard && participation.kind === 'leads') this.#claims.repeat(participation.election);
+      else this.#claims.add(participation.election);
+      if (participation.kind === 'leaves') this.#dropIfKnown(participation);
+    }
+    this.#groupsIn = this.voters.nextFrame;
+    if (link.epoch === 0) {
+      this.#outbox.reportOnce('POOL_FULL', 'the pool has no room for another member: raise maxSessions of the voters');
+    } else if (this.#participations.size + this.#shares.size > 0) {
+      this.#schedule.expectEpochs(nowMs);
+    }
+  }
+
+  #reportFull(what: string): void {
+    this.#outbox.reportOnce('POOL_FULL', `${what} is refused: raise maxElections of the voters`);
+  }
+
+  /** Wins elections in which a quorum stands by this member (rule P5). It is the same quorum in all of them. */
+  #count(elections: ReadonlySet<ElectionName>, at: Instant): void {
+    for (const election of [...elections]) {
+      const participation = this.#participations.get(election);
+      if (participation === undefined) continue;
+      // The next frame would come too late to prolong such a short lease, and it would be lost at once.
+      if (leaseLeftMs(this.#leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
+      participation.change('leads', participation.term, this.voters.nextFrame);
+      this.#note(participation);
+      if (participation.isShard) this.#shares.win(election);
+      this.#outbox.win(election, participation.term);
+    }
+  }
+
+  #dropIfKnown(participation: Participation): void {
+    const isBack = participation.returnMs === Number.POSITIVE_INFINITY;
+    if (isBack && !this.hasToSay(participation)) this.#drop(participation);
+  }
+
+  // ------------------------------------------------------------ invitations and shares
+
+  #consider({ voter, elections }: Invitation, at: Instant): void {
+    const { voters } = this;
+    if (voters.link(voter) === undefined || this.isContested()) return;
+    const { nowMs, wallMs } = at;
+    let shardsMs: number | undefined;
+    for (const invited of elections) {
+      const { election } = invited;
+      if (!this.#isWilling(election)) continue;
+      const open = this.invitations.add(voter, invited);
+      if (open.voters.length < voters.quorum) continue;
+      this.invitations.delete(election);
+      const known = this.#participations.get(election);
+      const newestTerm = Math.max(open.term, known?.newestTerm ?? 0, this.#leftTerms.get(election) ?? 0);
+      if (newestTerm >= Number.MAX_SAFE_INTEGER) {
+        const text = `election ${election} has reached the greatest term, which some member has made up: rename it`;
+        this.#outbox.reportOnce('TERM_EXHAUSTED', text);
+        continue;
+      }
+      const participation = known ?? this.#enterShard(election);
+      participation.newestTerm = newestTerm;
+      // Candidacies for shards that begin together also end together. Otherwise each end would cost a frame.
+      if (participation.isShard) shardsMs ??= this.candidacyMs();
+      const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
+      participation.stand(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
+      this.#note(participation);
+      this.#schedule.hurry(nowMs);
+    }
+  }
+
+  /** Begins to take part in an election of a shard group, since a quorum has invited this member. */
+  #enterShard(election: ElectionName): Participation {
+    const participation = new Participation(election);
+    participation.isShard = true;
+    this.#participations.set(election, participation);
+    return participation;
+  }
+
+  #isWilling(election: ElectionName): boolean {
+    const known = this.#participations.get(election);
+    if (known === undefined || (known.kind === 'leaves' && known.isShard)) return this.#shares.wants(election);
+    return known.kind === 'waits';
+  }
+
+  /** Hands elections over if this member leads more than its share (rule P12, fair share). */
+  #hearShares({ voter, shares }: Answer): void {
+    this.#shares.note(voter, shares);
+    for (const { group, isRefused } of shares ?? []) if (isRefused) this.#reportFull(`shard group ${group}`);
+    const surplus = this.#shares.surplus(this.shareQuorum(), (count) => this.mostHandedOver(count));
+    for (const election of surplus) this.#outbox.handOver(election);
+  }
+
+  // ------------------------------------------------------------ frames
+
+  #sendFrame(at: Instant): void {
+    const { voters } = this;
+    for (const election of [...this.#ends.standing()].flatMap((elections) => [...elections])) {
+      const participation = this.#participations.get(election);
+      if (participation?.isTermTooLow !== true) continue;
+      participation.stand(voters.nextFrame, participation);
+      this.#note(participation);
+    }
+    const mostRepeated = this.#isHeard(this.#claimsIn) ? this.mostRepeated() : this.mostRepeatedUnheard();
+    const elections = this.#claims.take({ most: MAX_CLAIMS, mostRepeated }, (election) => this.#needOf(election));
+    if (elections.length > 0) this.#claimsIn = voters.nextFrame;
+    this.#outbox.broadcast({
+      kind: 'frame',
+      session: this.session,
+      member: this.settings.name,
+      number: voters.send(at),
+      epochs: voters.epochs(),
+      claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
+      groups: this.isContested()
+        ? this.#shares.claims?.map((group) => ({ ...group, isPaused: true }))
+        : this.#shares.claims,
+    });
+    this.#schedule.sent(at.nowMs, this.#claims.hasUnsaid);
+  }
+
+  #needOf(election: ElectionName): ClaimNeed {
+    const participation = this.#participations.get(election);
+    if (participation === undefined) return 'none';
+    if (this.hasToSay(participation)) return 'say';
+    return participation.acknowledgedBy.size < this.voters.quorum ? 'keep' : 'none';
+  }
+
+  #needs(): FrameNeeds {
+    return {
+      isStanding: this.#ends.isStanding,
+      isLeading: this.#ends.isLeading,
+      isUnknown: () => this.#isUnknown(),
+    };
+  }
+
+  /** Tells whether a quorum of voters does not know everything yet. */
+  #isUnknown(): boolean {
+    const { quorum } = this.voters;
+    for (const election of this.#claims.all()) {
+      if ((this.#participations.get(election)?.acknowledgedBy.size ?? quorum) < quorum) return true;
+    }
+    return this.#shares.size > 0 && !this.#isHeard(this.#groupsIn);
+  }
+
+  /** Tells whether a quorum of voters has answered this frame, or a later one. */
+  #isHeard(frame: FrameNumber): boolean {
+    const { quorum, all } = this.voters;
+    return all.filter(({ answered }) => answered >= frame).length >= quorum;
+  }
+
+  /** Ends a `close` when every voter that may still be bound by a promise knows of it. */
+  #closeIfDone(nowMs: number): void {
+    if (this.#closeMs === Number.POSITIVE_INFINITY) return;
+    const bound = this.voters.all.filter(({ endMs }) => nowMs < endMs);
+    const isKnown = [...this.#participations.values()].every(({ acknowledgedBy }) =>
+      bound.every(({ voter }) => acknowledgedBy.has(voter)),
+    );
+    if (!isKnown && nowMs < this.#closeMs) return;
+    this.#isClosed = true;
+    this.#outbox.close();
+  }
+
+  #nextDeadlineMs(nowMs: number): number {
+    if (this.#isClosed) return Number.POSITIVE_INFINITY;
+    let nextMs = Math.min(this.#schedule.nextMs(this.#needs()), this.#closeMs);
+    for (const elections of this.#ends.groups()) {
+      for (const election of elections) {
+        const participation = this.#participations.get(election);
+        if (participation === undefined) continue;
+        const { endMs } = participation.kind === 'leads' ? this.#promisedUntil(participation) : NEVER;
+        nextMs = Math.min(nextMs, endMs > nowMs ? endMs : participation.nextMs);
+        // The voters renew these leases all together, and candidacies for shards end together.
+        if (endMs > nowMs || participation.isShard) break;
+      }
+    }
+    return nextMs;
+  }
+}

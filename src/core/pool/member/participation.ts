@@ -1,0 +1,139 @@
+import type { Instant } from '../../../base/instants.js';
+import type { Term } from '../../../base/messages.js';
+import type { NodeId } from '../../../base/names.js';
+import { type LeaseEnd, leaseLeftMs } from '../../election/leader/lease.js';
+import type { ElectionName, FrameNumber } from '../ids.js';
+import type { Claim, ClaimKind, Stance } from '../messages.js';
+import type { MemberElectionStatus } from '../status.js';
+
+/** The end of something that has not begun. */
+export const NEVER: LeaseEnd = Object.freeze({
+  endMs: Number.NEGATIVE_INFINITY,
+  endWallMs: Number.NEGATIVE_INFINITY,
+});
+
+/** A member's part in one election: its claim, and the voters that know it. */
+export class Participation {
+  readonly election: ElectionName;
+  kind: ClaimKind = 'waits';
+  /** True if this member takes part only because it wants a share of a group (rule P12, fair share). */
+  isShard = false;
+  /** The term in the present claim; see {@link Claim}. */
+  term: Term = 0;
+  /** The newest term that any voter has named. */
+  newestTerm: Term = 0;
+  /** True if a voter would vote for this member in a greater term. */
+  isTermTooLow = false;
+  /**
+   * The end of the candidacy, by the monotonic clock and by wall time; `-Infinity` if there is none. The end of a lease
+   * follows from the promises of the voters, and this is a part of it that is kept when a voter has a new epoch.
+   */
+  endMs = Number.NEGATIVE_INFINITY;
+  endWallMs = Number.NEGATIVE_INFINITY;
+  /** The time at which to take part again after a step-down; `Infinity` otherwise. */
+  returnMs = Number.POSITIVE_INFINITY;
+  /**
+   * The voters that stand by this member. They have said so in their present epochs, in answer to frame {@link askedIn}
+   * or a later one.
+   */
+  readonly standingBy = new Set<NodeId>();
+  /** The voters that know the present claim, in their present epochs. */
+  readonly acknowledgedBy = new Set<NodeId>();
+  /** The reason for which it may end, as `PendingEnds` sorts it. */
+  endsWith = '';
+  /** The first frame with the present claim. */
+  claimedIn: FrameNumber = 0;
+  /** The first frame of the present candidacy. It stays the same for the leadership that follows. */
+  askedIn: FrameNumber = 0;
+
+  constructor(election: ElectionName) {
+    this.election = election;
+  }
+
+  get claim(): Claim {
+    return { election: this.election, kind: this.kind, term: this.term };
+  }
+
+  /** The next time at which something ends here by itself, or at which to take part again. */
+  get nextMs(): number {
+    return this.returnMs === Number.POSITIVE_INFINITY ? this.endMs : this.returnMs;
+  }
+
+  /** Tells whether the candidacy or the absence is over. */
+  isOver({ nowMs, wallMs }: Instant): boolean {
+    return nowMs >= this.nextMs || (this.returnMs === Number.POSITIVE_INFINITY && wallMs >= this.endWallMs);
+  }
+
+  /** Makes another claim, from `frame` on, which is the next one. No voter knows of it yet. */
+  change(kind: Exclude<ClaimKind, 'stands'>, term: Term, frame: FrameNumber): void {
+    this.#claim(kind, term, frame);
+    this.lastUntil(NEVER);
+    // A leader keeps the voters that have elected it, and its lease.
+    if (kind !== 'leads') this.#startAnew(frame);
+  }
+
+  /**
+   * Asks for votes in a term that is greater than all known ones, until `end` at the latest (rule P6, both sides know
+   * the same).
+   */
+  stand(frame: FrameNumber, end: LeaseEnd): void {
+    this.newestTerm += 1;
+    this.#claim('stands', this.newestTerm, frame);
+    this.#startAnew(frame);
+    this.lastUntil(end);
+  }
+
+  /** Sets the end of the candidacy, or of the lease that is kept. */
+  lastUntil({ endMs, endWallMs }: LeaseEnd): void {
+    this.endMs = endMs;
+    this.endWallMs = endWallMs;
+  }
+
+  #claim(kind: ClaimKind, term: Term, frame: FrameNumber): void {
+    this.kind = kind;
+    this.term = term;
+    this.claimedIn = frame;
+    this.acknowledgedBy.clear();
+  }
+
+  #startAnew(frame: FrameNumber): void {
+    this.askedIn = frame;
+    this.standingBy.clear();
+    this.isTermTooLow = false;
+  }
+
+  /** Notes a voter's answer to `frame`. An answer to an earlier claim does not count for this one (rule P6). */
+  note(voter: NodeId, { kind, term }: Stance, frame: FrameNumber): void {
+    this.newestTerm = Math.max(this.newestTerm, term);
+    if (frame < this.askedIn) return;
+    if (kind === 'standsBy') this.standingBy.add(voter);
+    if (kind === 'termTooLow') this.isTermTooLow = true;
+    if (frame < this.claimedIn) return;
+    // A leader keeps asking the voters that do not stand by it.
+    const asks = this.kind === 'stands' || this.kind === 'leads';
+    if (!asks || kind === 'standsBy' || kind === 'full') this.acknowledgedBy.add(voter);
+  }
+
+  /** Forgets everything that the voter has said, since it has a new epoch (rule P5). */
+  forget(voter: NodeId): void {
+    this.standingBy.delete(voter);
+    this.acknowledgedBy.delete(voter);
+  }
+
+  /**
+   * Returns `undefined` for an election that this member has left.
+   * @param lease the end of the lease, if this member leads.
+   */
+  status(at: Instant, lease: LeaseEnd): MemberElectionStatus | undefined {
+    const { election, kind, term, standingBy } = this;
+    if (kind === 'leaves') return undefined;
+    const leads = kind === 'leads' && leaseLeftMs(lease, at) > 0;
+    return {
+      election,
+      role: leads ? 'leading' : kind === 'stands' ? 'standing' : 'waiting',
+      term: leads ? term : undefined,
+      leaseLeftMs: leads ? leaseLeftMs(lease, at) : 0,
+      standingBy: [...standingBy],
+    };
+  }
+}

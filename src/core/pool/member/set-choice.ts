@@ -1,0 +1,118 @@
+import type { Instant } from '../../../base/instants.js';
+import type { Answer } from '../messages.js';
+import { describeSet, type HeardSet, HeardSets } from '../reconfiguration/voter-sets.js';
+import type { MemberOutbox } from './member-outbox.js';
+
+/** After two sets have answered, one has to be alone for this many promises. The other may only be reconnecting. */
+const PROMISES_AFTER_CONTEST = 4;
+
+/** The meaning of an answer. `switched`: it counts, and everything that other voters have said before is void. */
+export type SetVerdict = 'followed' | 'switched' | 'foreign';
+
+/**
+ * Decides which voter set a member follows (rule P13, voter sets). Two sets grant leases independently, so members that
+ * follow different ones can lead at once.
+ *
+ * A member has no disk and no configuration of voters, so it has to learn its set. It follows the one of which a quorum
+ * answers, and is bound to it once that has been the only such set for a promise. If a second quorum answers before then, the
+ * member cannot know which one the other members follow, and leads nothing until one is left.
+ */
+export class SetChoice {
+  readonly #outbox: MemberOutbox;
+  readonly #sets = new HeardSets();
+  #followed: HeardSet | undefined;
+  /** The wall time of the last answer of the followed set, and the length of its promises. */
+  #last = { wallMs: 0, promiseMs: 0 };
+  /** The time from which this member is bound; `undefined` unless exactly one set has a quorum. */
+  #bindsAtMs: number | undefined;
+  #isBound = false;
+  /** True once two quorums have answered. */
+  #hadContest = false;
+  /** True once a voter has said that it hears another set. Without this, the faster set could elect this member first. */
+  #wasWarned = false;
+
+  constructor(outbox: MemberOutbox) {
+    this.#outbox = outbox;
+  }
+
+  /** True while this member may neither campaign nor lead. */
+  get isContested(): boolean {
+    return !this.#isBound && (this.#hadContest || this.#wasWarned);
+  }
+
+  /** @param sentMs the time at which the answered frame was sent. */
+  hear(answer: Answer, sentMs: number, { nowMs, wallMs }: Instant): SetVerdict {
+    const { voter, list, promiseMs, idleMs, hearsForeignSet = false } = answer;
+    this.#wasWarned ||= hearsForeignSet;
+    const set = this.#sets.of(list, nowMs, this.#followed);
+    const before = this.#followed ?? set;
+    if (!this.#isBound) this.#bindIfDue(before, sentMs, nowMs);
+    set.hear(voter, list, nowMs, promiseMs + 2 * idleMs);
+    this.#followed = this.#isBound
+      ? this.#keepOrSucceed(before, set, nowMs)
+      : this.#choose(before, set, promiseMs, nowMs);
+    if (set !== this.#followed) return 'foreign';
+    this.#last = { wallMs, promiseMs };
+    return set === before ? 'followed' : 'switched';
+  }
+
+  /** Goes by the time of sending: a process that was blocked may not have read all answers to its first frame yet. */
+  #bindIfDue(followed: HeardSet, sentMs: number, nowMs: number): void {
+    if (!followed.hasQuorum(nowMs)) this.#bindsAtMs = undefined;
+    this.#isBound = this.#bindsAtMs !== undefined && sentMs >= this.#bindsAtMs;
+  }
+
+  #choose(followed: HeardSet, set: HeardSet, promiseMs: number, nowMs: number): HeardSet {
+    const able = this.#sets.all.filter((each) => each.hasQuorum(nowMs));
+    if (able.length > 1) {
+      this.#hadContest = true;
+      this.#bindsAtMs = undefined;
+      if (followed.takeReportTurn('contest', nowMs)) this.#outbox.report('FOREIGN_VOTER', describeContest(able));
+      return followed;
+    }
+    if (able[0] !== set) return followed;
+    this.#bindsAtMs ??= nowMs + promiseMs * (this.#hadContest ? PROMISES_AFTER_CONTEST : 1);
+    return set;
+  }
+
+  /**
+   * Stays with the followed set, unless `set` is its successor: it has the same names and was created after the followed
+   * one fell silent, as when all directories were lost. A set from elsewhere is older than that, and a stray voter that is
+   * started during an outage has another name.
+   */
+  #keepOrSucceed(followed: HeardSet, set: HeardSet, nowMs: number): HeardSet {
+    if (set === followed) return followed;
+    const { wallMs, promiseMs } = this.#last;
+    // Only the number of a first list is a time of creation. It must also be above the old list's, or tokens would fall.
+    const isNew = set.list.set === undefined && set.list.number > Math.max(wallMs, followed.list.number);
+    if (isNew && namesOf(set) === namesOf(followed) && set.firstHeardMs > followed.lastHeardMs) {
+      // Other members may hold leases of the former set for so long.
+      return set.hasQuorum(nowMs) && nowMs >= set.firstHeardMs + promiseMs ? set : followed;
+    }
+    const isSilent = !followed.hasQuorum(nowMs);
+    if (set.takeReportTurn(isSilent ? 'alone' : 'beside', nowMs)) {
+      this.#outbox.report('FOREIGN_VOTER', describeForeign(set, followed, isSilent));
+    }
+    return followed;
+  }
+}
+
+/** Seats are sorted by name, so equal names give equal strings. */
+function namesOf({ list }: HeardSet): string {
+  return list.seats.map(({ voter }) => voter).join();
+}
+
+function describeContest(sets: readonly HeardSet[]): string {
+  return (
+    `voters of ${sets.map(({ list }) => describeSet(list)).join(' and of ')} answer, and this member has just started. It ` +
+    'cannot tell which set the other members follow, and leads nothing until one is left: stop the voters that do not belong here'
+  );
+}
+
+function describeForeign(foreign: HeardSet, followed: HeardSet, isSilent: boolean): string {
+  return (
+    `voters of ${describeSet(foreign.list)} answer and are ignored: this member follows ${describeSet(followed.list)}` +
+    `${isSilent ? ', which has no quorum now' : ''}. Stop the voters that do not belong here. If this member follows the ` +
+    'wrong set, restart it afterwards'
+  );
+}

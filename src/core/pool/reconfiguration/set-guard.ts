@@ -1,0 +1,82 @@
+import type { NodeId } from '../../../base/names.js';
+import type { VoterList } from '../messages.js';
+import { rhythmOf, type VoterSettings } from '../options.js';
+import type { VoterDurableState } from '../voter/journal.js';
+import type { VoterOutbox } from '../voter/voter-outbox.js';
+import { describeSet, type HeardSet, HeardSets, isSameSet } from './voter-sets.js';
+
+/** The evidence that a set is the one that a new directory was meant for. The strongest wins. */
+const FIT = Object.freeze({ none: 0, sharesName: 1, listsJournal: 2 });
+
+/**
+ * Keeps the messages of other voter sets away from a voter, and reports them (rule P13, voter sets). Without it, a voter
+ * would take a foreign list with a greater number for its own next one, and record for good that it was removed.
+ */
+export class SetGuard {
+  readonly #settings: VoterSettings;
+  readonly #durable: VoterDurableState;
+  readonly #outbox: VoterOutbox;
+  /** All sets that were heard before this voter began, and the foreign ones since. */
+  readonly #sets = new HeardSets();
+
+  constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
+    this.#settings = settings;
+    this.#durable = durable;
+    this.#outbox = outbox;
+  }
+
+  /** Returns the voters of other sets that were heard recently. */
+  foreignVoters(nowMs: number): readonly NodeId[] {
+    return this.#sets.all.filter(({ list }) => !this.isOwn(list, nowMs)).flatMap((set) => set.aliveVoters(nowMs));
+  }
+
+  /** Tells whether a first start has to wait, because it would create a second set beside one that is running. */
+  blocksFirstStart(nowMs: number): boolean {
+    return this.#durable.list === undefined && this.#sets.all.some((set) => set.aliveVoters(nowMs).length > 0);
+  }
+
+  /** Notes the list of a voter that has begun, and tells whether its message may be processed. */
+  admits(voter: NodeId, list: VoterList, nowMs: number): boolean {
+    if (this.#durable.hasBegun && this.isOwn(list, nowMs)) return true;
+    const set = this.#sets.of(list, nowMs);
+    set.hear(voter, list, nowMs, 2 * rhythmOf(this.#settings.promiseMs).presenceMs);
+    if (this.isOwn(list, nowMs)) return true;
+    if (set.takeReportTurn('foreign', nowMs)) this.#outbox.report('FOREIGN_VOTER', this.#describe(voter, set));
+    return false;
+  }
+
+  /**
+   * Tells whether a list belongs to the set of this voter. A voter that has not begun has no set yet. It goes by the one that
+   * fits best, and by none while two that fit equally well are alive.
+   */
+  isOwn(list: VoterList, nowMs: number): boolean {
+    const { hasBegun, list: own } = this.#durable;
+    if (hasBegun && own !== undefined) return isSameSet(own, list);
+    const fit = this.#fitOf(this.#sets.all.find((set) => isSameSet(set.list, list))?.list ?? list);
+    // A voter with `add` need not know the present names.
+    if (fit === FIT.none && !this.#settings.add && !this.#durable.isNewcomer) return false;
+    return this.#sets.all.every((other) => {
+      if (isSameSet(other.list, list)) return true;
+      const otherFit = this.#fitOf(other.list);
+      return otherFit < fit || (otherFit === fit && other.aliveVoters(nowMs).length === 0);
+    });
+  }
+
+  #fitOf({ seats }: VoterList): number {
+    if (seats.some(({ journal }) => journal === this.#durable.journal.id)) return FIT.listsJournal;
+    return seats.some(({ voter }) => this.#settings.voters.includes(voter)) ? FIT.sharesName : FIT.none;
+  }
+
+  #describe(voter: NodeId, { list }: HeardSet): string {
+    const { hasBegun, list: own } = this.#durable;
+    const foreign = `voter ${voter} of ${describeSet(list)} uses this NATS account`;
+    const remedy = 'Stop the voters that do not belong here, or point them at their own NATS servers';
+    if (hasBegun && own !== undefined)
+      return `${foreign} and is ignored: this voter belongs to ${describeSet(own)}. ${remedy}`;
+    return (
+      `${foreign}. ${this.#settings.id} has a new directory: it does not start a second set, and joins an existing one only ` +
+      `if --voters (voters) clearly means that one. ${remedy}. Then restart this voter. If the new voters are to ` +
+      'replace that set, restart the members too'
+    );
+  }
+}

@@ -1,0 +1,96 @@
+import type { NodeId } from '../../../base/names.js';
+import { quorumSize } from '../../../base/quorum.js';
+import type { VoterSetId } from '../ids.js';
+import type { VoterList } from '../messages.js';
+
+/** The most sets that one process tracks (rule P11, limits). The one that was heard longest ago makes room. */
+const MAX_SETS = 8;
+/** The least time between two equal reports about one set. */
+const REPORT_INTERVAL_MS = 60_000;
+
+/**
+ * Returns the id of the voter set that a list belongs to (rule P13, voter sets). A list that names none is a first list, or
+ * was written by a release without ids. Every voter derives the same id from it, and the next list records that id.
+ */
+export function setIdOf({ set, seats }: VoterList): VoterSetId {
+  return set ?? seats[0]?.journal ?? 0;
+}
+
+/**
+ * Tells whether two lists belong to one voter set (rule P13). A shared journal proves it too: a release without ids drops the
+ * id from every list that it stores or proposes, and consecutive lists always share a journal.
+ */
+export function isSameSet(one: VoterList, other: VoterList): boolean {
+  if (setIdOf(one) === setIdOf(other)) return true;
+  return one.seats.some(({ journal }) => other.seats.some((seat) => seat.journal === journal));
+}
+
+/** Describes a set for an error message: `set 1x2y3z (v1, v2, v3)`. */
+export function describeSet(list: VoterList): string {
+  return `set ${setIdOf(list).toString(36)} (${list.seats.map(({ voter }) => voter).join(', ')})`;
+}
+
+/** A voter set from which messages have arrived. */
+export class HeardSet {
+  /** The newest list of this set. */
+  list: VoterList;
+  readonly firstHeardMs: number;
+  lastHeardMs: number;
+  /** The time until which each voter on the list counts as alive. */
+  readonly #aliveUntil = new Map<NodeId, number>();
+  #report: { readonly topic: string; readonly atMs: number } | undefined;
+
+  constructor(list: VoterList, nowMs: number) {
+    this.list = list;
+    this.firstHeardMs = nowMs;
+    this.lastHeardMs = nowMs;
+  }
+
+  /** Notes a message of `voter`, which then counts as alive for `aliveForMs`. */
+  hear(voter: NodeId, list: VoterList, nowMs: number, aliveForMs: number): void {
+    this.lastHeardMs = nowMs;
+    this.#aliveUntil.set(voter, nowMs + aliveForMs);
+    if (list.number > this.list.number) this.list = list;
+    if (this.#aliveUntil.size <= this.list.seats.length) return;
+    for (const known of this.#aliveUntil.keys()) {
+      if (!this.list.seats.some((seat) => seat.voter === known)) this.#aliveUntil.delete(known);
+    }
+  }
+
+  /** Returns the voters on the list that were heard recently. */
+  aliveVoters(nowMs: number): readonly NodeId[] {
+    return this.list.seats.map(({ voter }) => voter).filter((voter) => nowMs < (this.#aliveUntil.get(voter) ?? nowMs));
+  }
+
+  /** Tells whether enough voters were heard recently to elect a leader. */
+  hasQuorum(nowMs: number): boolean {
+    return this.aliveVoters(nowMs).length >= quorumSize(this.list.seats.length);
+  }
+
+  /** Rate-limits the reports about this set. A report on another topic is due at once. */
+  takeReportTurn(topic: string, nowMs: number): boolean {
+    if (this.#report?.topic === topic && nowMs < this.#report.atMs + REPORT_INTERVAL_MS) return false;
+    this.#report = { topic, atMs: nowMs };
+    return true;
+  }
+}
+
+/** The voter sets that a process has heard. */
+export class HeardSets {
+  #sets: readonly HeardSet[] = [];
+
+  get all(): readonly HeardSet[] {
+    return this.#sets;
+  }
+
+  /** Returns the set of `list`, and starts to track it if it is new. `kept` is never evicted to make room. */
+  of(list: VoterList, nowMs: number, kept?: HeardSet): HeardSet {
+    if (kept !== undefined && isSameSet(kept.list, list)) return kept;
+    const known = this.#sets.find((set) => isSameSet(set.list, list));
+    if (known !== undefined) return known;
+    const set = new HeardSet(list, nowMs);
+    const [oldest] = this.#sets.filter((each) => each !== kept).sort((a, b) => a.lastHeardMs - b.lastHeardMs);
+    this.#sets = [...this.#sets.filter((each) => this.#sets.length < MAX_SETS || each !== oldest), set];
+    return set;
+  }
+}

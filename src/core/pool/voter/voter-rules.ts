@@ -1,0 +1,205 @@
+import type { NodeId } from '../../../base/names.js';
+import type { PoolName } from '../ids.js';
+import type { Introduction, ListMessage } from '../messages.js';
+import type { VoterSettings } from '../options.js';
+import { FirstStart } from '../reconfiguration/first-start.js';
+import { ListKeeper } from '../reconfiguration/list-keeper.js';
+import { Newcomer, type NewcomerStart } from '../reconfiguration/newcomer.js';
+import { introductionOf } from '../reconfiguration/seats.js';
+import { SetGuard } from '../reconfiguration/set-guard.js';
+import type { VoterMembershipKind, VoterStatus } from '../status.js';
+import type { VoterDurableState } from './journal.js';
+import { PoolVoting, type VoterMemory } from './pool-voting.js';
+import type { VoterInput, VoterOutcome, VoterStart } from './voter-io.js';
+import { VoterOutbox } from './voter-outbox.js';
+
+/** The most pools that one voter serves at a time (rule P11, limits). */
+const MAX_POOLS = 10_000;
+
+/**
+ * The rules of one voter: a state machine without a clock, a timer or IO of its own. Everything that it does is the
+ * {@link VoterOutcome} of a {@link VoterInput}.
+ *
+ * ```text
+ * VoterRules ── FirstStart           until all voters have met (rule P9, first start)
+ *       ├────── Newcomer             until a voter with a new directory has a seat (rule P9, lost disk)
+ *       ├────── ListKeeper           accepts and takes over other lists of voters
+ *       ├────── SetGuard             keeps other voter sets away from these three (rule P13, voter sets)
+ *       ├────── PoolVoting           for each pool: frames, votes, answers
+ *       │         ├── Sessions       the members that it knows
+ *       │         └── Elections      the member that it stands by in each, and the next to invite
+ *       ├────── VoterDurableState    what it remembers after a crash
+ *       └────── VoterOutbox          its effects, in order
+ * ```
+ */
+export class VoterRules {
+  readonly settings: VoterSettings;
+  readonly #durable: VoterDurableState;
+  readonly #outbox: VoterOutbox;
+  readonly #memory: VoterMemory;
+  readonly #firstStart: FirstStart;
+  readonly #newcomer: Newcomer;
+  readonly #listKeeper: ListKeeper;
+  readonly #setGuard: SetGuard;
+  readonly #pools = new Map<PoolName, PoolVoting>();
+  /** The time of the next search for elections that nobody wants. */
+  #tidyMs = Number.POSITIVE_INFINITY;
+
+  constructor({ settings, incarnation, durable }: VoterStart) {
+    this.settings = settings;
+    this.#durable = durable;
+    this.#outbox = new VoterOutbox(durable);
+    this.#firstStart = this.createFirstStart(this.#outbox, durable);
+    this.#newcomer = this.createNewcomer({ settings, durable, outbox: this.#outbox, proposer: incarnation });
+    this.#listKeeper = this.createListKeeper(this.#outbox, durable);
+    this.#setGuard = this.createSetGuard(this.#outbox, durable);
+    this.#memory = {
+      settings,
+      durable,
+      outbox: this.#outbox,
+      epoch: incarnation,
+      votesFromMs: Number.POSITIVE_INFINITY,
+      promiseWrite: 0,
+      hearsForeignSet: false,
+      outOfStepMs: Number.NEGATIVE_INFINITY,
+    };
+  }
+
+  protected createFirstStart(outbox: VoterOutbox, durable: VoterDurableState): FirstStart {
+    return new FirstStart(this.settings, durable, outbox);
+  }
+
+  protected createNewcomer(start: NewcomerStart): Newcomer {
+    return new Newcomer(start);
+  }
+
+  protected createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
+    return new ListKeeper(this.settings, durable, outbox);
+  }
+
+  protected createSetGuard(outbox: VoterOutbox, durable: VoterDurableState): SetGuard {
+    return new SetGuard(this.settings, durable, outbox);
+  }
+
+  protected createPool(pool: PoolName, memory: VoterMemory): PoolVoting {
+    return new PoolVoting(pool, memory);
+  }
+
+  /**
+   * Returns the milliseconds after a start in which it votes for nobody, since it has forgotten its promises. Those of
+   * its last run may have been longer than the ones it makes now (rule P4, promise).
+   */
+  protected waitAfterStartMs(): number {
+    return Math.max(this.settings.promiseMs, this.#durable.promiseMs);
+  }
+
+  /** Takes one input, and returns its effects. */
+  handle(input: VoterInput): VoterOutcome {
+    const { nowMs } = input;
+    switch (input.kind) {
+      case 'start':
+        this.#start(nowMs);
+        break;
+      case 'frame':
+        this.#memory.hearsForeignSet = this.foreignVoters(nowMs).length > 0;
+        // Until all voters have met, nobody can vote, and members get no answer. Nor do they get any from a voter that
+        // was replaced.
+        if (this.#durable.hasBegun && this.#durable.isListed) this.#poolOf(input.pool)?.takeFrame(input.frame, nowMs);
+        break;
+      case 'introduction':
+        this.#hearIntroduction(input.introduction, nowMs);
+        break;
+      case 'listMessage':
+        this.#hearOfList(input.message, nowMs);
+        break;
+      case 'deadline':
+        this.#wake(nowMs);
+        break;
+    }
+    this.#newcomer.abandonUnless((list) => this.#setGuard.isOwn(list, nowMs));
+    this.#newcomer.goOn(nowMs);
+    this.#listKeeper.goOn(nowMs);
+    return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs() };
+  }
+
+  status(nowMs: number): VoterStatus {
+    const { votesFromMs, outOfStepMs } = this.#memory;
+    const { hasBegun, isListed, list } = this.#durable;
+    const votes = hasBegun && isListed && nowMs >= votesFromMs;
+    return {
+      id: this.settings.id,
+      list: hasBegun ? list : undefined,
+      membership: this.#membership(),
+      waitsFor: [...this.#firstStart.waitsFor, ...this.#newcomer.waitsFor],
+      votes,
+      inStepMs: votes ? nowMs - Math.max(votesFromMs, outOfStepMs) : undefined,
+      pools: [...this.#pools.values()].map((pool) => pool.status(nowMs)),
+    };
+  }
+
+  /** Returns the voters of other sets that were heard recently (rule P13, voter sets). */
+  foreignVoters(nowMs: number): readonly NodeId[] {
+    return this.#setGuard.foreignVoters(nowMs);
+  }
+
+  #membership(): VoterMembershipKind {
+    if (this.#newcomer.isActive) return 'joining';
+    if (!this.#durable.hasBegun) return 'meeting';
+    return this.#durable.isListed ? 'listed' : 'replaced';
+  }
+
+  #hearIntroduction(introduction: Introduction, nowMs: number): void {
+    const { voter, hasBegun, list } = introduction;
+    if (hasBegun && list !== undefined) {
+      if (!this.#setGuard.admits(voter, list, nowMs)) return;
+      this.#listKeeper.takeOver(list);
+    } else if (this.#setGuard.blocksFirstStart(nowMs)) return;
+    this.#firstStart.hear(introduction, nowMs);
+  }
+
+  #hearOfList(message: ListMessage, nowMs: number): void {
+    if (message.kind === 'listRequest') {
+      if (message.list === undefined || this.#setGuard.isOwn(message.list, nowMs)) this.#listKeeper.hear(message);
+      // The proposer may be a new directory of this set that has heard only a stray voter so far.
+      else if (this.#durable.hasBegun) this.#outbox.introduce(introductionOf(this.settings.id, this.#durable));
+      return;
+    }
+    if (!this.#setGuard.admits(message.voter, message.list, nowMs)) return;
+    const waitMs = this.#newcomer.hear(message, nowMs);
+    if (waitMs === undefined) return;
+    this.#memory.votesFromMs = nowMs + waitMs;
+    this.#firstStart.start(nowMs);
+  }
+
+  #start(nowMs: number): void {
+    this.#memory.votesFromMs = nowMs + this.waitAfterStartMs();
+    this.#tidyMs = nowMs + this.settings.forgetAfterMs;
+    for (const pool of this.#durable.pools()) this.#poolOf(pool);
+    this.#listKeeper.start();
+    this.#firstStart.start(nowMs);
+  }
+
+  #wake(nowMs: number): void {
+    if (this.#setGuard.blocksFirstStart(nowMs)) this.#firstStart.refuseToBeginAlone();
+    this.#firstStart.onDeadline(nowMs);
+    for (const pool of this.#pools.values()) if (nowMs >= pool.nextDeadlineMs()) pool.wake(nowMs);
+    if (nowMs < this.#tidyMs) return;
+    this.#tidyMs = nowMs + this.settings.forgetAfterMs;
+    for (const pool of this.#pools.values()) pool.forgetElections();
+  }
+
+  #poolOf(name: PoolName): PoolVoting | undefined {
+    const known = this.#pools.get(name);
+    if (known !== undefined || this.#pools.size >= MAX_POOLS) return known;
+    const pool = this.createPool(name, this.#memory);
+    this.#pools.set(name, pool);
+    return pool;
+  }
+
+  #nextDeadlineMs(): number {
+    const listMs = Math.min(this.#newcomer.nextDeadlineMs, this.#listKeeper.nextDeadlineMs);
+    let nextMs = Math.min(this.#firstStart.nextDeadlineMs, listMs, this.#tidyMs);
+    for (const pool of this.#pools.values()) nextMs = Math.min(nextMs, pool.nextDeadlineMs());
+    return nextMs;
+  }
+}

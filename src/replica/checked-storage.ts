@@ -1,0 +1,158 @@
+import { causeText } from '../base/cause.js';
+import { GraftError } from '../base/errors.js';
+import { describe } from '../base/names.js';
+import type {
+  LogEntry,
+  LogIndex,
+  LogPorts,
+  LogRecord,
+  LogSnapshot,
+  LogStorage,
+  StoredLog,
+} from '../storage/segments/log-storage.js';
+import { describeRefused, isThenable, isUint8Array } from './returned-values.js';
+
+/**
+ * Wraps a `LogStorage` of the user's. Its errors get the codes of a disk, so that they are handled like those and not
+ * taken for bugs of this library. What it reads is checked before the rules rely on it: a database client may return
+ * numbers as strings, for example, and `'5' + 1` is no index.
+ */
+export function checkedStorage(storage: LogStorage): LogStorage {
+  return {
+    async open(ports) {
+      let hasFailed = false;
+      const failed = (cause: unknown): void => {
+        if (hasFailed) return;
+        hasFailed = true;
+        ports.failed(storageError('LOG_WRITE_FAILED', 'write', cause));
+      };
+      // After a failure, an earlier write may be missing although a later one is durable.
+      const written: LogPorts['written'] = (upTo) => (hasFailed ? undefined : ports.written(upTo));
+      const log = await storage.open({ ...ports, written, failed });
+      try {
+        checkOpened(log);
+      } catch (error) {
+        await guarded('LOG_WRITE_FAILED', 'close', () => log.close()).catch(() => undefined);
+        throw error;
+      }
+      return new CheckedLog(log, failed);
+    },
+  };
+}
+
+class CheckedLog implements StoredLog {
+  readonly #log: StoredLog;
+  readonly #failed: (cause: unknown) => void;
+
+  constructor(log: StoredLog, failed: (cause: unknown) => void) {
+    this.#log = log;
+    this.#failed = failed;
+  }
+
+  get storageId(): StoredLog['storageId'] {
+    return this.#log.storageId;
+  }
+
+  get hardState(): StoredLog['hardState'] {
+    return this.#log.hardState;
+  }
+
+  get voters(): StoredLog['voters'] {
+    return this.#log.voters;
+  }
+
+  get firstIndex(): LogIndex {
+    return this.#log.firstIndex;
+  }
+
+  get nextIndex(): LogIndex {
+    return this.#log.nextIndex;
+  }
+
+  get diskBytes(): number {
+    return this.#log.diskBytes;
+  }
+
+  get snapshot(): StoredLog['snapshot'] {
+    return this.#log.snapshot;
+  }
+
+  write(write: number, records: readonly LogRecord[]): void {
+    try {
+      const returned: unknown = this.#log.write(write, records);
+      if (isThenable(returned)) returned.then(undefined, this.#failed);
+    } catch (cause) {
+      // The storage says that the records do not fit its log, which is this library's fault.
+      if (cause instanceof GraftError && cause.code === 'INTERNAL') throw cause;
+      this.#failed(cause);
+    }
+  }
+
+  async read(range: { readonly from: LogIndex; readonly maxBytes: number }): Promise<readonly LogEntry[]> {
+    const entries = await guarded('LOG_READ_FAILED', 'read', () => this.#log.read(range));
+    if (!Array.isArray(entries)) throw unusable('the result of read()', describeRefused(entries), 'an array');
+    for (const [at, entry] of entries.entries()) {
+      const index = range.from + at;
+      if (entry?.index !== index) throw unusable(`the index of entry ${index}`, describe(entry?.index), `${index}`);
+      checkInteger(`the term of entry ${index}`, entry.term);
+      checkBytes(`the payload of entry ${index}`, entry.payload);
+    }
+    return entries;
+  }
+
+  async readSnapshot(): Promise<LogSnapshot | undefined> {
+    const snapshot = await guarded('LOG_READ_FAILED', 'readSnapshot', () => this.#log.readSnapshot());
+    if (snapshot === undefined) return undefined;
+    if (snapshot === null) throw unusable('the result of readSnapshot()', 'null', 'undefined if there is no snapshot');
+    checkInteger('the term of the snapshot', snapshot.term);
+    checkInteger('the index of the snapshot', snapshot.index);
+    checkBytes('the state of the snapshot', snapshot.state);
+    return snapshot;
+  }
+
+  saveSnapshot(snapshot: LogSnapshot): Promise<void> {
+    return guarded('LOG_WRITE_FAILED', 'saveSnapshot', () => this.#log.saveSnapshot(snapshot));
+  }
+
+  dropPrefix(upTo: LogIndex): Promise<void> {
+    return guarded('LOG_WRITE_FAILED', 'dropPrefix', () => this.#log.dropPrefix(upTo));
+  }
+
+  close(): Promise<void> {
+    return guarded('LOG_WRITE_FAILED', 'close', () => this.#log.close());
+  }
+}
+
+type StorageCode = 'LOG_READ_FAILED' | 'LOG_WRITE_FAILED';
+
+async function guarded<T>(code: StorageCode, method: string, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw storageError(code, method, cause);
+  }
+}
+
+function storageError(code: StorageCode, method: string, cause: unknown): GraftError {
+  if (cause instanceof GraftError) return cause;
+  return new GraftError(code, `${method}() of the LogStorage failed: ${causeText(cause)}`, { cause });
+}
+
+function checkOpened(log: StoredLog): void {
+  if (typeof log !== 'object' || log === null) throw unusable('the result of open()', describe(log), 'a StoredLog');
+  for (const name of ['storageId', 'firstIndex', 'nextIndex'] as const) checkInteger(name, log[name]);
+  checkInteger('hardState.term', log.hardState?.term);
+}
+
+function checkInteger(what: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) throw unusable(what, describe(value), 'a whole number');
+}
+
+function checkBytes(what: string, value: unknown): void {
+  if (!isUint8Array(value)) throw unusable(what, describeRefused(value), 'a Uint8Array');
+}
+
+function unusable(what: string, given: string, expected: string): GraftError {
+  const text = `the LogStorage gave ${given} as ${what}: give ${expected}. describeLogStorage tests a storage`;
+  return new GraftError('LOG_READ_FAILED', text);
+}

@@ -1,0 +1,218 @@
+import { GraftError } from '../base/errors.js';
+import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
+import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import type { Rng } from '../base/random.js';
+import { parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../core/election/options.js';
+import type { Handler } from '../node/events/handlers/handler.js';
+import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
+import type { LoggerLike } from '../runtime/logger.js';
+import { warn } from '../runtime/warnings.js';
+import { DirectoryLogStorage } from '../storage/segments/directory-log-storage.js';
+import type { LogStorage } from '../storage/segments/log-storage.js';
+import type { ChannelDriver } from '../transport/channel-driver.js';
+import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
+import type { RpcDriver } from '../transport/rpc-driver.js';
+import { checkedStorage } from './checked-storage.js';
+import { jsonCodec } from './json-codec.js';
+import { tagOf } from './returned-values.js';
+import type { CommandCodec, StateMachine } from './state-machine.js';
+
+/** The options of a replica, whatever state it holds. */
+export interface ReplicationOptions {
+  /** The cluster: a name, and the ids of all replicas. The same on each of them. */
+  readonly cluster: { readonly name: string; readonly voters: readonly string[] };
+  /** The id of this replica: one of `cluster.voters`. */
+  readonly id: string;
+  /** Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one replica. */
+  readonly rpc: RpcDriver & (ChannelDriver | PeerChannelDriver);
+  /**
+   * The directory for log and votes. It is made if it is missing, but its parent must exist. It has to survive restarts,
+   * and each replica has its own.
+   */
+  readonly directory?: string | undefined;
+  /** A storage of your own, in place of `directory`. */
+  readonly storage?: LogStorage | undefined;
+  /** The times that the election goes by, as for `Node`. The same on every replica. Default: `default`. */
+  readonly timings?: TimingsName | Partial<Timings> | undefined;
+  /** From 1 to 255. The replica with the highest priority takes over first, if it has the whole log. Default 1. */
+  readonly priority?: number | undefined;
+  /**
+   * The milliseconds after which a call gives up that needs a leader. Until then it is repeated, whoever leads. 1 to
+   * 2^31 - 1. Default 10 000.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * The bytes by which the log on the disk may grow before a snapshot replaces its older part. The directory takes about
+   * twice that, and twice the state. At least 1. Default 32 MiB.
+   */
+  readonly snapshotAfterBytes?: number | undefined;
+  /**
+   * The way in which the leader makes sure, for the reads of this replica, that it has not been replaced. `lease` goes by
+   * its clock. `quorum` asks a majority, which costs a round trip and holds whatever the clocks do. Replicas may differ in
+   * this. Default `lease`.
+   */
+  readonly reads?: 'lease' | 'quorum' | undefined;
+  /** As for `Node`. Default 5000. */
+  readonly drainTimeoutMs?: number | undefined;
+  /** Hears of changes of leadership, and of errors that no call could throw. */
+  readonly handler?: Pick<Handler, 'stateChange' | 'asyncError'> | undefined;
+  /** Receives a line for each of these: `console`, or a logger like pino's. Default: nothing is logged. */
+  readonly logger?: LoggerLike | undefined;
+  /** Cancels the start, which then rejects with the signal's reason, and leaves nothing running. */
+  readonly signal?: AbortSignal | undefined;
+  /** The clock, for simulations. Default: the clock of this machine. */
+  readonly clock?: Clock | undefined;
+  /** The source of randomness, for simulations. Default: `Math.random`. */
+  readonly rng?: Rng | undefined;
+}
+
+/** The options of `Replica.start`. */
+export interface ReplicaOptions<Command, Result, Machine = StateMachine<Command, Result>> extends ReplicationOptions {
+  /** Holds the state. Each replica has its own, and all begin in the same state. */
+  readonly machine: Machine & StateMachine<Command, Result>;
+  /** Turns commands into bytes. The same on every replica. Default: JSON. */
+  readonly codec?: CommandCodec<Command> | undefined;
+}
+
+/** {@link ReplicaOptions}, checked and complete. */
+export interface ReplicaSettings<Command, Result> extends ReplicaOptions<Command, Result> {
+  readonly name: ClusterName;
+  readonly id: NodeId;
+  readonly codec: CommandCodec<Command>;
+  readonly storage: LogStorage;
+  readonly timeoutMs: number;
+  readonly snapshotAfterBytes: number;
+  readonly clock: Clock;
+  readonly rng: Rng;
+}
+
+export const REPLICATION_OPTIONS: OptionNames<ReplicationOptions> = {
+  cluster: true,
+  id: true,
+  rpc: true,
+  directory: true,
+  storage: true,
+  timings: true,
+  priority: true,
+  timeoutMs: true,
+  snapshotAfterBytes: true,
+  reads: true,
+  drainTimeoutMs: true,
+  handler: true,
+  logger: true,
+  signal: true,
+  clock: true,
+  rng: true,
+};
+const REPLICA_OPTIONS: OptionNames<ReplicaOptions<unknown, unknown>> = {
+  ...REPLICATION_OPTIONS,
+  machine: true,
+  codec: true,
+};
+const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
+
+/**
+ * Checks the options that only a replica has. Those of its election are checked by the node.
+ * @throws GraftError with a code and a message that say what is wrong.
+ */
+export function parseReplicaOptions<Command, Result>(
+  options: ReplicaOptions<Command, Result>,
+): ReplicaSettings<Command, Result> {
+  if (typeof options !== 'object' || options === null) {
+    throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
+  }
+  checkNames(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  const { name, voters } = parseReplicaCluster(options.cluster);
+  const { machine, rpc, priority = 1, timeoutMs = DEFAULT_TIMEOUT_MS, codec = jsonCodec<Command>() } = options;
+  const { snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
+  const { clock = steplessClock(systemClock), rng = { next: Math.random } } = options;
+  const missing = (['apply', 'snapshot', 'restore'] as const).find((name) => typeof machine?.[name] !== 'function');
+  if (missing !== undefined) {
+    throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
+  }
+  checkSynchronous(machine, codec);
+  if (!['openChannel', 'openPeerChannel'].some((method) => typeof Object(rpc)[method] === 'function')) {
+    const text =
+      'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver or an HttpRpcDriver';
+    throw new GraftError('MISSING_DRIVER', text);
+  }
+  if (priority === 0) {
+    const text =
+      'priority is 0: a replica that never leads could be the only one that has the newest entries; give 1 to 255';
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  if (priority !== null && !(Number.isInteger(priority) && priority >= 1 && priority <= 255)) {
+    throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 1 to 255`);
+  }
+  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 1 && timeoutMs <= LONGEST_TIMER_MS)) {
+    const text = `timeoutMs is ${describe(timeoutMs)}: milliseconds, from 1 to ${LONGEST_TIMER_MS}`;
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  if (typeof snapshotAfterBytes !== 'number' || !(snapshotAfterBytes >= 1)) {
+    const text = `snapshotAfterBytes is ${describe(snapshotAfterBytes)}: bytes, at least 1`;
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  checkReads(options);
+  const id = parseNodeId(options.id);
+  if (!voters.includes(id)) {
+    const text = `id ${describe(id)} is not one of cluster.voters (${voters.join(', ')}): every replica is a voter`;
+    const advice = 'Give one of these ids; to replace a lost replica, give its id and an empty directory';
+    throw new GraftError('INVALID_OPTION', `${text}, and the list cannot change after the first start. ${advice}`);
+  }
+  const storage = parseStorage(options, { cluster: name, id });
+  return { ...options, name, id, codec, storage, timeoutMs, snapshotAfterBytes, clock, rng };
+}
+
+/** Comes before the checks of the election, whose messages would also offer `size`. */
+function parseReplicaCluster(cluster: ReplicationOptions['cluster']): {
+  readonly name: ClusterName;
+  readonly voters: readonly NodeId[];
+} {
+  const refuse = (what: string): GraftError =>
+    new GraftError('INVALID_CLUSTER', `cluster ${what}: give { name, voters }, with the ids of all replicas`);
+  if (typeof cluster !== 'object' || cluster === null) throw refuse(`is ${describe(cluster)}`);
+  if ('size' in cluster && cluster.size !== undefined) throw refuse('has a size, which a replicated log cannot use');
+  checkNames(cluster, REPLICA_CLUSTER);
+  if (cluster.voters === undefined) throw refuse('has no voters');
+  const { name, voters = [] } = parseCluster(cluster);
+  return { name, voters };
+}
+
+/** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */
+function checkSynchronous<Command>(machine: StateMachine<Command, unknown>, codec: CommandCodec<Command>): void {
+  const isAsync = (method: unknown): boolean => tagOf(method).startsWith('Async');
+  if (typeof codec?.decode !== 'function' || isAsync(codec.decode)) {
+    const text = `codec is ${describe(codec)}: it needs the methods encode() and decode(), and neither may be async`;
+    throw new GraftError('INVALID_OPTION', text);
+  }
+  // A program with such a machine runs, and loses nothing that was acknowledged. So these are warnings.
+  const effects = { apply: 'every command will be rejected', snapshot: 'the log will never be compacted' } as const;
+  for (const name of ['apply', 'snapshot'] as const) {
+    if (!isAsync(machine[name])) continue;
+    const text = `${name}() of the state machine is async, so ${effects[name]}: only restore() may be async`;
+    warn(new GraftError('STATE_MACHINE_FAILED', text));
+  }
+}
+
+function checkReads({ reads = 'lease' }: ReplicationOptions): void {
+  if (reads === 'lease' || reads === 'quorum') return;
+  throw new GraftError('INVALID_OPTION', `reads is ${describe(reads)}: give 'lease' or 'quorum'`);
+}
+
+function parseStorage(
+  { directory, storage }: ReplicationOptions,
+  owner: { readonly cluster: ClusterName; readonly id: NodeId },
+): LogStorage {
+  if (directory !== undefined && storage !== undefined) {
+    throw new GraftError('INVALID_OPTION', 'directory and storage are both given: give one of them');
+  }
+  if (storage !== undefined && typeof storage?.open !== 'function') {
+    throw new GraftError('INVALID_OPTION', `storage is ${describe(storage)}: give a LogStorage, or a directory`);
+  }
+  if (storage !== undefined) return checkedStorage(storage);
+  return new DirectoryLogStorage({ directory: directory ?? '', owner });
+}

@@ -1,0 +1,169 @@
+import { GraftError } from '../base/errors.js';
+import type { ClusterName, NodeId } from '../base/names.js';
+import type { AppendRequest, ReplicaMessage } from '../core/replication/messages.js';
+import type { Clock, Timer } from '../runtime/clock.js';
+import type { LogIndex } from '../storage/segments/log-storage.js';
+import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
+import { encodeReplicaMessage } from '../wire/replica/messages.js';
+import { roomFor } from '../wire/replica/voters.js';
+import { openPeerChannel, type ReplicaPeers } from './open-peer-channel.js';
+
+/** The arguments of {@link ReplicaChannel.open}. */
+export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
+  readonly driver: ChannelDriver | PeerChannelDriver;
+  readonly cluster: ClusterName;
+  /** The ids of the other replicas. */
+  readonly peers: readonly NodeId[];
+  readonly clock: Pick<Clock, 'afterPendingInput'>;
+  /** Takes a message of another node. Must not throw. */
+  readonly receive: (message: ReplicaMessage) => void;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The room that a message needs beside its data: two ids, some numbers, and the names of the fields. */
+const ENVELOPE_BYTES = 1_024;
+/**
+ * The most bytes of entries that share a message. Node reads 64 KiB from a socket at a time. The NATS client puts a longer
+ * message together in buffers of several times its length, and V8 answers those with full garbage collections.
+ */
+const MESSAGE_BYTES = 40 * 1_024;
+
+/** A request, and the follower that it is for. */
+type AddressedRequest = readonly [to: NodeId, request: AppendRequest];
+
+/** Carries the messages between replicas. They go beside those of the election. */
+export class ReplicaChannel {
+  readonly #channel: ReplicaPeers;
+  readonly #start: ReplicaChannelStart;
+  /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
+  readonly #held = new Map<NodeId, AppendRequest>();
+  /** The requests with entries that wait for {@link flush}. */
+  #gathered: AddressedRequest[] = [];
+  #turn: Timer | undefined;
+  /** The last entry that was reported as too long. */
+  #reported: LogIndex | undefined;
+
+  private constructor(channel: ReplicaPeers, start: ReplicaChannelStart) {
+    this.#channel = channel;
+    this.#start = start;
+  }
+
+  /** Resolves when messages of others will arrive. Rejects as `ChannelDriver.openChannel` does. */
+  static async open(start: ReplicaChannelStart): Promise<ReplicaChannel> {
+    return new ReplicaChannel(await openPeerChannel(start), start);
+  }
+
+  /** The most bytes that a command can have, or a part of a snapshot, so that it fits into one message. */
+  get longestData(): number {
+    return (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY) - ENVELOPE_BYTES;
+  }
+
+  /**
+   * Sends a message. A request with entries waits for {@link flush}, since other followers may get the same.
+   *
+   * A request that only says what is committed waits for the end of the turn. A commit is often followed by the next
+   * proposal at once, and the request with that entry says the same.
+   */
+  send(to: NodeId, message: ReplicaMessage): void {
+    if (message.kind !== 'appendRequest') {
+      this.#channel.send(to, encodeReplicaMessage(message));
+    } else if (message.entries.length === 0) {
+      this.#held.set(to, message);
+      this.#turn ??= this.#start.clock.afterPendingInput(() => this.#sendHeld());
+    } else {
+      this.#held.delete(to);
+      this.#gathered.push([to, message]);
+    }
+  }
+
+  /** Sends the requests with entries. Call it when all effects of an input are carried out. */
+  flush(): void {
+    const requests = this.#gathered;
+    if (requests.length === 0) return;
+    this.#gathered = [];
+    this.#sendRequests(requests);
+  }
+
+  close(): Promise<void> {
+    this.flush();
+    this.#sendHeld();
+    return this.#channel.close();
+  }
+
+  #sendHeld(): void {
+    this.#turn?.cancel();
+    this.#turn = undefined;
+    const requests = [...this.#held];
+    this.#held.clear();
+    this.#sendRequests(requests);
+  }
+
+  /** Encodes a request once for all followers that keep up. If all of them do, it is also sent once. */
+  #sendRequests(requests: readonly AddressedRequest[]): void {
+    const channel = this.#channel;
+    const longest = channel.longestPayload ?? Number.POSITIVE_INFINITY;
+    const shared = sharedBy(this.#start.peers, requests);
+    if (shared !== undefined && channel.sendToAll !== undefined) {
+      for (const payload of this.#encode(shared, longest)) channel.sendToAll(payload);
+      return;
+    }
+    let encoded: { readonly request: AppendRequest; readonly payloads: readonly Uint8Array[] } | undefined;
+    for (const [to, request] of requests) {
+      if (encoded === undefined || !isSameRequest(encoded.request, request)) {
+        encoded = { request, payloads: this.#encode(request, longest) };
+      }
+      for (const payload of encoded.payloads) channel.send(to, payload);
+    }
+  }
+
+  /** Encodes a request as one message, or as several with a part of its entries each. */
+  #encode(request: AppendRequest, longest: number): readonly Uint8Array[] {
+    const { entries } = request;
+    if (entries.length <= 1 || roomFor(entries) <= MESSAGE_BYTES) {
+      const payload = encodeReplicaMessage(request);
+      if (payload.length <= longest) return [payload];
+    }
+    const middle = Math.floor(entries.length / 2);
+    const last = entries[middle - 1];
+    if (last === undefined) {
+      this.#reportTooLong(entries[0]?.index);
+      return [];
+    }
+    const previous = { term: last.term, index: last.index };
+    return [
+      ...this.#encode({ ...request, entries: entries.slice(0, middle) }, longest),
+      ...this.#encode({ ...request, previous, entries: entries.slice(middle) }, longest),
+    ];
+  }
+
+  /** A command has to fit before it becomes an entry. So this server takes less than that of the leader back then. */
+  #reportTooLong(index: LogIndex | undefined): void {
+    if (index === this.#reported) return;
+    this.#reported = index;
+    const { id, report } = this.#start;
+    const text = `entry ${index} is longer than a message over the NATS server of replica ${id}, so nobody gets it from there`;
+    report(new GraftError('COMMAND_TOO_LARGE', `${text}: give all servers the same max_payload, the greatest one`));
+  }
+}
+
+/** Returns the request that each of the peers gets, if none of them gets any other. */
+function sharedBy(peers: readonly NodeId[], requests: readonly AddressedRequest[]): AppendRequest | undefined {
+  const first = requests[0]?.[1];
+  if (first === undefined || requests.length !== peers.length) return undefined;
+  const isShared = peers.every((peer) =>
+    requests.some(([to, request]) => to === peer && isSameRequest(first, request)),
+  );
+  return isShared ? first : undefined;
+}
+
+/** Compares two requests of this node. A leader never changes its entries, so term and indexes stand for them. */
+function isSameRequest(one: AppendRequest, other: AppendRequest): boolean {
+  return (
+    one.term === other.term &&
+    one.previous.index === other.previous.index &&
+    one.entries.length === other.entries.length &&
+    one.commitIndex === other.commitIndex &&
+    one.acknowledgedBy === other.acknowledgedBy
+  );
+}

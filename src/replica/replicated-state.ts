@@ -1,0 +1,155 @@
+import { causeText } from '../base/cause.js';
+import { GraftError } from '../base/errors.js';
+import type { RequestId } from '../core/replication/messages.js';
+import { RecentProposals } from '../core/replication/recent-proposals.js';
+import type { LogEntry, LogIndex, SeatList } from '../storage/segments/log-storage.js';
+import { decodeCommandBatch } from '../wire/replica/messages.js';
+import { decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/replica/state.js';
+import { captureChunks, restoreChunks } from './machine-snapshots.js';
+import { describeRefused, isThenable } from './returned-values.js';
+import type { CommandCodec, StateMachine } from './state-machine.js';
+
+/** The end of a command. */
+export type CommandOutcome<Result> =
+  | { readonly kind: 'applied'; readonly result: Result }
+  /** `apply` has thrown this. It is the same on every node. */
+  | { readonly kind: 'threw'; readonly error: unknown };
+
+/**
+ * The end of each command of a proposal, in order. It is `unknown` if an earlier copy was applied, or may have been: the
+ * results of that one are not kept.
+ */
+export type ProposalOutcome<Result> = readonly CommandOutcome<Result>[] | 'unknown';
+
+/** A proposal that has come to its end. */
+export interface AppliedProposal<Result> {
+  readonly id: RequestId;
+  readonly outcome: ProposalOutcome<Result>;
+}
+
+/** An entry whose commands are being applied. */
+interface RunningEntry<Result> {
+  readonly index: LogIndex;
+  readonly commands: readonly Uint8Array[];
+  /** The ends of those that are applied so far. */
+  readonly outcome: CommandOutcome<Result>[];
+}
+
+/** The state that all nodes share: the user's state machine, and what is needed to give it each command once. */
+export class ReplicatedState<Command, Result> {
+  readonly #machine: StateMachine<Command, Result>;
+  readonly #codec: CommandCodec<Command>;
+  #recent = new RecentProposals();
+  #timeMs = 0;
+  /** The index of the last command. Commands that share an entry each get their own (rule 32, batches). */
+  #commandIndex = 0;
+  /** The newest list of voters in an entry. A snapshot has it, since its entries are removed (rule 28, snapshots). */
+  #voters: SeatList | undefined;
+
+  constructor(machine: StateMachine<Command, Result>, codec: CommandCodec<Command>) {
+    this.#machine = machine;
+    this.#codec = codec;
+  }
+
+  /**
+   * Applies the next entry.
+   * @param ended hears the outcome, unless the entry has no commands.
+   * @param mustPause is asked between two commands. If so, this yields, and the caller can let others have a turn.
+   * @throws GraftError `COMMAND_UNREADABLE` when this node cannot read the command. It has to stop then: the others have
+   *   applied it.
+   */
+  *apply(
+    { index, payload, voters }: LogEntry,
+    ended: (proposal: AppliedProposal<Result>) => void,
+    mustPause: () => boolean,
+  ): Generator<void> {
+    this.#voters = voters ?? this.#voters;
+    if (payload.length === 0) return;
+    const { origin, serial, appliedIndex, timeMs, commands } = read({ decode: decodeCommandBatch }, payload, index);
+    const id = { origin, serial };
+    const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
+    // If the proposing node has applied the earlier copy, it has the result already, and this is no news for it.
+    if (finding !== 'new') return ended({ id, outcome: 'unknown' });
+    // A new leader's clock may be behind that of the former one (rule 27, applying).
+    this.#timeMs = Math.max(this.#timeMs, timeMs);
+    const outcome: CommandOutcome<Result>[] = [];
+    while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
+    ended({ id, outcome });
+  }
+
+  /**
+   * Captures the state as it is now, which must be between two entries. The chunks are encoded when they are asked for.
+   * @throws GraftError `STATE_MACHINE_FAILED`, now or when a chunk is asked for.
+   */
+  capture(): Iterable<Uint8Array> {
+    const header = {
+      timeMs: this.#timeMs,
+      commandIndex: this.#commandIndex,
+      recentProposals: this.#recent.all(),
+      voters: this.#voters,
+    };
+    const chunks = captureChunks(this.#machine);
+    return (function* () {
+      yield encodeStateHeader(header);
+      yield* chunks;
+    })();
+  }
+
+  /** Replaces the state by one that was captured. Returns and throws as {@link restoreChunks} does. */
+  restore(state: Uint8Array): Promise<unknown> | undefined {
+    const chunks = splitChunks(state);
+    const { timeMs, commandIndex, recentProposals, voters } = decodeStateHeader(
+      chunks.next().value ?? new Uint8Array(),
+    );
+    this.#timeMs = timeMs;
+    this.#commandIndex = commandIndex;
+    this.#voters = voters;
+    this.#recent = new RecentProposals(recentProposals);
+    return restoreChunks(this.#machine, chunks);
+  }
+
+  /**
+   * Goes on with the commands of an entry, until `mustPause` says so.
+   * @returns false if some of them are left.
+   */
+  #runUntil(mustPause: () => boolean, { commands, outcome, index }: RunningEntry<Result>): boolean {
+    for (let bytes = commands[outcome.length]; bytes !== undefined; bytes = commands[outcome.length]) {
+      outcome.push(this.#run(bytes, index));
+      if (outcome.length < commands.length && mustPause()) return false;
+    }
+    return true;
+  }
+
+  #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
+    // The same bytes may still be sent to a follower.
+    const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
+    const command = read(this.#codec, given, entry);
+    this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
+    try {
+      const result = this.#machine.apply(command, { index: this.#commandIndex, timeMs: this.#timeMs });
+      if (isThenable(result)) refuse(result);
+      return { kind: 'applied', result };
+    } catch (error) {
+      return { kind: 'threw', error };
+    }
+  }
+}
+
+/** Decodes bytes of the entry `index`. @throws GraftError `COMMAND_UNREADABLE`. */
+function read<T>(codec: Pick<CommandCodec<T>, 'decode'>, bytes: Uint8Array, index: LogIndex): T {
+  try {
+    const decoded = codec.decode(bytes);
+    if (isThenable(decoded))
+      throw new TypeError(`decode() returned ${describeRefused(decoded)}, and must not be async`);
+    return decoded;
+  } catch (cause) {
+    const text = `the command of entry ${index} cannot be read: ${causeText(cause)}. Start a version that can read it`;
+    throw new GraftError('COMMAND_UNREADABLE', text, { cause });
+  }
+}
+
+/** @throws GraftError, since `apply` is asynchronous: each node would change its state at another moment. */
+function refuse(result: PromiseLike<unknown>): never {
+  const text = `apply() of the state machine has returned ${describeRefused(result)}: it has to be done when it returns`;
+  throw new GraftError('INVALID_OPTION', `${text}. Wait for what it needs before propose()`);
+}

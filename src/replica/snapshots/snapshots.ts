@@ -1,0 +1,131 @@
+import type { NodeId } from '../../base/names.js';
+import type { ElectionFacts } from '../../core/replication/inputs.js';
+import type { SnapshotPart, SnapshotProgress } from '../../core/replication/messages.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { LogIndex, LogSnapshot } from '../../storage/segments/log-storage.js';
+import { votersIn } from '../../wire/replica/state.js';
+import type { ReplicaLog } from '../replica-log.js';
+import type { ReplicationInput } from '../replication-loop.js';
+import { SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotSender } from './snapshot-sender.js';
+import { type CapturedState, SnapshotTaker } from './snapshot-taker.js';
+
+/** The inputs of a replicator that are about snapshots. */
+type SnapshotInput = Extract<ReplicationInput, { kind: 'compact' | 'snapshotSent' | 'installed' }>;
+
+/** The functions that connect {@link Snapshots}. None of them may throw, but `capture` and `restore`. */
+export interface SnapshotsPorts {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly log: ReplicaLog;
+  /** The bytes by which the log may grow before the next snapshot. */
+  readonly afterBytes: number;
+  /** The milliseconds after which a part is sent again. */
+  readonly resendAfterMs: number;
+  readonly election: () => ElectionFacts;
+  /** Returns the last entry that this node knows to be committed. */
+  readonly commitIndex: () => LogIndex;
+  /** Captures the state at the end of an entry, and says of which. Undefined while there is none to capture. */
+  readonly capture: () => Promise<CapturedState | undefined>;
+  /** Replaces the state by that of a snapshot, when its turn comes. */
+  readonly restore: (snapshot: LogSnapshot) => Promise<void>;
+  readonly post: (input: SnapshotInput) => void;
+  readonly send: (to: NodeId, message: SnapshotPart | SnapshotProgress) => void;
+  /** Returns the most bytes of a snapshot that fit into a message. */
+  readonly longestPart: () => number;
+  /** Reports an error, and says what it has prevented. */
+  readonly report: (cause: unknown, what: string) => void;
+}
+
+/** The snapshots of a replica: it takes its own, sends them to followers that are far behind, and installs the leader's. */
+export class Snapshots {
+  readonly #ports: SnapshotsPorts;
+  readonly #taker: SnapshotTaker;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
+
+  constructor(ports: SnapshotsPorts) {
+    const { id, clock, log, afterBytes, resendAfterMs, commitIndex, capture, post, send, longestPart, report } = ports;
+    this.#ports = ports;
+    this.#taker = new SnapshotTaker({
+      clock,
+      log,
+      afterBytes,
+      capture,
+      compact: (upTo) => post({ kind: 'compact', upTo }),
+      failed: (error) => report(error, 'no snapshot could be written'),
+    });
+    this.#sender = new SnapshotSender({
+      id,
+      timers: clock,
+      resendAfterMs,
+      read: () => this.#read(),
+      send,
+      longestPart,
+      ended: (to, index) => post({ kind: 'snapshotSent', to, index }),
+    });
+    this.#receiver = new SnapshotReceiver({
+      id,
+      clock,
+      commitIndex,
+      send,
+      install: (snapshot) => this.#install(snapshot),
+    });
+  }
+
+  /** Takes a snapshot if the log has grown by enough. */
+  takeIfDue(): void {
+    this.#taker.look();
+  }
+
+  /** {@inheritDoc SnapshotTaker.take} */
+  async take(): Promise<void> {
+    await this.#taker.take();
+  }
+
+  /** Sends the newest snapshot to a follower, since this node leads. */
+  sendTo(follower: NodeId): void {
+    void this.#sender.begin(follower, this.#ports.election().term);
+  }
+
+  receive(message: SnapshotPart | SnapshotProgress): void {
+    if (message.kind === 'snapshotProgress') {
+      this.#sender.onProgress(message);
+      return;
+    }
+    const { term, leads } = this.#ports.election();
+    if (message.term !== term || leads) return;
+    // The term goes to the disk first (rule 16, one owner). Otherwise this node could start again in an older term, and
+    // append the entries of a former leader to the snapshot. The leader sends the part again.
+    if (this.#ports.log.durableTerm >= term) void this.#receiver.onPart(message);
+  }
+
+  /** Sends nothing more. */
+  close(): void {
+    this.#sender.close();
+  }
+
+  async #read(): Promise<LogSnapshot | undefined> {
+    try {
+      return await this.#ports.log.readSnapshot();
+    } catch (error) {
+      this.#ports.report(error, 'the snapshot could not be read');
+      return undefined;
+    }
+  }
+
+  /** Makes a snapshot from the leader durable, then restores the state, then replaces the log (rule 28, snapshots). */
+  async #install(snapshot: LogSnapshot): Promise<boolean> {
+    const { log, restore, post, report } = this.#ports;
+    try {
+      await log.saveSnapshot(snapshot);
+      await restore(snapshot);
+      const { term, index, state } = snapshot;
+      post({ kind: 'installed', last: { term, index }, voters: votersIn(state) });
+      return true;
+    } catch (error) {
+      report(error, 'a snapshot from the leader could not be installed');
+      return false;
+    }
+  }
+}

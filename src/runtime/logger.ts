@@ -1,0 +1,54 @@
+import { Console } from 'node:console';
+import { isError } from '../base/cause.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { describe } from '../base/names.js';
+
+/** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */
+export interface LoggerLike {
+  debug(first: unknown, second?: unknown): void;
+  info(first: unknown, second?: unknown): void;
+  warn(first: unknown, second?: unknown): void;
+  error(first: unknown, second?: unknown): void;
+}
+
+export type LogLevel = keyof LoggerLike;
+
+/** Writes one line. `fields` holds the same facts for programs that filter by them. */
+export type WriteLine = (level: LogLevel, text: string, fields: object) => void;
+
+const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
+
+/** Errors of the user's own code. Their stack trace is what helps. */
+const OF_OWN_CODE: ReadonlySet<GraftErrorCode> = new Set(['HANDLER_FAILED', 'WORK_FAILED']);
+
+/**
+ * Finds out how to write to `logger`.
+ *
+ * - A console gets the text alone. It would print the fields over several lines, and the text says all that people
+ *   need.
+ * - Pino gets the fields before the text. With the text first, it would drop the fields. Only loggers of pino have a
+ *   method `bindings()`.
+ * - All others get the fields after the text.
+ *
+ * @throws GraftError `INVALID_OPTION` when a method is missing.
+ */
+export function lineWriter(logger: LoggerLike): WriteLine {
+  if (typeof logger !== 'object' || logger === null) {
+    throw new GraftError('INVALID_OPTION', `logger is ${describe(logger)}: give console, or pino()`);
+  }
+  for (const level of LEVELS) {
+    if (typeof logger[level] === 'function') continue;
+    throw new GraftError('INVALID_OPTION', `logger has no method ${level}: give console, or pino()`);
+  }
+  if (logger instanceof Console) return (level, text, fields) => logger[level](text + stackOf(fields));
+  if (typeof Reflect.get(logger, 'bindings') === 'function') {
+    return (level, text, fields) => logger[level](fields, text);
+  }
+  return (level, text, fields) => logger[level](text, fields);
+}
+
+function stackOf(fields: object): string {
+  const error: unknown = 'err' in fields ? fields.err : undefined;
+  if (!(error instanceof GraftError) || !OF_OWN_CODE.has(error.code) || !isError(error.cause)) return '';
+  return `\n${error.cause.stack ?? error.cause.message}`;
+}

@@ -1,0 +1,141 @@
+import type { BatchPlace } from '../wal/batches.js';
+import type { HardState, LogEntry, LogIndex, LogRecord, SeatList } from './log-storage.js';
+
+/** The place of a write on the disk. */
+export interface WritePlace extends BatchPlace {
+  /** The path of the segment. */
+  readonly segment: string;
+  /** The length of the payload, in bytes. */
+  readonly length: number;
+}
+
+/** Entries that follow each other in the log, and that one write has. */
+export interface EntryRange {
+  readonly first: LogIndex;
+  /** It grows only while the write is taken in. */
+  last: LogIndex;
+  readonly place: WritePlace;
+}
+
+/**
+ * Knows the state of a log, and where each of its entries is on the disk. The entries themselves stay there, so memory
+ * grows with the number of writes, and not with their bytes.
+ */
+export class EntryPlaces {
+  #hardState: HardState;
+  #voters: SeatList | undefined;
+  #nextIndex: LogIndex;
+  /** In the order of the log, without gaps. */
+  #ranges: EntryRange[] = [];
+
+  constructor({ hardState, voters, nextIndex }: Pick<EntryPlaces, 'hardState' | 'voters' | 'nextIndex'>) {
+    this.#hardState = hardState;
+    this.#voters = voters;
+    this.#nextIndex = nextIndex;
+  }
+
+  get hardState(): HardState {
+    return this.#hardState;
+  }
+
+  get voters(): SeatList | undefined {
+    return this.#voters;
+  }
+
+  get firstIndex(): LogIndex {
+    return this.#ranges[0]?.first ?? this.#nextIndex;
+  }
+
+  get nextIndex(): LogIndex {
+    return this.#nextIndex;
+  }
+
+  /** Takes in a write, which {@link indexAfter} has found to be in order. */
+  apply(records: readonly LogRecord[], place: WritePlace): void {
+    for (const record of records) {
+      if (record.kind === 'hardState') this.#hardState = { term: record.term, votedFor: record.votedFor };
+      if (record.kind === 'voters') {
+        const { version, seats, isInForce } = record;
+        this.#voters = { version, seats, isInForce };
+      }
+      if (record.kind === 'entry') this.#append(record.index, place);
+      if (record.kind === 'truncate') this.#truncate(record.from);
+      if (record.kind === 'restart') this.#ranges = [];
+    }
+    this.#nextIndex = indexAfter(records, this.#nextIndex) ?? this.#nextIndex;
+  }
+
+  /** Returns the places of the entry `from` and of those after it: at least one, and then up to `maxBytes` in all. */
+  from(from: LogIndex, maxBytes: number): readonly EntryRange[] {
+    const found: EntryRange[] = [];
+    let bytes = 0;
+    for (let at = this.#find(from); bytes < maxBytes || found.length === 0; at++) {
+      const range = this.#ranges[at];
+      if (range === undefined) break;
+      found.push({ ...range, first: Math.max(range.first, from) });
+      bytes += range.place.length;
+    }
+    return found;
+  }
+
+  /** Tells whether a segment has an entry after `index`. */
+  hasEntryAfter(index: LogIndex, segment: string): boolean {
+    return this.#ranges.some(({ place, last }) => place.segment === segment && last > index);
+  }
+
+  /** Forgets the entries in a segment. It must be the oldest one. */
+  forget(segment: string): void {
+    this.#ranges = this.#ranges.filter(({ place }) => place.segment !== segment);
+  }
+
+  #append(index: LogIndex, place: WritePlace): void {
+    const last = this.#ranges.at(-1);
+    if (last?.place === place) last.last = index;
+    else this.#ranges.push({ first: index, last: index, place });
+  }
+
+  #truncate(from: LogIndex): void {
+    while ((this.#ranges.at(-1)?.first ?? 0) >= from) this.#ranges.pop();
+    const last = this.#ranges.at(-1);
+    if (last !== undefined) this.#ranges[this.#ranges.length - 1] = { ...last, last: Math.min(last.last, from - 1) };
+  }
+
+  /** Returns the position of the range that has the entry `index`; the number of ranges if none has it. */
+  #find(index: LogIndex): number {
+    if (index < this.firstIndex) return this.#ranges.length;
+    let [low, high] = [0, this.#ranges.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#ranges[middle]?.last ?? 0) < index) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/**
+ * Returns the index that follows after `records`, if `next` did before them. Returns undefined if an entry does not
+ * follow the one before it, or if entries are removed that were never there.
+ */
+export function indexAfter(records: readonly LogRecord[], next: LogIndex): LogIndex | undefined {
+  let following = next;
+  for (const record of records) {
+    if (record.kind === 'entry' && record.index !== following) return undefined;
+    if (record.kind === 'truncate' && record.from > following) return undefined;
+    if (record.kind === 'entry') following += 1;
+    if (record.kind === 'truncate') following = record.from;
+    if (record.kind === 'restart') following = record.next;
+  }
+  return following;
+}
+
+/** Returns the entries of a write that are in `range`. An entry that the same write has replaced is not among them. */
+export function entriesIn(records: readonly LogRecord[], { first, last }: EntryRange): readonly LogEntry[] {
+  const entries: LogEntry[] = [];
+  for (const record of records) {
+    if (record.kind !== 'entry' || record.index < first || record.index > last) continue;
+    const { index, term, payload, voters } = record;
+    entries[index - first] = voters === undefined ? { index, term, payload } : { index, term, payload, voters };
+  }
+  return entries;
+}

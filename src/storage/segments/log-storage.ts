@@ -1,0 +1,161 @@
+import type { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import type { ClusterName, NodeId } from '../../base/names.js';
+
+/** The place of an entry in the log: a safe integer from 1. */
+export type LogIndex = number;
+
+/** A random number that names a directory. A new directory gets a new one. */
+export type StorageId = number;
+
+/** A voter, and the directory that counts as its log (docs/replica-design.md, rule 22, lost disk). */
+export interface ReplicaSeat {
+  readonly voter: NodeId;
+  readonly storageId: StorageId;
+}
+
+/** The seats of all voters. */
+export interface SeatList {
+  /** Rises with each list, from 1. */
+  readonly version: number;
+  readonly seats: readonly ReplicaSeat[];
+  /** False while the voters still agree on it, when a cluster starts for the first time. */
+  readonly isInForce: boolean;
+}
+
+/** An entry of the replicated log. */
+export interface LogEntry {
+  readonly index: LogIndex;
+  /** The term of the leader that appended it (docs/replica-design.md, rule 16, one owner). */
+  readonly term: Term;
+  readonly payload: Uint8Array;
+  /** The voters from this entry on. Such an entry has no payload. */
+  readonly voters?: SeatList | undefined;
+}
+
+/** Term and vote, which a voter never forgets (docs/design.md, rule 1, term and vote). */
+export interface HardState {
+  readonly term: Term;
+  /** The one vote of `term`. */
+  readonly votedFor: NodeId | undefined;
+}
+
+/**
+ * A change of the log:
+ *
+ * - `hardState` replaces term and vote.
+ * - `voters` replaces the list of voters that this node knows to count, or to be agreed on.
+ * - `entry` appends an entry. Its index follows that of the last one.
+ * - `truncate` removes the entry `from` and all after it. Another leader's entries take their place.
+ * - `restart` removes all entries, and lets the next one have the index `next`. A snapshot from the leader has replaced
+ *   them.
+ */
+export type LogRecord =
+  | ({ readonly kind: 'hardState' } & HardState)
+  | ({ readonly kind: 'voters' } & SeatList)
+  | ({ readonly kind: 'entry' } & LogEntry)
+  | { readonly kind: 'truncate'; readonly from: LogIndex }
+  | { readonly kind: 'restart'; readonly next: LogIndex };
+
+/** The whole state after an entry. The entries up to there are then no longer needed. */
+export interface LogSnapshot {
+  /** The term of the last entry that it has. */
+  readonly term: Term;
+  /** The index of that entry. */
+  readonly index: LogIndex;
+  readonly state: Uint8Array;
+}
+
+/** Describes a {@link LogSnapshot} without its state. */
+export interface SnapshotPlace extends Omit<LogSnapshot, 'state'> {
+  readonly bytes: number;
+}
+
+/** The node to which a log belongs. */
+export interface LogOwner {
+  readonly cluster: ClusterName;
+  readonly id: NodeId;
+}
+
+/** The functions that connect a log to its node. None of them may throw. */
+export interface LogPorts {
+  /** Draws the storage id of a new log: a random safe integer from 1 (docs/replica-design.md, rule 22, lost disk). */
+  readonly createStorageId: () => number;
+  /** Hears that all writes up to this number are durable. */
+  readonly written: (upTo: number) => void;
+  /**
+   * Hears once that the disk has refused a write (`LOG_WRITE_FAILED`). Nothing more is written. The node closes the log,
+   * and opens it again to find out what it holds (docs/replica-design.md, rule 18, a write that failed).
+   */
+  readonly failed: (error: GraftError) => void;
+}
+
+/**
+ * The place of a replicated log. It belongs to one node, and one process at a time has it open. Anybody can write
+ * another one: `describeLogStorage` has the tests that it must pass.
+ */
+export interface LogStorage {
+  /**
+   * Takes ownership, and reads the log. Everything that it then has survives a power cut. A log that does not exist yet
+   * is made: term 0, no vote, no voters, no entries, next index 1.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_OWNED_BY_OTHER_ID`, `LOG_READ_FAILED`. Nothing was removed.
+   */
+  open(ports: LogPorts): Promise<StoredLog>;
+}
+
+/** An open log. What it says about itself is true of the writes that are durable. */
+export interface StoredLog {
+  /** The number that was drawn when this log was made. A log that was lost and made anew has another one. */
+  readonly storageId: StorageId;
+  readonly hardState: HardState;
+  /** The list of the newest record `voters`; undefined if there was none. */
+  readonly voters: SeatList | undefined;
+  /** The index of the oldest entry; {@link nextIndex} if there is none. */
+  readonly firstIndex: LogIndex;
+  /** The index that the next entry gets. */
+  readonly nextIndex: LogIndex;
+  /** The room that the log takes on the disk, in bytes. A snapshot is due when there is too much of it. */
+  readonly diskBytes: number;
+
+  /**
+   * Makes records durable as soon as possible. May be called at any time. Records that come during a write go into the
+   * next one together, and a crash leaves all records of a call or none.
+   * @param write the number by which `written` names it. The numbers must rise.
+   * @throws GraftError `INTERNAL` if an entry does not follow the last one.
+   */
+  write(write: number, records: readonly LogRecord[]): void;
+
+  /**
+   * Reads durable entries in order, as they are when it is called.
+   * @returns the entry `from` and some of those after it: at least one, and otherwise no more than `maxBytes` of
+   *   payload. None if the entry `from` is not there.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+   */
+  read(range: { readonly from: LogIndex; readonly maxBytes: number }): Promise<readonly LogEntry[]>;
+
+  /** The position of the newest snapshot, and its length in bytes; undefined if there is none. */
+  readonly snapshot: SnapshotPlace | undefined;
+
+  /**
+   * Makes a snapshot durable. It replaces the one before, unless that is newer. A crash leaves one of the two. Calls must
+   * not overlap. No entry is removed: see {@link dropPrefix}.
+   * @throws GraftError `LOG_WRITE_FAILED`. It can be tried again.
+   */
+  saveSnapshot(snapshot: LogSnapshot): Promise<void>;
+
+  /**
+   * Reads the newest snapshot; undefined if there is none.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+   */
+  readSnapshot(): Promise<LogSnapshot | undefined>;
+
+  /**
+   * Allows the log to remove all entries up to `upTo`, since a durable snapshot has them. It may keep some of them.
+   * Calls must not overlap.
+   * @throws GraftError `LOG_WRITE_FAILED`. It can be tried again.
+   */
+  dropPrefix(upTo: LogIndex): Promise<void>;
+
+  /** Gives up ownership when a write under way has ended. Call it once, and nothing after it. */
+  close(): Promise<void>;
+}

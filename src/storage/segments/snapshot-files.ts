@@ -1,0 +1,126 @@
+import { join } from 'node:path';
+import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
+import { readInteger, readTerm, refuse } from '../../wire/fields.js';
+import { WireReader } from '../../wire/reader.js';
+import { readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
+import { WireWriter } from '../../wire/writer.js';
+import type { LogFileHandle } from '../files/log-file-system.js';
+import { readIfThere } from '../files/read-if-there.js';
+import { replaceFile } from '../files/replace-file.js';
+import { encodeBatchFile, readBatches } from '../wal/batches.js';
+import type { LogSnapshot, SnapshotPlace } from './log-storage.js';
+import type { LogDirectory } from './segments.js';
+
+/** The newest version of the format, and the only one so far. */
+const VERSION = 1;
+const NAME = /^\d{16}\.snapshot$/;
+
+/**
+ * The snapshots beside the segments of a log (docs/replica-design.md, rule 28, snapshots). Each is a file that is named by
+ * its last entry. It gets that name once it is whole and durable.
+ */
+export class SnapshotFiles {
+  readonly #log: LogDirectory;
+  /** The open directory of the log. */
+  readonly #directory: LogFileHandle;
+  #newest: SnapshotPlace | undefined;
+
+  private constructor(log: LogDirectory, directory: LogFileHandle, newest: SnapshotPlace | undefined) {
+    this.#log = log;
+    this.#directory = directory;
+    this.#newest = newest;
+  }
+
+  /**
+   * Finds the newest snapshot, and removes older ones, which a crash may have left.
+   * @throws GraftError `LOG_CORRUPT`, or the system's error.
+   */
+  static async open(log: LogDirectory, directory: LogFileHandle): Promise<SnapshotFiles> {
+    const names = await namesIn(log);
+    const newest = names.pop();
+    const snapshot = newest === undefined ? undefined : await read(log, join(log.directory, newest));
+    for (const name of names) await log.fs.rm(join(log.directory, name), { force: true });
+    return new SnapshotFiles(log, directory, snapshot && placeOf(snapshot));
+  }
+
+  get newest(): SnapshotPlace | undefined {
+    return this.#newest;
+  }
+
+  /** {@inheritDoc StoredLog.readSnapshot} */
+  async read(): Promise<LogSnapshot | undefined> {
+    return this.#newest && (await read(this.#log, this.#path(this.#newest)));
+  }
+
+  /** Resolves when the snapshot is durable. Rejects with the system's error. */
+  async save(snapshot: LogSnapshot): Promise<void> {
+    const older = this.#newest;
+    // One that took long to write must not replace a newer one that came from the leader meanwhile.
+    if (older !== undefined && older.index >= snapshot.index) return;
+    const { fs, directory, owner } = this.#log;
+    const { term, index, state } = snapshot;
+    const writer = new WireWriter();
+    writeSnapshotFile(writer, {
+      Version: VERSION,
+      Cluster: owner.cluster,
+      LastTerm: term,
+      LastIndex: index,
+      State: state,
+    });
+    const handle = await replaceFile(fs, {
+      file: this.#path(snapshot),
+      temporaryFile: join(directory, 'snapshot.tmp'),
+      directory: this.#directory,
+      bytes: encodeBatchFile(writer.payload(), 0).bytes,
+    });
+    await handle.close();
+    this.#newest = placeOf(snapshot);
+    // If this fails, the next start removes it.
+    if (older !== undefined) await fs.rm(this.#path(older), { force: true }).catch(() => undefined);
+  }
+
+  #path({ index }: Pick<LogSnapshot, 'index'>): string {
+    return join(this.#log.directory, `${String(index).padStart(16, '0')}.snapshot`);
+  }
+}
+
+/**
+ * Reads and checks all snapshots, the oldest first, and changes nothing.
+ * @throws GraftError `LOG_CORRUPT`, or the system's error.
+ */
+export async function readSnapshotPlaces(log: LogDirectory): Promise<readonly SnapshotPlace[]> {
+  const places: SnapshotPlace[] = [];
+  for (const name of await namesIn(log)) places.push(placeOf(await read(log, join(log.directory, name))));
+  return places;
+}
+
+async function namesIn({ fs, directory }: LogDirectory): Promise<string[]> {
+  return (await fs.readdir(directory)).filter((name) => NAME.test(name)).sort();
+}
+
+function placeOf({ term, index, state }: LogSnapshot): SnapshotPlace {
+  return { term, index, bytes: state.length };
+}
+
+async function read({ fs, owner }: LogDirectory, path: string): Promise<LogSnapshot> {
+  const { batches, damage } = readBatches((await readIfThere(fs, path)) ?? new Uint8Array());
+  const payload = batches[0]?.payload;
+  if (payload === undefined || damage !== undefined) {
+    const at = damage === undefined ? '' : ` at byte ${damage.at}: expected ${damage.expected}, found ${damage.found}`;
+    const text = `snapshot ${path} is damaged${at}. Nothing was changed. Move the directory away, and start the node with`;
+    throw new GraftError('LOG_CORRUPT', `${text} an empty one: it then learns the state from the others`);
+  }
+  try {
+    const { Version, Cluster, LastTerm, LastIndex, State } = readSnapshotFile(new WireReader(payload));
+    if (Version !== VERSION) refuse('snapshot', 'Version', Version, `${VERSION}`);
+    if (Cluster !== owner.cluster) refuse('snapshot', 'Cluster', Cluster, owner.cluster);
+    return {
+      term: readTerm('snapshot', LastTerm),
+      index: readInteger('snapshot', 'LastIndex', LastIndex),
+      state: State ?? new Uint8Array(),
+    };
+  } catch (cause) {
+    throw new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${causeText(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,164 @@
+import { GraftError } from '../../base/errors.js';
+import type { Overwrite } from '../files/overwritten-file.js';
+import { decodeEnvelope, type Enveloped, encodeEnvelope, NEW_STATE } from './envelope.js';
+import type { DurableState } from './term-log.js';
+
+/**
+ * The bytes of a log file: one JSON object in three blocks. Go graft finds its own two fields in it and skips the
+ * others.
+ *
+ * The middle block is graft's envelope. Before and after it stand two copies, `A` and `B`. Each save overwrites the
+ * middle and, in turn, one of the copies beside it, in one write. The other copy is the save before, and is left alone.
+ * So after any crash there is an envelope with a correct digest: the old one or the new one (rule 1).
+ */
+interface Block {
+  readonly before: string;
+  readonly after: string;
+}
+
+/**
+ * A page of the operating system. Most disks write as much in one piece, so a write to one block leaves its neighbour
+ * alone.
+ */
+export const LOG_BLOCK_BYTES = 4096;
+const COPY_A: Block = { before: '{"A":', after: ',\n' };
+const MIDDLE: Block = { before: '', after: ',\n' };
+const COPY_B: Block = { before: '"B":', after: '}\n' };
+/** A copy that was never written. */
+const NO_COPY = 'null';
+/** Spaces fill a block up, behind its envelope. An envelope has none. */
+const FILLING = ' '.repeat(LOG_BLOCK_BYTES);
+
+/** The content of a log file. */
+export interface LogImage {
+  readonly state: DurableState;
+  /**
+   * The number of the last save, if the next one can be written over this file; undefined if the file has to be
+   * replaced.
+   */
+  readonly save: number | undefined;
+  /** True for a file that was made to be written over, even if it is damaged now. */
+  readonly isOurs: boolean;
+}
+
+/** The content of an absent or empty file. */
+export const NO_IMAGE: LogImage = { state: NEW_STATE, save: undefined, isOurs: false };
+
+/**
+ * Makes the bytes of a new file that holds `state`, as save number 1. A state that is too long for a block, such as a
+ * long vote in a Go log, stands alone in its envelope. Such a file can only be replaced.
+ * @throws GraftError `INTERNAL` for a term that is no safe integer from 0.
+ */
+export function encodeImage(state: DurableState): { readonly bytes: Uint8Array; readonly save: number | undefined } {
+  const envelope = encodeEnvelope({ state, save: 1 });
+  if (!fits(envelope)) return { bytes: Buffer.from(encodeEnvelope({ state, save: undefined })), save: undefined };
+  return { bytes: inBlocks([COPY_A, NO_COPY], [MIDDLE, fieldsOf(envelope)], [COPY_B, envelope]), save: 1 };
+}
+
+/** Returns the bytes of {@link encodeImage} alone. */
+export function encodeLog(state: DurableState): Uint8Array {
+  return encodeImage(state).bytes;
+}
+
+/**
+ * Makes save number `save`, to be written over an image that holds this save or the one before. Undefined when `state`
+ * is too long for a block.
+ */
+export function encodeOverwrite(state: DurableState, save: number): Overwrite | undefined {
+  const envelope = encodeEnvelope({ state, save });
+  if (!fits(envelope)) return undefined;
+  const fields = fieldsOf(envelope);
+  return isInB(save)
+    ? { position: LOG_BLOCK_BYTES, bytes: inBlocks([MIDDLE, fields], [COPY_B, envelope]) }
+    : { position: 0, bytes: inBlocks([COPY_A, envelope], [MIDDLE, fields]) };
+}
+
+/** Splits an overwrite into two, each of which leaves one of the two blocks alone: first the middle, then the copy. */
+export function blockByBlock({ position, bytes }: Overwrite): readonly Overwrite[] {
+  const first = { position, bytes: bytes.subarray(0, LOG_BLOCK_BYTES) };
+  const second = { position: position + LOG_BLOCK_BYTES, bytes: bytes.subarray(LOG_BLOCK_BYTES) };
+  return position === LOG_BLOCK_BYTES ? [first, second] : [second, first];
+}
+
+/**
+ * Reads the state in the bytes of a log file. No bytes at all are a new node. `file` names the file in errors.
+ * @throws GraftError as {@link decodeImage}.
+ */
+export function decodeLog(bytes: Uint8Array, file: string): DurableState {
+  return decodeImage(bytes, file).state;
+}
+
+/**
+ * Reads the content of a log file. In an image, the newest whole envelope counts; otherwise graft's own envelope does.
+ * @throws GraftError `LOG_CORRUPT`, `LOG_TERM_TOO_LARGE`.
+ */
+export function decodeImage(bytes: Uint8Array, file: string): LogImage {
+  if (bytes.length === 0) return NO_IMAGE;
+  if (bytes.length !== 3 * LOG_BLOCK_BYTES) return ofGraft(bytes, file);
+  const [a, middle, b] = [COPY_A, MIDDLE, COPY_B].map((block, index) => read(block, blockAt(bytes, index), file));
+  const newest = [a, middle, b].reduce((best, each) => (numberOf(each) > numberOf(best) ? each : best));
+  // The bytes are no image, or no envelope in it is whole. The error describes it as a file of graft's.
+  if (newest?.save === undefined) return ofGraft(bytes, file);
+  const { state, save } = newest;
+  // If the newest state stood in the middle alone, the next save would overwrite the only whole envelope.
+  const isWhole = middle?.save === save && (isInB(save) ? b : a)?.save === save;
+  return { state, save: isWhole ? save : undefined, isOurs: true };
+}
+
+function ofGraft(bytes: Uint8Array, file: string): LogImage {
+  return { state: decodeEnvelope(bytes, file).state, save: undefined, isOurs: false };
+}
+
+function isInB(save: number): boolean {
+  return save % 2 === 1;
+}
+
+function numberOf(envelope: Enveloped | undefined): number {
+  return envelope?.save ?? 0;
+}
+
+/** Returns the envelope without its braces, so that its fields become fields of the outer object. */
+function fieldsOf(envelope: string): string {
+  return envelope.slice(1, -1);
+}
+
+function fits(envelope: string): boolean {
+  return (
+    Math.max(COPY_A.before.length, COPY_B.before.length) + envelope.length + COPY_A.after.length <= LOG_BLOCK_BYTES
+  );
+}
+
+/** Fills blocks up with spaces. All of it is ASCII: an envelope is JSON around base64. */
+function inBlocks(...blocks: readonly (readonly [Block, string])[]): Uint8Array {
+  const bytes = Buffer.allocUnsafe(blocks.length * LOG_BLOCK_BYTES).fill(' ');
+  blocks.forEach(([{ before, after }, content], index) => {
+    const start = index * LOG_BLOCK_BYTES;
+    bytes.write(before + content, start, 'latin1');
+    bytes.write(after, start + LOG_BLOCK_BYTES - after.length, 'latin1');
+  });
+  return bytes;
+}
+
+function blockAt(image: Uint8Array, index: number): string {
+  const start = image.byteOffset + index * LOG_BLOCK_BYTES;
+  return Buffer.from(image.buffer, start, LOG_BLOCK_BYTES).toString('latin1');
+}
+
+/** Reads the envelope in a block; undefined when there is none, or only a part of one. */
+function read({ before, after }: Block, text: string, file: string): Enveloped | undefined {
+  if (!text.startsWith(before) || !text.endsWith(after)) return undefined;
+  const content = withoutFilling(text.slice(before.length, -after.length));
+  try {
+    return decodeEnvelope(Buffer.from(content.startsWith('{') ? content : `{${content}}`, 'latin1'), file);
+  } catch (error) {
+    if (error instanceof GraftError && error.code === 'LOG_CORRUPT') return undefined;
+    throw error;
+  }
+}
+
+/** Does what `trimEnd` does, which takes ten times as long for the thousands of spaces in a block. */
+function withoutFilling(text: string): string {
+  const length = text.indexOf(' ');
+  const isFilled = text.slice(length) === FILLING.slice(0, text.length - length);
+  return isFilled ? text.slice(0, length) : text.trimEnd();
+}

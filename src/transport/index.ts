@@ -1,0 +1,30 @@
+/**
+ * For authors of drivers for other transports (`graft-election/driver`): the interface to implement, the messages that
+ * it carries and the codec that turns them into bytes. The tests that a driver must pass are in
+ * `graft-election/testing`.
+ */
+export { GraftError, type GraftErrorCode } from '../base/errors.js';
+export type {
+  Heartbeat,
+  HeartbeatResponse,
+  Incarnation,
+  Message,
+  MessageKind,
+  PreVoteRequest,
+  Term,
+  TimeoutNow,
+  VoteRequest,
+  VoteResponse,
+} from '../base/messages.js';
+export {
+  type ClusterName,
+  isClusterName,
+  isNodeId,
+  type NodeId,
+  parseClusterName,
+  parseNodeId,
+} from '../base/names.js';
+export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
+export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
+export type { DriverContext, NodeControls, RpcDriver } from './rpc-driver.js';
+export { SharedParts } from './shared-parts.js';

@@ -1,0 +1,120 @@
+import { GraftError } from '../../base/errors.js';
+import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { SharedParts } from '../shared-parts.js';
+import { checkSource, type NatsSource } from './check-options.js';
+import { Attempt } from './connection/attempt.js';
+import { isNatsConnection, type NatsConnectionLike } from './connection/connection-like.js';
+import { ConnectionMonitor } from './connection/connection-monitor.js';
+import { AbsentServer } from './own-connection/absent-server.js';
+import type { NatsConnectSource } from './own-connection/dialler.js';
+import { OwnConnection } from './own-connection/own-connection.js';
+
+/** An open connection, and what follows its state. */
+export interface LinkedConnection {
+  readonly connection: NatsConnectionLike;
+  readonly monitor: ConnectionMonitor;
+}
+
+/** A user of a link that waits for the connection. */
+export interface LinkWaiter {
+  /** Hears why there is no connection yet. Must not throw. */
+  readonly report: (error: GraftError) => void;
+  /** Ends the waiting when it is broken off. */
+  readonly attempt: Attempt;
+}
+
+/**
+ * One connection for all nodes and pools of a process. Give it to the {@link NatsRpcDriver} of each:
+ *
+ * ```ts
+ * const link = new NatsLink({ servers: 'nats://127.0.0.1:4222' });
+ * const orders = await Node.start({ rpc: new NatsRpcDriver(link), ...options });
+ * const bills = await Node.start({ rpc: new NatsRpcDriver(link), ...others });
+ * ```
+ *
+ * A node on a link costs less memory than one that was handed the connection itself, since the state of the connection
+ * is followed once for all of them, and a node needs two subscriptions in place of eight.
+ *
+ * A connection that is handed over still belongs to the caller. If the link opens one itself, it does so for its first
+ * user, and closes it with the last.
+ */
+export class NatsLink {
+  /** @internal */
+  readonly shared = new SharedParts();
+  readonly #source: NatsSource;
+  readonly #absent = new AbsentServer();
+  #opening: Promise<LinkedConnection> | undefined;
+  #dial: Attempt | undefined;
+  #users = 0;
+
+  /**
+   * @param source an open connection, or the options to open one; as for a {@link NatsRpcDriver}.
+   * @throws GraftError `INVALID_OPTION` when `source` is neither.
+   */
+  constructor(source: NatsSource) {
+    this.#source = checkSource(source);
+  }
+
+  /**
+   * Resolves with the open connection. Call {@link release} once for each call that has resolved.
+   * @throws GraftError `DRIVER_FAILED`; the reason with which `attempt` was broken off.
+   * @internal
+   */
+  async use({ report, attempt }: LinkWaiter): Promise<LinkedConnection> {
+    attempt.check();
+    this.#users += 1;
+    this.#opening ??= this.#open(this.#source);
+    const stopTelling = this.#absent.tell(report);
+    try {
+      return await attempt.settle(this.#opening);
+    } catch (error) {
+      // Not awaited: the server may be silent.
+      this.release().catch(() => undefined);
+      throw error;
+    } finally {
+      stopTelling();
+    }
+  }
+
+  /**
+   * Closes the connection if it is the link's own and this was its last user.
+   * @internal
+   */
+  async release(): Promise<void> {
+    this.#users -= 1;
+    if (this.#users > 0 || isNatsConnection(this.#source)) return;
+    const opening = this.#opening;
+    this.#opening = undefined;
+    this.#dial?.breakOff(new GraftError('DRIVER_FAILED', 'nobody waits for the connection any more'));
+    await opening?.then(
+      ({ connection }) => connection.close(),
+      () => undefined,
+    );
+  }
+
+  /**
+   * Makes the error for a user that has waited for `limitMs` milliseconds.
+   * @internal
+   */
+  expired(limitMs: number): GraftError {
+    return this.#absent.expired(limitMs);
+  }
+
+  async #open(source: NatsSource): Promise<LinkedConnection> {
+    const connection = isNatsConnection(source) ? source : await this.#connect(source);
+    return { connection, monitor: new ConnectionMonitor(connection) };
+  }
+
+  /** Connects for as long as anybody waits. Each user has its own limit. */
+  async #connect(source: NatsConnectSource): Promise<NatsConnectionLike> {
+    const dial = new Attempt({ limitMs: LONGEST_TIMER_MS, expired: () => this.expired(LONGEST_TIMER_MS) });
+    this.#dial = dial;
+    try {
+      const connection = await OwnConnection.open({ source, attempt: dial, failed: this.#absent.failed });
+      this.#absent.found();
+      return connection;
+    } finally {
+      dial.end();
+    }
+  }
+}

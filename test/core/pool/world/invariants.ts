@@ -1,0 +1,79 @@
+import type { Term } from '../../../../src/base/messages.js';
+import type { ElectionName } from '../../../../src/core/pool/ids.js';
+import type { MemberEffect } from '../../../../src/core/pool/member/member-io.js';
+
+/** A member that can be asked at any instant of true time. */
+export interface WatchedMachine {
+  readonly name: string;
+  leads(election: ElectionName): boolean;
+}
+
+/** Checks the invariants of a world of pools, in true time. The first violation is kept. */
+export class PoolInvariants {
+  violation: string | undefined;
+  /** The number of times that each event has happened. A world in which nothing happens proves nothing. */
+  readonly seen = new Map<string, number>();
+
+  /** True once a voter of another set has run. */
+  hasForeignSet = false;
+
+  #elections: readonly ElectionName[] = [];
+  #members: readonly WatchedMachine[] = [];
+  readonly #tokens = new Map<ElectionName, Term>();
+  /** The elections that each process leads, by its events. */
+  readonly #told = new Map<WatchedMachine, Map<ElectionName, Term>>();
+
+  watch(elections: readonly ElectionName[], members: readonly WatchedMachine[]): void {
+    this.#elections = elections;
+    this.#members = members;
+  }
+
+  /** Tells whether a report with this code is justified. */
+  expects(code: string): boolean {
+    return code === 'FOREIGN_VOTER' && this.hasForeignSet;
+  }
+
+  fail(text: string): void {
+    this.violation ??= text;
+  }
+
+  note(what: string): void {
+    this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
+  }
+
+  onStart(machine: WatchedMachine): void {
+    this.#told.set(machine, new Map());
+  }
+
+  onChange(machine: WatchedMachine, change: Extract<MemberEffect, { kind: 'won' | 'lost' }>): void {
+    const { kind, election, term } = change;
+    this.note(kind === 'won' ? 'won' : `lost: ${change.reason}`);
+    const told = this.#told.get(machine) ?? new Map<ElectionName, Term>();
+    if (kind === 'lost') {
+      if (told.get(election) !== term)
+        this.fail(`no loss without a gain: ${machine.name} loses ${election} in ${term}`);
+      told.delete(election);
+      return;
+    }
+    if (told.has(election)) this.fail(`no gain without a loss: ${machine.name} gains ${election} twice`);
+    told.set(election, term);
+    const before = this.#tokens.get(election) ?? 0;
+    if (term <= before) this.fail(`tokens rise: ${machine.name} leads ${election} with ${term} after ${before}`);
+    this.#tokens.set(election, term);
+    if (!machine.leads(election)) this.fail(`nobody leads without a lease: ${machine.name} in ${election}`);
+  }
+
+  /** Checks that no election has two leases at one instant of true time (rule P5, lease). */
+  checkLeases(): void {
+    for (const election of this.#elections) {
+      let leader: WatchedMachine | undefined;
+      for (const member of this.#members) {
+        if (!member.leads(election)) continue;
+        if (leader !== undefined) {
+          this.fail(`one leader at any instant: ${leader.name} and ${member.name} lead ${election}`);
+        }
+        leader = member;
+      }
+    }
+  }
+}

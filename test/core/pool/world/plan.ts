@@ -1,0 +1,53 @@
+import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
+import { type ElectionName, parseElectionName } from '../../../../src/core/pool/ids.js';
+
+/** The parameters of a world of pools. They are drawn before anything happens in it. */
+export interface PoolPlan {
+  readonly voters: readonly NodeId[];
+  readonly members: readonly NodeId[];
+  readonly elections: readonly ElectionName[];
+  readonly promiseMs: number;
+  /** The time after which an election that nobody wants is forgotten. */
+  readonly forgetAfterMs: number;
+  /** The speeds of the clocks: of the voters, then of the members. */
+  readonly rates: readonly number[];
+  /** The chance that a message is lost, and the chance that it is late. */
+  readonly lossRate: number;
+  readonly lateRate: number;
+}
+
+/** The parameters that a test may choose. The others are drawn. */
+export interface PoolPlanOptions {
+  readonly voters?: number;
+  readonly members?: number;
+  readonly elections?: number;
+  readonly promiseMs?: number;
+}
+
+export function drawPlan(random: () => number, options: PoolPlanOptions): PoolPlan {
+  const upTo = (most: number) => 1 + Math.floor(random() * most);
+  const pick = (choices: readonly number[]) => choices[Math.floor(random() * choices.length)] ?? 0;
+  const voters = options.voters ?? pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]);
+  const members = options.members ?? upTo(5);
+  const elections = options.elections ?? upTo(3);
+  const rate = () => 1 + 0.05 * (random() < 0.5 ? pick([-1, 1]) : random() * 2 - 1);
+  return {
+    voters: Array.from({ length: voters }, (_, index) => parseNodeId(`v${index + 1}`)),
+    members: Array.from({ length: members }, (_, index) => parseNodeId(`m${index + 1}`)),
+    elections: Array.from({ length: elections }, (_, index) => parseElectionName(`e${index + 1}`)),
+    promiseMs: options.promiseMs ?? pick([500, 500, 150, 1_000]),
+    forgetAfterMs: pick([86_400_000, 300, 2_000]),
+    rates: Array.from({ length: voters + members }, rate),
+    lossRate: random() < 0.5 ? 0 : random() * 0.3,
+    lateRate: random() < 0.5 ? 0 : random() * 0.05,
+  };
+}
+
+/** Describes the plan in one line, for a report. */
+export function describePlan({ voters, members, elections, promiseMs, rates, lossRate, lateRate }: PoolPlan): string {
+  return [
+    `${voters.length} voters, ${members.length} members, ${elections.length} elections, promise ${promiseMs} ms`,
+    `clock rates ${rates.map((rate) => rate.toFixed(3)).join(' ')}`,
+    `loss ${lossRate.toFixed(2)}, late ${lateRate.toFixed(3)}`,
+  ].join('; ');
+}

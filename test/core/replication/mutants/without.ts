@@ -1,0 +1,81 @@
+import { EntryReceiver } from '../../../../src/core/replication/entry-receiver.js';
+import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
+import { FlushedEntries } from '../../../../src/core/replication/flushed-entries.js';
+import { SeatLists } from '../../../../src/core/replication/seats/seat-lists.js';
+import type { LogEntry } from '../../../../src/storage/segments/log-storage.js';
+
+// Parts of a replicator, each with one rule taken away.
+
+export class AcknowledgesBeforeTheFlush extends EntryReceiver {
+  protected override acknowledgedUpTo({ proved }: { readonly proved: number }): number {
+    return proved;
+  }
+}
+
+export class AcknowledgesAllThatItHas extends EntryReceiver {
+  protected override acknowledgedUpTo(): number {
+    return this.state.flushed.last;
+  }
+}
+
+export class CommitsAsFarAsTheLeader extends EntryReceiver {
+  protected override committedUpTo({ committed }: { readonly committed: number }): number {
+    return Math.min(committed, this.state.log.last.index);
+  }
+}
+
+export class CutsBehindWhatARequestCarries extends EntryReceiver {
+  protected override takeEntries(entries: readonly LogEntry[]): boolean {
+    const isTaken = super.takeEntries(entries);
+    const last = entries.at(-1);
+    const cutsMore = last !== undefined && last.index < this.state.log.last.index;
+    if (isTaken && cutsMore) this.state.change({ from: last.index + 1, entries: [] });
+    return isTaken;
+  }
+}
+
+export class CountsItselfBeforeTheFlush extends EntrySender {
+  protected override ownIndex(): number {
+    return this.state.log.last.index;
+  }
+}
+
+export class CommitsEntriesOfOlderTerms extends EntrySender {
+  protected override mayCommit(): boolean {
+    return true;
+  }
+}
+
+export class TakesAnyWriteForAnEntry extends FlushedEntries {
+  override truncate(): void {}
+}
+
+export class TakesAnyDirectoryForTheVoters extends SeatLists {
+  override get isSeated(): boolean {
+    return true;
+  }
+  override lists(): boolean {
+    return true;
+  }
+  override isListedBy(): boolean {
+    return true;
+  }
+}
+
+export class CountsFromTheEntryOn extends SeatLists {
+  override get isSeated(): boolean {
+    return this.lists(this.own);
+  }
+}
+
+export class ChangesTheVotersAtOnce extends EntrySender {
+  protected override mayChangeVoters(): boolean {
+    return true;
+  }
+}
+
+export class IgnoresTheCandidatesList extends SeatLists {
+  override isListedBy(): boolean {
+    return true;
+  }
+}

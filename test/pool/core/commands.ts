@@ -1,9 +1,0 @@
-import type { MemberInput } from '../../../src/pool/core/member/member-io.js';
-import type { VoterInput } from '../../../src/pool/core/voter/voter-io.js';
-import type { Instant } from '../../../src/protocol/instants.js';
-
-/** An input without its instant, which the runner of the machine adds. */
-type Without<Time, Input> = Input extends unknown ? Omit<Input, keyof Time> : never;
-
-export type VoterCommand = Without<{ nowMs: number }, VoterInput>;
-export type MemberCommand = Without<Instant, MemberInput>;

@@ -1,0 +1,73 @@
+// graft run, status, watch and step-down with --jetstream: no voters, no --id and no --log.
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { graftHere } from '../../cli/graft-here.js';
+import { GraftProcess } from '../../cli/graft-process.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+
+let server: JetstreamCluster;
+let address: readonly string[];
+beforeAll(async () => {
+  server = await JetstreamCluster.start(1);
+  address = ['--jetstream', '--server', server.urls.join()];
+});
+afterAll(() => server[Symbol.asyncDispose]());
+
+const copy = (pool: string, member: string) => {
+  const words = ['run', '--pool', pool, '--election', 'nightly', '--member', member, ...address];
+  const script = 'trap "exit 0" TERM; echo "works $GRAFT_TERM $GRAFT_POOL"; while :; do sleep 0.05; done';
+  return GraftProcess.start([...words, '--', 'sh', '-c', script]);
+};
+const LEADS = /this node leads/;
+
+test('graft run leaves its program alone while the lease is renewed, though a third of it is left then', async () => {
+  await using one = await copy('calm', 'one');
+  await one.says(LEADS);
+  // Three renewals.
+  await setTimeout(6_000);
+  expect(one.stderr).not.toMatch(/told to end|killed/);
+  expect(one.stdout).toMatch(/^works \d+ calm\n$/);
+});
+
+test('graft run works on one copy; status names it, step-down makes the other one work, and watch shows it', async () => {
+  await using one = await copy('orders', 'one');
+  await using two = await copy('orders', 'two');
+  await vi.waitUntil(() => LEADS.test(one.stderr + two.stderr), 30_000);
+  const [from, to] = LEADS.test(one.stderr) ? ['one', 'two'] : ['two', 'one'];
+  const ask = (...words: readonly string[]) => [...words, '--pool', 'orders', ...address];
+  // The first copy may lead before the second one has joined.
+  await vi.waitFor(async () => {
+    expect(await graftHere(ask('status'))).toMatchObject({
+      code: 0,
+      stderr: '',
+      stdout: expect.stringMatching(`^orders: 2 members, 1 election\n[^]*nightly +${from} +\\d+`),
+    });
+  }, 30_000);
+  await using watch = await GraftProcess.start(ask('watch'));
+  await watch.says(new RegExp(`${from} leads nightly`));
+  expect(await graftHere(ask('step-down', '--member', from))).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(`^${from} has handed nightly over to ${to} \\(\\d+ ms\\)\n$`),
+  });
+  await watch.says(new RegExp(`${to} leads nightly`));
+  await vi.waitFor(() => expect(one.stdout + two.stdout).toMatch(/^works \d+ orders$/m), 30_000);
+});
+
+describe('graft status --jetstream', () => {
+  test('of a pool without members says so, with code 3', async () => {
+    expect(await graftHere(['status', '--pool', 'empty', ...address, '--timeout', '200ms'])).toMatchObject({
+      code: 3,
+      stdout: expect.stringContaining('! no member of pool empty answers: nobody leads'),
+    });
+  });
+});
+
+test('--bucket and --promise without --jetstream are refused: they would count for nothing', async () => {
+  for (const [flag, value] of [
+    ['--bucket', 'votes'],
+    ['--promise', '1s'],
+  ] as const) {
+    const words = ['run', '--pool', 'orders', '--election', 'nightly', flag, value, '--', 'true'];
+    expect(await graftHere(words)).toMatchObject({ code: 2, stderr: expect.stringContaining(`${flag} is for pools`) });
+  }
+});

@@ -1,0 +1,44 @@
+/** The contract of a replicated log's storage. Our storages keep it, and storages that break it are noticed. */
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
+import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.js';
+import { STORAGE_CASES } from '../../../src/testing/log-storage-suite/cases.js';
+import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
+import { describeLogStorage } from '../../../src/testing/log-storage-suite.js';
+import { seededRng } from '../../../src/testing/random.js';
+import { scratchDirectory } from '../scratch.js';
+import { BREAKS, brokenStorage } from './broken-storages.js';
+
+const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
+
+function simulated(): StorageUnderTest {
+  const storage = new SimulatedLogStorage({ owner, rng: seededRng(1) });
+  return { storage, cutPower: () => storage.cutPower() };
+}
+
+describeLogStorage({
+  runner: { describe, test },
+  name: 'DirectoryLogStorage',
+  createStorage: async () => {
+    const directory = join(await scratchDirectory(), 'log');
+    return { storage: new DirectoryLogStorage({ directory, owner, segmentBytes: 32_768 }) };
+  },
+  cutsPower: false,
+});
+
+describeLogStorage({
+  runner: { describe, test },
+  name: 'SimulatedLogStorage',
+  createStorage: simulated,
+  cutsPower: true,
+});
+
+test.each(Object.entries(BREAKS))('a storage that %s fails the cases for it', async (name, { noticedBy }) => {
+  const failed: string[] = [];
+  for (const { title, run } of STORAGE_CASES) {
+    await run(brokenStorage(simulated(), name)).catch(() => failed.push(title));
+  }
+  expect(failed).toEqual(expect.arrayContaining(noticedBy.map((title) => expect.stringContaining(title))));
+});

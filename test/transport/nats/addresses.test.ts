@@ -1,0 +1,100 @@
+// Every part of an address is used, as in the Go client, or the address is refused.
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import { NatsLink } from '../../../src/transport/nats/nats-link.js';
+import { parseServers } from '../../../src/transport/nats/own-connection/server-address.js';
+import { NatsServer } from '../../support/nats-server.js';
+import { CLIENT_PACKAGES, openWith } from './own-connections.js';
+
+describe.each(CLIENT_PACKAGES)('An address, with %s', (client) => {
+  it('nats://user:password@host signs in as that user, and each server has its own', async () => {
+    await using first = await NatsServer.start({ config: 'authorization { user: "a@b", password: "p:%/" }' });
+    await using second = await NatsServer.start({ config: 'authorization { user: c, password: d }' });
+    const servers = [first.url.replace('//', '//a%40b:p%3A%25%2F@'), second.url.replace('//', '//c:d@')];
+    const connection = await openWith(client, { servers, noRandomize: true, user: 'nobody', pass: 'x' });
+    await first.kill();
+    await expect.poll(() => connection.getServer(), { timeout: 10_000 }).toBe(`127.0.0.1:${second.port}`);
+    await connection.flush();
+    await connection.close();
+  });
+
+  it('nats://token@host signs in with that token', async () => {
+    await using server = await NatsServer.start({ config: 'authorization { token: "s3cret" }' });
+    const connection = await openWith(client, { servers: server.url.replace('//', '//s3cret@') });
+    await connection.flush();
+    await connection.close();
+    await expect(openWith(client, { servers: server.url })).rejects.toThrow(/authorization violation/i);
+  });
+
+  it('tls://host sends nothing to a server without TLS, not even a password', async () => {
+    const heard: Buffer[] = [];
+    const sockets: Socket[] = [];
+    const listener = createServer((socket) => {
+      sockets.push(socket.on('data', (data) => heard.push(data)).on('error', () => undefined));
+      socket.write(`INFO ${JSON.stringify({ version: '2.9.10', max_payload: 1_000, proto: 1, headers: true })}\r\n`);
+    });
+    listener.listen(0, '127.0.0.1');
+    await once(listener, 'listening');
+    const address = listener.address();
+    const port = typeof address === 'object' ? address?.port : undefined;
+    await expect(openWith(client, { servers: `tls://user:secret@127.0.0.1:${port}` })).rejects.toThrow(
+      `no connection to NATS at 127.0.0.1:${port}: the server has no TLS, which is asked for`,
+    );
+    expect(Buffer.concat(heard).toString()).toBe('');
+    for (const socket of sockets) socket.destroy();
+    listener.close();
+  });
+});
+
+describe('parseServers', () => {
+  const login = undefined;
+  it.each([
+    [{}, [{ hostPort: '127.0.0.1:4222', host: '127.0.0.1', login }]],
+    [{ port: 7 }, [{ hostPort: '127.0.0.1:7', host: '127.0.0.1', login }]],
+    [{ servers: [] }, [{ hostPort: '127.0.0.1:4222', host: '127.0.0.1', login }]],
+    [{ servers: 'n1' }, [{ hostPort: 'n1:4222', host: 'n1', login }]],
+    [
+      { servers: 'nats://n1:1, n2' },
+      [
+        { hostPort: 'n1:1', host: 'n1', login },
+        { hostPort: 'n2:4222', host: 'n2', login },
+      ],
+    ],
+    [
+      { servers: ['nats://n_1.x/', '[::1]:5', '::1'] },
+      [
+        { hostPort: 'n_1.x:4222', host: 'n_1.x', login },
+        { hostPort: '[::1]:5', host: '::1', login },
+        { hostPort: '[::1]:4222', host: '::1', login },
+      ],
+    ],
+    [{ servers: 'u:p@ss@n1' }, [{ hostPort: 'n1:4222', host: 'n1', login: { user: 'u', pass: 'p@ss' } }]],
+    [{ servers: 'nats://u:@n1' }, [{ hostPort: 'n1:4222', host: 'n1', login: { user: 'u', pass: '' } }]],
+  ])('reads %o', (options, addresses) => {
+    expect(parseServers(options)).toEqual({ addresses, needsTls: false });
+  });
+
+  it('needs TLS for all servers if one is tls://', () => {
+    expect(parseServers({ servers: ['n1', 'TLS://n2'] }).needsTls).toBe(true);
+  });
+
+  it.each([
+    [{ servers: 'ws://n1' }, 'ws:// is not supported'],
+    [{ servers: 'http://n1:8222' }, 'http:// is not supported'],
+    [{ servers: 'nats://n1:4222/orders' }, 'nothing after the port'],
+    [{ servers: 'nats://n1:4222?tls=1' }, 'nothing after the port'],
+    [{ servers: 'n1:99999' }, 'nothing after the port'],
+    [{ servers: '' }, '"" cannot be used'],
+    [{ servers: 'nats://me:100%@n1' }, 'written %25'],
+    [{ servers: 'n1', port: 4 }, 'write host:port there'],
+    [{ servers: 'tls://n1', tls: null }, 'forbids TLS'],
+  ])('a link refuses %o before it connects', (options, complaint) => {
+    expect(() => new NatsLink(options)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
+    expect(() => new NatsLink(options)).toThrow(complaint);
+  });
+
+  it('shows no password of an address that it refuses', () => {
+    expect(() => parseServers({ servers: 'nats://me:se:cret@n1:x' })).toThrow('"nats://…@n1:x"');
+  });
+});

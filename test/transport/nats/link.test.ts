@@ -1,0 +1,129 @@
+/** One connection for all nodes of a process. */
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseNodeId } from '../../../src/base/names.js';
+import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { encodeMessage } from '../../../src/wire/election/codec.js';
+import { NatsServer } from '../../support/nats-server.js';
+import { CLIENTS } from './clients.js';
+import { grant, heartbeat, recorder } from './recorder.js';
+
+const LIMIT = { timeout: 30_000 };
+const GROUPS = 20;
+
+let server: NatsServer;
+beforeAll(async () => {
+  server = await NatsServer.start();
+});
+afterAll(() => server.stop());
+
+describe.each(CLIENTS)('a link over a connection of $name', ({ connect }) => {
+  /** Twenty groups with one node each, and the calls that they made to the connection. */
+  async function groups(sourceOf: (connection: NatsConnectionLike) => NatsConnectionLike | NatsLink) {
+    const connection = await connect({ servers: server.url });
+    onTestFinished(() => connection.close());
+    const subscribe = vi.spyOn(connection, 'subscribe');
+    const status = vi.spyOn(connection, 'status');
+    const source = sourceOf(connection);
+    const nodes = await Promise.all(
+      Array.from({ length: GROUPS }, async (_, group) => {
+        const node = recorder({ cluster: `group-${group}` });
+        const driver = new NatsRpcDriver(source);
+        await driver.init(node);
+        return { node, driver };
+      }),
+    );
+    return {
+      nodes,
+      connection,
+      calls: { subscriptions: subscribe.mock.calls.length, followers: status.mock.calls.length },
+    };
+  }
+
+  test('is followed once for all nodes, and carries to each what is for its group', async () => {
+    const { nodes, connection, calls } = await groups((connection) => new NatsLink(connection));
+    expect(calls).toEqual({ subscriptions: 2 * GROUPS, followers: 1 });
+    for (const group of nodes.keys())
+      connection.publish(`graft.group-${group}.heartbeat`, encodeMessage(heartbeat(group + 1)));
+    await vi.waitFor(() => expect(nodes.every(({ node }) => node.received.length > 0)).toBe(true), LIMIT);
+    expect(nodes.map(({ node }) => node.received)).toEqual(nodes.map((_, group) => [heartbeat(group + 1)]));
+    await Promise.all(nodes.map(({ driver }) => driver.close()));
+    expect(connection.isClosed()).toBe(false);
+  });
+
+  test('spares a node the echo of its heartbeat, but not that of another process with its id (rule 4)', async () => {
+    const { nodes, connection } = await groups((connection) => new NatsLink(connection));
+    const twin = { ...heartbeat(1), incarnation: 12 };
+    connection.publish('graft.group-0.heartbeat', encodeMessage(twin));
+    nodes[0]?.driver.broadcast(heartbeat(1));
+    await connection.flush();
+    expect(nodes[0]?.node.received).toEqual([twin]);
+    await Promise.all(nodes.map(({ driver }) => driver.close()));
+  });
+
+  test('twin: a connection that is handed over is followed by each node, with six subscriptions each', async () => {
+    const { nodes, calls } = await groups((connection) => connection);
+    expect(calls).toEqual({ subscriptions: 6 * GROUPS, followers: GROUPS });
+    await Promise.all(nodes.map(({ driver }) => driver.close()));
+  });
+});
+
+describe('a link that opens its connection itself', () => {
+  test('dials once for nodes and pools, and again only after the last of them has closed', async () => {
+    let dials = 0;
+    const link = new NatsLink(() => {
+      dials += 1;
+      return { servers: server.url };
+    });
+    const [first, second, third] = [new NatsRpcDriver(link), new NatsRpcDriver(link), new NatsRpcDriver(link)];
+    const node = recorder({ cluster: 'first' });
+    const ignore = (): void => undefined;
+    const [, , channel] = await Promise.all([
+      first.init(node),
+      second.init(recorder({ cluster: 'second' })),
+      third.openChannel({
+        id: parseNodeId('a'),
+        subjects: ['x'],
+        permissions: 'see there',
+        receive: ignore,
+        report: ignore,
+        ended: ignore,
+      }),
+    ]);
+    await Promise.all([second.close(), channel.close()]);
+    first.send(node.id, grant);
+    await vi.waitFor(() => expect(node.received).toHaveLength(1), LIMIT);
+    expect(dials).toBe(1);
+    await first.close();
+    const later = new NatsRpcDriver(link);
+    await later.init(recorder());
+    expect(dials).toBe(2);
+    await later.close();
+  });
+
+  test('goes on dialling for the others when one gives up', async () => {
+    const away = await NatsServer.start();
+    onTestFinished(() => away.stop());
+    await away.kill();
+    let dials = 0;
+    const link = new NatsLink(() => {
+      dials += 1;
+      return { servers: away.url };
+    });
+    const [hasty, patient] = [new NatsRpcDriver(link), new NatsRpcDriver(link, { initTimeoutMs: 60_000 })];
+    const stop = new AbortController();
+    const reason = new Error('enough');
+    const given = hasty.init(recorder(), stop.signal);
+    const opened = patient.init(recorder());
+    await vi.waitFor(() => expect(dials).toBeGreaterThan(1), LIMIT);
+    stop.abort(reason);
+    await expect(given).rejects.toBe(reason);
+    await away.restart();
+    await opened;
+    await patient.close();
+  });
+
+  test('refuses what is neither a connection nor options', () => {
+    // @ts-expect-error the compiler refuses it too
+    expect(() => new NatsLink(7)).toThrow('the NATS connection is 7');
+  });
+});

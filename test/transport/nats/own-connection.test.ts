@@ -1,0 +1,271 @@
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { NodeConnectionOptions as OptionsV3 } from '@nats-io/transport-node';
+import { nkeys, type ConnectionOptions as OptionsV2 } from 'nats';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Attempt } from '../../../src/transport/nats/connection/attempt.js';
+import { NatsRpcDriver, RECOMMENDED_CONNECT_OPTIONS } from '../../../src/transport/nats/index.js';
+import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.js';
+import { NatsServer } from '../../support/nats-server.js';
+import { Authority } from '../http/certificates.js';
+import { CLIENT_PACKAGES, missing, openWith } from './own-connections.js';
+import { heartbeat, recorder } from './recorder.js';
+import { SilentServer } from './silent-server.js';
+import { TcpProxy } from './tcp-proxy.js';
+
+/** Writes a credentials file like nsc's, for a server that knows its users by their keys and ignores the JWT. */
+async function credentialsFile(seed: string): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'graft-creds-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, 'user.creds');
+  const part = (name: string, text: string) => `-----BEGIN ${name}-----\n${text}\n------END ${name}------\n\n`;
+  await writeFile(file, part('NATS USER JWT', 'eyJ0eXAiOiJKV1QifQ.e30.c2ln') + part('USER NKEY SEED', seed));
+  return file;
+}
+
+describe('A NatsRpcDriver that opens its own connection', () => {
+  let server: NatsServer;
+  let proxy: TcpProxy;
+  beforeEach(async () => {
+    server = await NatsServer.start();
+    proxy = await TcpProxy.start(server.port);
+  });
+  afterEach(async () => {
+    await proxy[Symbol.asyncDispose]();
+    await server.stop();
+  });
+
+  it('sends, hears, and closes the connection together with itself', async () => {
+    const node = recorder();
+    const driver = new NatsRpcDriver({ servers: proxy.url });
+    await driver.init(node);
+    driver.broadcast(heartbeat(1));
+    await vi.waitUntil(() => node.received.length === 1, 10_000);
+    expect(proxy.lines).toBe(1);
+    await driver.close();
+    await vi.waitUntil(() => proxy.lines === 0, 10_000);
+    expect(node.errors).toEqual([]);
+  });
+
+  it("takes options of the clients' own types", () => {
+    const [v2, v3]: [OptionsV2, OptionsV3] = [
+      { servers: ['a', 'b'], tls: null },
+      { servers: 'c', reconnectJitter: 1 },
+    ];
+    expect(new NatsRpcDriver(v2)).toBeInstanceOf(NatsRpcDriver);
+    expect(new NatsRpcDriver(v3)).toBeInstanceOf(NatsRpcDriver);
+  });
+
+  it('comes back by itself soon after an outage', async () => {
+    const node = recorder();
+    const driver = new NatsRpcDriver({ servers: server.url });
+    await driver.init(node);
+    await server.kill();
+    await vi.waitUntil(() => node.errors.length === 1, 10_000);
+    await server.restart();
+    await vi.waitUntil(() => {
+      driver.broadcast(heartbeat(1));
+      return node.received.length > 0;
+    }, 10_000);
+    await driver.close();
+  });
+
+  it('closes the connection again when init is rejected', async () => {
+    await using strict = await NatsServer.start({
+      config: 'authorization { users = [{ user: u, password: p, permissions: { subscribe: "graft.billing.>" } }] }',
+    });
+    await using line = await TcpProxy.start(strict.port);
+    const driver = new NatsRpcDriver({ servers: line.url, user: 'u', pass: 'p' });
+    await expect(driver.init(recorder())).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
+    await vi.waitUntil(() => line.lines === 0, 10_000);
+    await driver.close();
+  });
+
+  it('waits in init for a server, tells why, and rejects with the reason at its limit, without any password', async () => {
+    await server.kill();
+    const node = recorder();
+    const servers = server.url.replace('//', '//me:secret@');
+    const driver = new NatsRpcDriver({ servers }, { initTimeoutMs: 500 });
+    const why = `no connection to NATS at 127.0.0.1:${server.port}: connection refused`;
+    await expect(driver.init(node)).rejects.toMatchObject({ code: 'DRIVER_FAILED', message: why });
+    expect(node.errors.map(({ code, message }) => [code, message])).toEqual([
+      ['DRIVER_DISCONNECTED', `${why}; it is tried again`],
+    ]);
+    const late = new NatsRpcDriver({ servers: server.url }, { initTimeoutMs: 60_000 });
+    const initialised = late.init(recorder());
+    await server.restart();
+    await initialised;
+    await late.close();
+  });
+
+  it('rejects init if the server refuses the user', async () => {
+    await using strict = await NatsServer.start({ config: 'authorization { user: u, password: p }' });
+    const driver = new NatsRpcDriver({ servers: strict.url, user: 'u', pass: 'wrong' }, { initTimeoutMs: 1_000 });
+    await expect(driver.init(recorder())).rejects.toMatchObject({
+      code: 'DRIVER_FAILED',
+      message: expect.stringContaining('Authorization Violation'),
+    });
+  });
+
+  it.each(CLIENT_PACKAGES)('signs in by a file of credentials, or with a seed, with %s', async (client) => {
+    const user = nkeys.createUser();
+    await using strict = await NatsServer.start({
+      config: `authorization { users = [{ nkey: ${user.getPublicKey()} }] }`,
+    });
+    const seed = new TextDecoder().decode(user.getSeed());
+    const file = await credentialsFile(seed);
+    for (const option of ['credentialsFile', 'nkeyFile']) {
+      const connection = await openWith(client, { servers: strict.url, [option]: file });
+      await connection.flush();
+      await connection.close();
+    }
+    // Twin: without the credentials, the server refuses.
+    await expect(openWith(client, { servers: strict.url })).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
+  });
+
+  it('rejects init if the credentials file is missing or invalid, and does not show its content', async () => {
+    const limit = { initTimeoutMs: 1_000 };
+    const absent = new NatsRpcDriver({ servers: server.url, credentialsFile: '/no/such.creds' }, limit);
+    await expect(absent.init(recorder())).rejects.toMatchObject({
+      code: 'DRIVER_FAILED',
+      message: expect.stringContaining('"/no/such.creds" cannot be read'),
+    });
+    const file = await credentialsFile('secret');
+    const failure = await new NatsRpcDriver({ servers: server.url, credentialsFile: file }, limit)
+      .init(recorder())
+      .catch((error: unknown) => error);
+    expect(failure).toMatchObject({ code: 'DRIVER_FAILED' });
+    expect(String(failure)).not.toContain('secret');
+    const both = { credentialsFile: file, authenticator: () => ({}) };
+    expect(() => new NatsRpcDriver(both)).toThrowError(expect.objectContaining({ code: 'INVALID_OPTION' }));
+  });
+
+  it('gives up a dial at its limit, and closes its connection if that still opens', async () => {
+    proxy.hold();
+    const driver = new NatsRpcDriver({ servers: proxy.url }, { initTimeoutMs: 300 });
+    await expect(driver.init(recorder())).rejects.toMatchObject({ message: expect.stringContaining('within 300 ms') });
+    expect(proxy.lines).toBe(1);
+    proxy.release();
+    await vi.waitUntil(() => proxy.lines === 0, 10_000);
+    await driver.close();
+  });
+
+  it('gives up a dial when it is closed, and when the AbortSignal aborts', async () => {
+    proxy.hold();
+    const driver = new NatsRpcDriver({ servers: proxy.url }, { initTimeoutMs: 600_000 });
+    const initialised = driver.init(recorder());
+    await Promise.all([expect(initialised).rejects.toMatchObject({ code: 'DRIVER_FAILED' }), driver.close()]);
+
+    const reason = new Error('no longer wanted');
+    const abort = new AbortController();
+    const aborted = new NatsRpcDriver({ servers: proxy.url }).init(recorder(), abort.signal);
+    abort.abort(reason);
+    await expect(aborted).rejects.toBe(reason);
+    proxy.release();
+    await vi.waitUntil(() => proxy.lines === 0, 10_000);
+  });
+});
+
+describe.each(CLIENT_PACKAGES)('With a server that accepts connections and says nothing, %s', (client) => {
+  it('connects to the next one of the list', async () => {
+    await using silent = await SilentServer.start();
+    await using server = await NatsServer.start();
+    const servers = [silent.address, server.url];
+    const connection = await openWith(client, { servers, noRandomize: true, timeout: 100 });
+    expect([silent.dials, connection.getServer()]).toEqual([1, server.url.slice('nats://'.length)]);
+    await connection.close();
+  });
+
+  it.each([{}, { tls: { handshakeFirst: true } }])(
+    'leaves no socket open after any number of dials: %o',
+    async (options) => {
+      await using silent = await SilentServer.start();
+      const reasons: string[] = [];
+      const failed = ({ message }: Error) => reasons.push(message);
+      const source = { servers: silent.address, timeout: 20, reconnectTimeWait: 1, ...options };
+      await expect(openWith(client, source, { limitMs: 1_000, failed })).rejects.toThrow('too late');
+      expect(silent.dials).toBeGreaterThan(1);
+      await vi.waitUntil(() => silent.clients === 0, 10_000);
+      expect(new Set(reasons)).toEqual(new Set([`no connection to NATS at ${silent.address}: no answer in time`]));
+    },
+  );
+});
+
+it.each(CLIENT_PACKAGES)(
+  'A server that closes the connection at the first step of TLS does not crash the process, with %s and certificate files',
+  async (client) => {
+    await using authority = await Authority.create();
+    const caFile = join(await mkdtemp(join(tmpdir(), 'graft-tls-')), 'ca.pem');
+    onTestFinished(() => rm(dirname(caFile), { recursive: true }));
+    await writeFile(caFile, await authority.certificate);
+    let dials = 0;
+    const breaker = createServer((socket) => {
+      dials += 1;
+      socket.on('error', () => undefined);
+      socket.write('INFO {"version":"2.9.10","max_payload":1000,"proto":1,"tls_required":true}\r\n');
+      // The moment is random: a client that reads the files itself has one in which an error of the socket would be
+      // unhandled.
+      setTimeout(() => socket.resetAndDestroy(), Math.random() * 4);
+    });
+    breaker.listen(0, '127.0.0.1');
+    await once(breaker, 'listening');
+    const servers = `127.0.0.1:${(breaker.address() as AddressInfo).port}`;
+    const source = { servers, timeout: 20, reconnectTimeWait: 1, tls: { caFile } };
+    await expect(openWith(client, source, { limitMs: 1_000, failed: () => undefined })).rejects.toThrow('too late');
+    breaker.close();
+    expect(dials).toBeGreaterThan(1);
+  },
+);
+
+describe('OwnConnection.open', () => {
+  let attempt: Attempt;
+  beforeEach(() => {
+    attempt = new Attempt({ limitMs: 60_000, expired: () => new Error('too late') });
+  });
+  afterEach(() => attempt.end());
+  const open = (source: object, importClient: (name: string) => Promise<unknown>) =>
+    OwnConnection.open({ source, attempt, importClient });
+
+  it('gives the client the recommended options and those of the user, for one server after the other', async () => {
+    const given: unknown[] = [];
+    const connect = async (options: unknown) => {
+      given.push(options);
+      throw new Error('seen');
+    };
+    const options = { servers: ['one', 'two'], user: 'u', pingInterval: 9, noRandomize: true };
+    await expect(open(options, async () => ({ connect }))).rejects.toMatchObject({
+      message: 'no connection to NATS at one:4222, two:4222: seen',
+    });
+    const own = { reconnect: false, waitOnFirstConnect: false };
+    expect(given).toMatchObject([
+      { ...RECOMMENDED_CONNECT_OPTIONS, ...options, ...own, servers: ['one:4222'] },
+      { ...RECOMMENDED_CONNECT_OPTIONS, ...options, ...own, servers: ['two:4222'] },
+    ]);
+  });
+
+  it('says what to install if there is no client', async () => {
+    await expect(open({}, (name) => Promise.reject(missing(name)))).rejects.toMatchObject({
+      code: 'DRIVER_FAILED',
+      message: expect.stringContaining('npm install nats'),
+    });
+  });
+
+  it.each([
+    ['does not load', () => Promise.reject(new SyntaxError('broken')), 'does not load: broken'],
+    [
+      'lacks a part of its own',
+      () => Promise.reject(missing('nkeys.js')),
+      "does not load: Cannot find package 'nkeys.js'",
+    ],
+    ['has no connect', () => Promise.resolve({}), 'has no connect()'],
+    ['connects to something else', () => Promise.resolve({ connect: async () => ({}) }), 'gave no connection'],
+  ])('distinguishes a client that %s from a missing one', async (_, importClient, complaint) => {
+    await expect(open({}, importClient)).rejects.toMatchObject({
+      code: 'DRIVER_FAILED',
+      message: expect.stringContaining(complaint),
+    });
+  });
+});

@@ -1,0 +1,70 @@
+// A member of a pool, in a process of its own.
+
+import { Pool } from '../../../src/pool/index.js';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { nowUs } from '../processes/clock.js';
+import type { HistoryFile } from './history-file.js';
+import { LeaderDuties } from './leader-duties.js';
+import type { PoolMemberSettings } from './member-settings.js';
+import { runProcess } from './run-process.js';
+
+/** The election that is judged. */
+const ELECTION = 'chaos';
+/** Further elections, so that the voters have something to do. */
+const OTHERS = Array.from({ length: 20 }, (_, index) => `other-${index + 1}`);
+/** The number of shards in a pool with voters, and the time between two looks at their leases. */
+const SHARDS = 200;
+const LOOK_EVERY_MS = 50;
+
+/** On JetStream: as long as the promises of voters, so that the same faults are as hard. */
+const PROMISE_MS = 500;
+
+await runProcess(async (settings: PoolMemberSettings, { rpc, connection, history }) => {
+  if (!(rpc instanceof NatsRpcDriver)) throw new Error('pools go over NATS alone');
+  /** The term of the newest event. The twin believes it. */
+  let toldTerm: number | undefined;
+  let pool: Pool | undefined;
+  const leads = () => (settings.trustsEvents ? toldTerm : pool?.fencingToken(ELECTION));
+  const duties = await LeaderDuties.begin(settings, { history, leads });
+  const keeper = settings.isOnJetstream ? { jetstream: connection, promiseMs: PROMISE_MS } : { rpc };
+  const joined = await Pool.join({ name: 'chaos', member: settings.id, ...keeper });
+  pool = joined;
+  joined.on('elected', ({ election, term }) => {
+    if (election === ELECTION) toldTerm = term;
+  });
+  joined.on('deposed', ({ election }) => {
+    if (election === ELECTION) toldTerm = undefined;
+  });
+  joined.on('asyncError', ({ code, message }) => history.say({ kind: 'error', code, message }));
+  history.say({ kind: 'started' });
+  const working = [
+    joined.lead(ELECTION, duties.work),
+    ...OTHERS.map((election) => joined.lead(election, untilAborted)),
+    ...(settings.isOnJetstream ? [] : [leadShards(joined, history)]),
+  ];
+  return async () => {
+    await joined.close();
+    await Promise.all(working);
+    await duties.end();
+  };
+});
+
+/** Leads a share of the shards until the pool closes, and writes down which. */
+async function leadShards(pool: Pool, history: HistoryFile): Promise<void> {
+  const working = new Set<{ readonly shard: number; readonly term: number; isLeader(): boolean }>();
+  const looking = setInterval(() => {
+    const atUs = nowUs();
+    const led = [...working].filter((work) => work.isLeader()).map(({ shard, term }) => [shard, term] as const);
+    if (led.length > 0) history.say({ kind: 'shards', atUs, untilUs: nowUs(), led });
+  }, LOOK_EVERY_MS);
+  await pool.lead({ shards: SHARDS }, async (work) => {
+    working.add(work);
+    await untilAborted(work);
+    working.delete(work);
+  });
+  clearInterval(looking);
+}
+
+function untilAborted({ signal }: { readonly signal: AbortSignal }): Promise<void> {
+  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}

@@ -1,0 +1,54 @@
+// A replica of a map with some clients, in a process of its own.
+
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
+import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
+import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { LeaderDuties } from './leader-duties.js';
+import { fullWhile } from './log-disk.js';
+import { MapClients } from './map-clients.js';
+import type { ReplicaMemberSettings } from './member-settings.js';
+import { runProcess } from './run-process.js';
+
+/** The log may grow by this much before a snapshot is due: so little that there are some in each run. */
+const SNAPSHOT_AFTER_BYTES = 1_048_576;
+const SEGMENT_BYTES = 262_144;
+
+await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
+  if (!(rpc instanceof NatsRpcDriver)) throw new Error('replicas go over NATS alone');
+  const { id, voters, directory, fullFlag, trustsEvents } = settings;
+  /** The term of the newest event. The twin believes it. */
+  let toldTerm: number | undefined;
+  let election: ReplicatedMap<string>['replica']['election'] | undefined;
+  const leads = () => (trustsEvents ? toldTerm : election?.fencingToken);
+  const duties = await LeaderDuties.begin(settings, { history, leads });
+  const owner = { cluster: parseClusterName('chaos'), id: parseNodeId(id) };
+  const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, directFileSystem(process.platform));
+  const map = await ReplicatedMap.start<string>({
+    cluster: { name: 'chaos', voters },
+    id,
+    rpc,
+    storage: new DirectoryLogStorage({ directory, owner, fs, segmentBytes: SEGMENT_BYTES }),
+    snapshotAfterBytes: SNAPSHOT_AFTER_BYTES,
+    timeoutMs: 5_000,
+    handler: {
+      stateChange(change) {
+        toldTerm = change.to === 'LEADER' ? change.term : undefined;
+        history.say({ kind: 'state', ...change });
+      },
+      asyncError: ({ code, message }) => history.say({ kind: 'error', code, message }),
+    },
+  });
+  election = map.replica.election;
+  history.say({ kind: 'started' });
+  const working = map.replica.lead(duties.work);
+  const clients = new MapClients(map, history, settings.beganUs);
+  return async () => {
+    const ended = clients.end();
+    await map.close();
+    await ended;
+    await working;
+    await duties.end();
+  };
+});

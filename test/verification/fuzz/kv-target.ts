@@ -1,0 +1,92 @@
+import { deepStrictEqual, match } from 'node:assert/strict';
+import { KvAccess } from '../../../src/cli/kv/kv-access.js';
+import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
+import { KV_LIMITS, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { mutateBytes } from './mutate-bytes.js';
+import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
+import type { Source } from './source.js';
+import type { OpenTarget, Target } from './target.js';
+
+/** The statuses that a client can cause. Node.js itself answers with 417 and 431. */
+const STATUSES = new Set([200, 400, 403, 404, 405, 408, 412, 413, 417, 429, 431]);
+const METHODS = ['GET', 'GET', 'GET', 'PUT', 'PUT', 'PUT', 'DELETE', 'HEAD', 'POST', 'CONNECT'];
+const KEYS = ['__proto__', 'a/../b', '%00%0d%0a', '%E2%80%A8', '%', '%ff', '%ED%A0%80', 'ä', ''];
+const PATHS = ['/kv', '/kv', '/changes', '/changes', '//', '*', 'http://[/kv/k', `/kv/${'x'.repeat(1_025)}`];
+const QUERIES = ['?', '?stale', '?stale=0', '?prefix=k', '?prefix=%ff&prefix=', '?__proto__=1', '#x'];
+const HEADERS = [
+  ...['*', '"1"', '0', '"', '', 'W/"1"', '-1', '9'.repeat(30)].map((tag) => `if-match: ${tag}`),
+  ...['if-none-match: *', 'if-none-match: "1"', 'origin: null', 'x-forwarded-for: x', 'authorization: Bearer'],
+  ...['expect: 100-continue', 'expect: x', 'connection: close', 'connection: upgrade\r\nupgrade: h2c'],
+];
+const HOST = '127.0.0.1';
+
+/** No request to `graft kv` causes an internal error, leaves a stream behind, or stores what a snapshot would lose. */
+export const kvTarget: Target = {
+  name: 'kv',
+  purpose: 'raw sockets against the server of graft kv: keys, queries, conditions and values, changed and invented',
+  inspectEvery: 200,
+  open,
+};
+
+async function open(): Promise<OpenTarget> {
+  const machine = new KvMachine();
+  const access = await KvAccess.open({ host: HOST, tokenFile: undefined, warn: () => undefined });
+  const server = await KvServer.start({ host: HOST, port: 0 }, access, { ...KV_LIMITS, bodyTimeoutMs: 60_000 });
+  server.serve(withoutLog(machine), machine);
+  const port = Number(new URL(server.url).port);
+  const ask = (line: string, body = '') =>
+    exchange(port, [withBody([`${line} HTTP/1.1`, `host: ${HOST}`], Buffer.from(body))]);
+  return {
+    async feed(source) {
+      const whole = Buffer.concat(Array.from({ length: source.pick([1, 1, 1, 2, 3]) }, () => request(source)));
+      const heard = await exchange(port, [source.chance(0.25) ? mutateBytes(whole, source, 2) : whole]);
+      const answers = statusesIn(heard);
+      if (answers.some((status) => !STATUSES.has(status))) throw new Error(`the answer is ${heard.slice(0, 1_000)}`);
+      return String(answers[0] ?? 'no answer');
+    },
+    async inspect() {
+      match(await ask('PUT /kv/honest', 'blue'), /^HTTP\/1\.1 200 /);
+      match(await ask('GET /kv/honest'), /\r\n\r\nblue$/);
+      if (machine.listeners.size > 0) throw new Error(`${machine.listeners.size} streams have outlived their readers`);
+      const copy = new KvMachine();
+      copy.restore(machine.snapshot());
+      deepStrictEqual(copy.values, machine.values);
+      // Empties the map. Its keys would look like a leak, and a finding is repeated from the last inspection.
+      machine.restore(new KvMachine().snapshot());
+    },
+    async [Symbol.asyncDispose]() {
+      await server.close();
+      access[Symbol.dispose]();
+    },
+  };
+}
+
+function withoutLog(machine: KvMachine): KvReplica {
+  let index = 0;
+  return {
+    propose: async (command) => machine.apply(command, { index: ++index, timeMs: 0 }),
+    read: async (query) => query(machine),
+    get election(): never {
+      throw new Error('the server needs no election');
+    },
+  };
+}
+
+function request(source: Source): Uint8Array {
+  const method = source.pick(METHODS);
+  const path = source.chance(0.7) ? `/kv/${source.chance(0.5) ? 'k' : source.pick(KEYS)}` : source.pick(PATHS);
+  const head = [
+    `${method} ${path}${source.chance(0.2) ? source.pick(QUERIES) : ''} HTTP/1.1`,
+    `host: ${source.chance(0.95) ? HOST : source.pick(['evil.example', '', '[', '127.0.0.1:99999'])}`,
+    ...Array.from({ length: source.pick([0, 0, 1, 2]) }, () => source.pick(HEADERS)),
+  ];
+  if (method !== 'PUT' && source.chance(0.9)) return withBody(head, Uint8Array.of());
+  const value = source.chance(0.05)
+    ? Buffer.alloc(128 * 1_024 + source.below(2))
+    : mutateBytes(Buffer.from('\uFEFF{"ä":"\\ud800"}\n'), source);
+  if (source.chance(0.8)) return withBody(head, value);
+  return Buffer.concat([
+    Buffer.from(`${head.join('\r\n')}\r\ntransfer-encoding: chunked\r\n\r\n`),
+    chunked(value, source),
+  ]);
+}

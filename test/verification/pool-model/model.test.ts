@@ -1,0 +1,108 @@
+/**
+ * Exhaustive exploration of small pools of real voters and members (docs/model-checking.md). `npm run model -- --ci`
+ * runs the larger ones.
+ */
+import { describe, expect, test } from 'vitest';
+import { rounds } from '../../support/rounds.js';
+import { seededRandom } from '../../support/seeded-random.js';
+import type { Step } from '../model/cluster.js';
+import { POOL_BUGS } from './bugs.js';
+import { makersWith } from './check.js';
+import { POOL_CONFIGURATIONS, poolConfigurationNamed } from './configurations.js';
+import * as opened from './opened-model.js';
+import type { Makers } from './places.js';
+import type { PoolCluster } from './pool-cluster.js';
+import { confirmsPool, replayPool } from './replay.js';
+
+/** `npm run model -- --bugs` tries them all too. */
+const TRIED_BUGS = POOL_BUGS.filter((_, index) => (index + 1) % rounds({ quick: 4, all: 1 }) === 0);
+const RUNS = rounds({ quick: 5, all: 20 });
+
+describe('every state that a small pool can reach keeps every invariant, and all becomes well again from it', () => {
+  test.each(['pool-long-lease', 'pool-first-leader'])('%s', (name) => {
+    const checked = opened.checkPool(poolConfigurationNamed(name));
+    expect(checked.story).toBeUndefined();
+    expect(checked.complete).toBe(true);
+    expect(checked.unreached).toEqual([]);
+    expect(checked.states).toBeGreaterThan(10_000);
+  });
+});
+
+test('an exploration that never gets to what its bounds allow is said to be idle', () => {
+  const crash = poolConfigurationNamed('pool-voter-crash');
+  const tooShort = opened.checkPool({ ...crash, bounds: { ...crash.bounds, steps: 2 } });
+  expect(tooShort.story).toBeUndefined();
+  expect(tooShort.unreached).toEqual(['an election', 'an election after a crash of a voter']);
+});
+
+describe('each deliberate bug is found, by a run that shows it again on the rules as they ship', () => {
+  test.each(TRIED_BUGS.map(({ name }) => name))('%s', (name) => {
+    const bug = opened.POOL_BUGS.find((one) => one.name === name);
+    const sealed = POOL_BUGS.find((one) => one.name === name);
+    if (bug === undefined || sealed === undefined) throw new Error(`no bug ${name}`);
+    const configuration = poolConfigurationNamed(bug.configuration);
+    const { story } = opened.checkPool(configuration, { makers: bug.makers, mostStates: 500_000 });
+    if (story === undefined) throw new Error(`${name} was not found`);
+    expect(confirmsPool(story, configuration, makersWith(sealed.makers))).toBe(true);
+
+    // The missing rule makes the difference. With it, the same run breaks nothing, or cannot take place, since
+    // somebody does not send what the run goes on with.
+    let isHarmful = false;
+    try {
+      isHarmful = confirmsPool(story, configuration, makersWith());
+    } catch (error) {
+      expect(String(error)).toContain('nobody has sent');
+    }
+    expect(isHarmful).toBe(false);
+  });
+});
+
+describe('a voter that moves to another machine, with all messages in any order (rule P9)', () => {
+  const bounds = { moving: ['v3'], rounds: 1, mostStates: 50_000 };
+
+  test('begins only when every quorum of the former list has heard of it', () => {
+    const { makeVoter } = opened.makersWith();
+    const { isComplete, begun, violation } = opened.exploreLists(bounds, { makeVoter });
+    expect({ isComplete, violation }).toEqual({ isComplete: true, violation: undefined });
+    expect(begun).toBeGreaterThan(100);
+  });
+
+  test('twin: begins too soon if one other voter is enough', () => {
+    const makeVoter: Makers['makeVoter'] = (start) => new opened.WithFenceOfOneVoter(start);
+    expect(opened.exploreLists(bounds, { makeVoter }).violation).toMatch(/know only the first list$/);
+  });
+});
+
+describe('what the model takes for one state is one: random runs go the same way on the rules as they ship', () => {
+  test.each(POOL_CONFIGURATIONS.map(({ name }) => name))(`%s: ${RUNS} runs of 25 steps`, (name) => {
+    const configuration = poolConfigurationNamed(name);
+    const random = seededRandom(name.length);
+    const cluster = new opened.PoolCluster(configuration, opened.makersWith());
+    for (let run = 0; run < RUNS; run++) {
+      const { steps, state } = randomRun(cluster, random);
+      const story = opened.tellPool(cluster, { steps, harm: 'broken', text: '' }, 0);
+      const { shown } = replayPool(story, configuration, makersWith());
+      const { standsBy, term } = cluster.machines;
+      const voters = [...state.subarray(0, configuration.voters)];
+      expect(shown.leaders.map((leader) => leader.name)).toEqual(cluster.leadersOf(state));
+      expect(shown.voters).toEqual(voters.map((voter) => ({ standsBy: standsBy[voter], term: term[voter] })));
+    }
+  });
+});
+
+function randomRun(
+  cluster: PoolCluster,
+  random: () => number,
+): { readonly steps: readonly Step[]; readonly state: Uint32Array } {
+  const steps: Step[] = [];
+  let state = cluster.first();
+  while (steps.length < 25) {
+    const choices: Step[] = [];
+    cluster.visitSteps(state, (_next, step) => choices.push({ ...step }));
+    const step = choices[Math.floor(random() * choices.length)];
+    if (step === undefined) break;
+    steps.push(step);
+    state = cluster.stateAfter(state, step);
+  }
+  return { steps, state };
+}

@@ -1,0 +1,60 @@
+import { DEFAULT_VOTER_OPTIONS, rhythmOf } from '../../../src/core/pool/options.js';
+import type { PoolCluster } from './pool-cluster.js';
+
+/**
+ * The most promises that may pass until all is well: one for a candidacy, one for an earlier promise, and as many
+ * again.
+ */
+const PROMISES = 6;
+/**
+ * The time after which a new session repeats its first frame. It does not know the length of a promise yet, and takes
+ * the default.
+ */
+const FIRST_REPEAT_TICKS = rhythmOf(DEFAULT_VOTER_OPTIONS.promiseMs).repeatMs;
+
+/**
+ * Checks that a state recovers. The faults end, messages under way are lost, and from then on every message arrives at
+ * once. Then one member must lead, and every voter must stand by it (rule P6, both sides know the same). Frames and
+ * terms have no limit here.
+ */
+export class Recovery {
+  readonly #cluster: PoolCluster;
+  /** The longest time that recovery may take. */
+  readonly limitTicks: number;
+  /** The machines of states that recover. */
+  readonly #good = new Set<string>();
+
+  constructor(cluster: PoolCluster) {
+    this.#cluster = cluster;
+    this.limitTicks = PROMISES * cluster.configuration.promiseTicks + FIRST_REPEAT_TICKS;
+  }
+
+  /** Returns the problem in words, if there is one. */
+  violationIn(state: Uint32Array): string | undefined {
+    const places = state.length - 2;
+    const passed: string[] = [];
+    const now = state.slice();
+    now[places] = 0;
+    for (let tick = 0; tick <= this.limitTicks; tick++) {
+      const key = now.subarray(0, places).join();
+      passed.push(key);
+      if (this.#good.has(key) || this.#isWell(now)) {
+        for (const good of passed) this.#good.add(good);
+        return undefined;
+      }
+      this.#cluster.passCalmTick(now);
+      now[places] = 0;
+    }
+    return `all becomes well again (rule P6): ${this.limitTicks} calm ticks later no member leads with every voter behind it`;
+  }
+
+  #isWell(state: Uint32Array): boolean {
+    const { machines, configuration } = this.#cluster;
+    const members = [...state.subarray(configuration.voters, state.length - 2)];
+    const leader = members.find((member) => machines.isLeader[member]);
+    if (leader === undefined) return false;
+    return [...state.subarray(0, configuration.voters)].every(
+      (voter) => machines.standsBy[voter] === machines.session[leader],
+    );
+  }
+}

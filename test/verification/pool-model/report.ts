@@ -1,0 +1,47 @@
+import { grouped, table } from '../model/report.js';
+import { type PoolBug, poolBugNamed } from './bugs.js';
+import { type CheckedPool, checkPool, makersWith } from './check.js';
+import { poolConfigurationNamed } from './configurations.js';
+import { confirmsPool, replayPool } from './replay.js';
+import type { PoolStory } from './story.js';
+
+const REACHED = [
+  ...['configuration', 'lease', 'elected later', 'after a crash of a voter', 'of a member', 'after a handover'],
+];
+
+/** Tells for each exploration in how many states there was what. */
+export function reachedTable(all: readonly CheckedPool[]): string {
+  const rows = all.map(({ configuration: { name, bounds }, reached }) => [
+    name,
+    grouped(reached.lease),
+    grouped(reached.elected),
+    bounds.voterCrashes > 0 ? grouped(reached.afterVoterCrash) : '',
+    bounds.memberCrashes > 0 ? grouped(reached.afterMemberCrash) : '',
+    bounds.stepDowns > 0 ? grouped(reached.afterStepDown) : '',
+  ]);
+  return table(REACHED, rows);
+}
+
+/** The result of looking for a deliberate bug. */
+export interface FoundPoolBug {
+  readonly story: PoolStory | undefined;
+  /** True if the run shows the harm again on the rules as they ship, but for the bug. */
+  readonly isFound: boolean;
+  readonly states: number;
+  readonly seconds: number;
+}
+
+export function findPoolBug({ name, makers, configuration: where }: PoolBug): FoundPoolBug {
+  const configuration = poolConfigurationNamed(where);
+  const { story, states, seconds } = checkPool(configuration, { makers });
+  const isFound = story !== undefined && confirmsPool(story, configuration, makersWith(makers));
+  return { story: story && { ...story, bug: name }, isFound, states, seconds };
+}
+
+/** Runs a story again. @returns the lines to print, and whether it ends as it says. */
+export function tellPoolAgain(story: PoolStory): { readonly lines: readonly string[]; readonly isConfirmed: boolean } {
+  const configuration = poolConfigurationNamed(story.configuration);
+  const makers = makersWith(story.bug === undefined ? {} : poolBugNamed(story.bug)?.makers);
+  const { lines } = replayPool(story, configuration, makers);
+  return { lines, isConfirmed: confirmsPool(story, configuration, makers) };
+}

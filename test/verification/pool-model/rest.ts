@@ -1,0 +1,86 @@
+import { passTime } from '../model/instants.js';
+import type { Fields, IsShared } from '../model/object-graph.js';
+import { visitGraph } from '../model/object-graph.js';
+
+/**
+ * Removes differences that have no effect on the future (docs/model-checking.md, "Pools"). Time is 0 from now on.
+ * Members that only wait never count as dead, and send no frames without a reason. An end that nothing waits for is
+ * removed.
+ *
+ * Private names can be read, since the model runs a copy of the compiled core in which `#name` is spelled `$name`.
+ */
+export function putToRest(place: object, leaseMs: number, isShared: IsShared): void {
+  visitGraph(place, isShared, (object) => {
+    const fields: Fields = Object.assign(object);
+    // A session: its promise is about no election.
+    if ('stoodBy' in fields) {
+      fields['aliveUntilMs'] = Number.POSITIVE_INFINITY;
+      if (fields['stoodBy'] instanceof Set && fields['stoodBy'].size === 0) fields['promisedUntilMs'] = 0;
+    }
+    // An election: here any member may be invited at any time, so the order makes no difference.
+    if ('inviteMs' in fields) {
+      fields['inviteMs'] = 0;
+      // The leader's token is only displayed.
+      fields['token'] = 0;
+      if (fields['turn'] === 'waits') fields['turn'] = 'due';
+      if (fields['invited'] instanceof Set) fields['invited'].clear();
+    }
+    if ('$mostInvited' in fields) restFreeElections(fields);
+    // The elections of a voter: the time until a new member gets shards is a length, and no instant.
+    if ('$settleMs' in fields) fields['$settleMs'] = 0;
+    // A voter: the time since which it is in step is only displayed.
+    if ('outOfStepMs' in fields) fields['outOfStepMs'] = 0;
+    // A participation: without a candidacy or a leadership, nothing can end.
+    if ('claimedIn' in fields && fields['kind'] !== 'stands' && fields['kind'] !== 'leads') {
+      fields['endMs'] = 0;
+      fields['endWallMs'] = 0;
+    }
+    // A member: without shard groups, the frame that names them makes no difference. With one election it makes none
+    // either whether a claim was said before, or is still listed though every voter knows it.
+    if ('$groupsIn' in fields) {
+      fields['$groupsIn'] = 0;
+      fields['$claimsIn'] = 0;
+      restClaims(object, fields['$claims']);
+    }
+    // A member's choice of a voter set: the model has one set, so every answer counts whatever was heard before.
+    if ('$bindsAtMs' in fields) {
+      Object.assign(fields, { $followed: undefined, $last: undefined, $bindsAtMs: undefined, $isBound: false });
+    }
+    if (Array.isArray(fields['$sets'])) fields['$sets'] = [];
+    // The schedule of frames: here, quick repetitions go on until the claim is acknowledged.
+    if ('$urgentFrames' in fields) {
+      fields['$idleMs'] = Number.POSITIVE_INFINITY;
+      if (fields['$urgentFrames'] !== 0) fields['$urgentFrames'] = 1_000;
+    }
+  });
+  passTime(place, 0, leaseMs, isShared);
+}
+
+/** It is the turn of every free election, since any member may be invited at any time. */
+function restFreeElections(free: Fields): void {
+  const { $queue: queue, $waiting: waiting } = free;
+  if (!Array.isArray(queue) || !(waiting instanceof Set)) {
+    throw new Error('free elections are in no queue and no Set: the core has changed');
+  }
+  const due = new Set([...queue, ...waiting].filter(({ turn }) => turn !== 'taken'));
+  waiting.clear();
+  Object.assign(free, {
+    $queue: [...due],
+    $unsorted: 0,
+    $due: due.size,
+    $waitMs: Number.POSITIVE_INFINITY,
+    $roundMs: 0,
+  });
+}
+
+function restClaims(member: object, claims: unknown): void {
+  const needOf: unknown = Reflect.get(member, '$needOf');
+  if (!(claims instanceof Object) || !('$unsaid' in claims) || !('$said' in claims) || typeof needOf !== 'function') {
+    throw new Error('members have no queue of claims: the core has changed');
+  }
+  const { $unsaid: unsaid, $said: said } = claims;
+  if (!(unsaid instanceof Set) || !(said instanceof Set)) throw new Error('claims are in no Set: the core has changed');
+  for (const election of unsaid) said.add(election);
+  unsaid.clear();
+  for (const election of said) if (needOf.call(member, election) === 'none') said.delete(election);
+}

@@ -1,0 +1,26 @@
+// Rules 1, 5, 7, 8 and 10 in real processes over a real nats-server: members that start, and members that are killed.
+import { describe, expect } from 'vitest';
+import { withoutMachineDelays } from '../../support/machine-delays.js';
+import { rounds } from '../../support/rounds.js';
+import { CLIENTS } from './clients.js';
+import { scenario } from './scenario.js';
+
+describe.each(CLIENTS.slice(0, rounds({ quick: 1, all: 2 })))('A cluster whose members use $client', ({ client }) => {
+  scenario('of three new members elects one of them, and nobody reports anything', { client }, async ({ cluster }) => {
+    const leader = await cluster.untilLed();
+    expect(leader.leads).toBeGreaterThan(0);
+    expect(withoutMachineDelays(cluster.members.flatMap(({ errors }) => errors))).toEqual([]);
+  });
+
+  scenario('of three elects another leader each time that its leader is killed', { client }, async ({ cluster }) => {
+    for (let kills = 0; kills < rounds({ quick: 1, all: 3 }); kills++) {
+      const leader = await cluster.untilLed();
+      const { leads: term = 0 } = leader;
+      await leader.kill();
+      const next = await cluster.untilLed();
+      expect(next.leads).toBeGreaterThan(term);
+      await cluster.start(leader.id);
+    }
+    expect(withoutMachineDelays(cluster.members.flatMap(({ errors }) => errors))).toEqual([]);
+  });
+});

@@ -1,0 +1,69 @@
+import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import { type Exploration, explore, type Found } from '../model/explorer.js';
+import type { ReplicaConfiguration } from './configurations.js';
+import { ReplicaCluster } from './replica-cluster.js';
+
+/** The result of exploring one configuration of replicators. */
+export interface CheckedReplicas extends Omit<Exploration, 'violation'> {
+  readonly configuration: ReplicaConfiguration;
+  /** The run that breaks a rule, in words. */
+  readonly story: { readonly harm: 'broken' | 'stuck'; readonly lines: readonly string[] } | undefined;
+  /** The most entries that are committed in any state. */
+  readonly mostCommitted: number;
+  /** Everything that the bounds allow, and that no state has. */
+  readonly unreached: readonly string[];
+  readonly cutOff: number;
+  readonly machines: number;
+  readonly handled: number;
+  readonly seconds: number;
+}
+
+export interface CheckReplicasOptions {
+  readonly parts?: Partial<ReplicatorParts>;
+  readonly mostStates?: number | undefined;
+  readonly onProgress?: (found: Found) => void;
+}
+
+/** Explores a configuration of three replicators. */
+export function checkReplicas(
+  configuration: ReplicaConfiguration,
+  { parts, mostStates, onProgress }: CheckReplicasOptions = {},
+): CheckedReplicas {
+  const beganMs = performance.now();
+  const cluster = new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }));
+  let mostCommitted = 0;
+  const { violation, ...exploration } = explore(cluster, {
+    ...(mostStates === undefined ? {} : { states: mostStates }),
+    ...(onProgress === undefined ? {} : { onProgress }),
+    watchers: [
+      {
+        found: (state) => {
+          mostCommitted = Math.max(mostCommitted, cluster.committedIn(state));
+        },
+      },
+    ],
+  });
+  const lines: string[] = [];
+  let state = cluster.first();
+  for (const step of violation?.steps ?? []) {
+    lines.push(cluster.describe(state, step));
+    state = cluster.stateAfter(state, step);
+  }
+  // Every leader appends an entry of its own, and each proposal is one more.
+  const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
+  const missing = [
+    ...(isWhole ? [] : ['a commit of all entries']),
+    ...(configuration.snapshots === 0 || cluster.hasInstalled ? [] : ['a snapshot at a follower']),
+  ];
+  return {
+    ...exploration,
+    configuration,
+    story: violation && { harm: violation.harm, lines: [...lines, violation.text] },
+    mostCommitted,
+    unreached: violation === undefined && exploration.complete ? missing : [],
+    cutOff: cluster.cutOff,
+    machines: cluster.machines,
+    handled: cluster.handled,
+    seconds: (performance.now() - beganMs) / 1_000,
+  };
+}

@@ -1,0 +1,136 @@
+import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import type { FlightSets } from '../model/flight-sets.js';
+import { copyGraph, visitGraph, writeGraph } from '../model/object-graph.js';
+import {
+  EMPTY_DISK,
+  endWrites,
+  enterTerm,
+  flush,
+  idOf,
+  type PlaceOutcome,
+  type ReplicaFlight,
+  type ReplicaPlace,
+  receive,
+  startPlace,
+  takeSnapshot,
+  tell,
+  VOTERS,
+} from './places.js';
+
+/** The things that can happen to one machine. Some come with a number, their detail. */
+export const EVENT = {
+  written: 0,
+  propose: 1,
+  /** The detail is the number of unfinished writes that have reached the disk. */
+  crash: 2,
+  snapshot: 3,
+  /** The detail is the result of {@link voteOf}. */
+  vote: 4,
+  /** The detail is the number of the flight. */
+  message: 5,
+  leaseEnds: 6,
+} as const;
+const EVENTS = Object.keys(EVENT).length;
+
+export const voteOf = (term: number, candidate: number): number => term * VOTERS.length + candidate;
+
+/** The result of an event, with the machine after it and the messages as numbers. */
+export interface Move extends Omit<PlaceOutcome, 'flights'> {
+  readonly machine: number;
+  readonly flights: readonly number[];
+}
+
+/** Payloads make no difference: term and index name an entry. */
+const isShared = (object: object): boolean => object instanceof Uint8Array || Object.isFrozen(object);
+
+/** Numbers all machines that are reached. A machine is part of many states, so each of its moves is worked out once. */
+export class ReplicaMachines {
+  /** The number of moves that were worked out by a real replicator. */
+  handled = 0;
+  readonly #parts: ReplicatorParts;
+  readonly #flights: FlightSets<ReplicaFlight>;
+  readonly #places: ReplicaPlace[] = [];
+  readonly #ids = new Map<string, number>();
+  readonly #moves: Map<number, Move>[] = [];
+
+  constructor(parts: ReplicatorParts, flights: FlightSets<ReplicaFlight>) {
+    this.#parts = parts;
+    this.#flights = flights;
+  }
+
+  get size(): number {
+    return this.#places.length;
+  }
+
+  /** Returns the machine of a voter that has just started for the first time. */
+  first(voter: number): number {
+    return this.#idOf(startPlace(voter, EMPTY_DISK, this.#parts));
+  }
+
+  at(machine: number): ReplicaPlace {
+    const place = this.#places[machine];
+    if (place === undefined) throw new RangeError(`no machine ${machine}`);
+    return place;
+  }
+
+  move(machine: number, event: number, detail: number): Move {
+    const key = detail * EVENTS + event;
+    const known = this.#moves[machine]?.get(key);
+    if (known !== undefined) return known;
+    this.handled += 1;
+    const outcome: PlaceOutcome = { flights: [], committed: [], hasInstalled: false, violation: undefined };
+    const place = this.#after(copyGraph(this.at(machine), isShared), event, detail, outcome);
+    const flights = outcome.flights.map((flight) => this.#flights.flightId(flight));
+    const move = { ...outcome, machine: this.#idOf(place), flights };
+    this.#moves[machine]?.set(key, move);
+    return move;
+  }
+
+  #after(place: ReplicaPlace, event: number, detail: number, outcome: PlaceOutcome): ReplicaPlace {
+    if (event === EVENT.crash) {
+      flush(place, detail);
+      const started = startPlace(place.index, place.disk, this.#parts);
+      tell(started, { kind: 'look' }, outcome);
+      return started;
+    }
+    if (event === EVENT.written) endWrites(place, outcome);
+    else if (event === EVENT.propose) tell(place, { kind: 'propose', payloads: [new Uint8Array()] }, outcome);
+    else if (event === EVENT.snapshot) takeSnapshot(place, outcome);
+    else if (event === EVENT.message) receive(place, this.#flights.flightAt(detail), outcome);
+    else {
+      const candidate = event === EVENT.vote ? detail % VOTERS.length : undefined;
+      if (candidate !== undefined) {
+        // A vote counts when it is on the disk.
+        enterTerm(place, { term: Math.floor(detail / VOTERS.length), votedFor: idOf(candidate) }, outcome);
+        endWrites(place, outcome);
+      }
+      place.election = { ...place.election, leads: candidate === place.index };
+      tell(place, { kind: 'look' }, outcome);
+    }
+    return place;
+  }
+
+  #idOf(place: ReplicaPlace): number {
+    forgetThePast(place);
+    const text = writeGraph(place, isShared);
+    const known = this.#ids.get(text);
+    if (known !== undefined) return known;
+    this.#ids.set(text, this.#places.length);
+    this.#moves.push(new Map());
+    return this.#places.push(place) - 1;
+  }
+}
+
+/**
+ * Makes machines equal that differ only in what has no effect any more: the number of writes that have ended, and what a
+ * follower knew of the leader of an older term.
+ */
+function forgetThePast({ replicator, unfinished, election }: ReplicaPlace): void {
+  visitGraph(replicator, isShared, (object) => {
+    if ('$newestWrite' in object && unfinished.length === 0) {
+      Object.assign(object, { $newestWrite: 0, $written: 0, $termWrite: 0 });
+    }
+    if (!('$leader' in object) || typeof object.$leader !== 'object' || object.$leader === null) return;
+    if ('term' in object.$leader && object.$leader.term !== election.term) object.$leader = undefined;
+  });
+}

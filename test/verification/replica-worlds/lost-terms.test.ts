@@ -1,0 +1,57 @@
+// Rule 22, lost disk: a replica with an empty directory has forgotten its term too.
+import { afterEach, expect, test, vi } from 'vitest';
+import { LeaderDuties } from '../../../src/core/election/leader/leader-duties.js';
+import { SimulatedReplicas } from './simulated-replicas.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Lets a replica win, and suspends it before it has a lease. */
+async function suspendWinner(world: SimulatedReplicas) {
+  // Nobody is the heir after a start. An heir would get its lease with the votes.
+  world.network.partition(['a'], ['b'], ['c']);
+  for (const machine of [...world.replicas]) await world.restart(machine);
+  world.network.heal();
+  const wins = vi.spyOn(LeaderDuties.prototype, 'begin');
+  await world.until(() => wins.mock.calls.length > 0);
+  const winner = world.replicas.find(({ replica }) => replica.election.state === 'CANDIDATE');
+  if (winner === undefined) throw new Error('nobody waits for a lease');
+  world.network.isolate(winner.id);
+  winner.clock.suspend();
+  return winner;
+}
+
+/** Another replica leads meanwhile. Its voter loses its directory, and then hears nobody but the first winner. */
+async function leadsWithOlderToken(): Promise<boolean> {
+  const world = await SimulatedReplicas.start();
+  const winner = await suspendWinner(world);
+  await world.until(() => world.leader !== undefined);
+  const { leader } = world;
+  const voter = world.replicas.find((machine) => machine !== leader && machine !== winner);
+  if (leader === undefined || voter === undefined) throw new Error('nobody leads');
+  world.network.isolate(leader.id);
+  await world.restart(voter, () => voter.disk.replace());
+  await world.clock.advance(2_000);
+  world.network.heal();
+  world.network.isolate(leader.id);
+  winner.clock.resume();
+  await world.clock.advance(300);
+  expect(winner.replica.election.term).toBeLessThan(leader.replica.election.term);
+  return winner.replica.election.isLeader();
+}
+
+test('a replica that has lost its directory helps no winner of an older term to a lease', async () => {
+  expect(await leadsWithOlderToken()).toBe(false);
+});
+
+test('twin: if its answer counts like any other, the fencing token falls', async () => {
+  const { onHeartbeatResponse } = LeaderDuties.prototype;
+  vi.spyOn(LeaderDuties.prototype, 'onHeartbeatResponse').mockImplementation(function (this: LeaderDuties, answer, at) {
+    const round = this.state.leaderState?.rounds.newest ?? 0;
+    onHeartbeatResponse.call(
+      this,
+      answer.newLog ? { ...answer, round, newLog: false, storageId: undefined } : answer,
+      at,
+    );
+  });
+  expect(await leadsWithOlderToken()).toBe(true);
+});

@@ -1,0 +1,124 @@
+import type { GraftError } from '../../../src/base/errors.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
+import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
+import type { SimulatedDisk } from '../../../src/testing/simulation/machine/simulated-disk.js';
+
+/** Counts the commands that it is given, and their bytes. */
+export class Tally implements StateMachine<string, number> {
+  commands = 0;
+  /** The index of the last command. */
+  lastIndex = 0;
+
+  apply(_command: string, { index }: Entry): number {
+    this.commands += 1;
+    this.lastIndex = index;
+    return this.commands;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return [Buffer.from(JSON.stringify(this.commands))];
+  }
+
+  restore(chunks: Iterable<Uint8Array>): void {
+    this.commands = JSON.parse(Buffer.concat([...chunks]).toString());
+  }
+}
+
+/** A replica on a machine of its own. */
+export interface SimulatedReplica {
+  readonly id: string;
+  readonly replica: Replica<string, number, Tally>;
+  readonly tally: Tally;
+  readonly clock: NodeClock;
+  readonly disk: SimulatedDisk;
+  /** The codes of the errors that it has reported. */
+  readonly errors: readonly string[];
+  /** While true, each write of this machine fails. */
+  isDiskFull: boolean;
+  /** While true, no write of this machine ends. */
+  isDiskHanging: boolean;
+}
+
+const VOTERS = ['a', 'b', 'c'];
+const LIMIT_MS = 20_000;
+
+/** Three whole replicas on a simulated clock and network, for stories that a test tells step by step. */
+export class SimulatedReplicas {
+  readonly clock = new SimulatedClock();
+  readonly network = new MemoryNetwork({ clock: this.clock, rng: seededRng(1), delayMs: [1, 3] });
+  readonly replicas: SimulatedReplica[] = [];
+  readonly #storages = new Map<string, SimulatedLogStorage>();
+  #starts = 0;
+  #more: Partial<ReplicationOptions> = {};
+
+  static async start(more: Partial<ReplicationOptions> = {}): Promise<SimulatedReplicas> {
+    const world = new SimulatedReplicas();
+    world.#more = more;
+    const starting = VOTERS.map((id) => world.#start(id));
+    await world.until(() => world.replicas.length === VOTERS.length);
+    await Promise.all(starting);
+    await world.until(() => world.leader !== undefined);
+    return world;
+  }
+
+  get leader(): SimulatedReplica | undefined {
+    return this.replicas.find(({ replica }) => replica.election.isLeader());
+  }
+
+  /** Lets simulated time pass until the condition holds. Throws an error if it does not within 20 seconds. */
+  async until(condition: () => boolean): Promise<void> {
+    await this.clock.advanceUntil(condition, LIMIT_MS);
+  }
+
+  /** Waits for a promise in simulated time. */
+  async settled<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const settle = (): void => {
+      isSettled = true;
+    };
+    promise.then(settle, settle);
+    await this.until(() => isSettled);
+    return await promise;
+  }
+
+  /** Closes a replica, and starts it again on its disk. `meanwhile` is called in between. */
+  async restart(former: SimulatedReplica, meanwhile?: () => unknown): Promise<SimulatedReplica> {
+    await this.settled(former.replica.close());
+    this.replicas.splice(this.replicas.indexOf(former), 1);
+    await meanwhile?.();
+    return await this.settled(this.#start(former.id));
+  }
+
+  async #start(id: string): Promise<SimulatedReplica> {
+    const clock = new NodeClock(this.clock);
+    const tally = new Tally();
+    const rng = seededRng(10 + this.#starts);
+    this.#starts += 1;
+    const storage =
+      this.#storages.get(id) ??
+      new SimulatedLogStorage({
+        owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) },
+        rng,
+        passage: async (step, land) => {
+          const machine = this.replicas.find((each) => each.id === id);
+          while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));
+          await Promise.resolve();
+          if (machine?.isDiskFull && step !== 'close') throw new Error('no space left');
+          land();
+        },
+      });
+    this.#storages.set(id, storage);
+    const rpc = new MockRpcDriver(this.network, { clock });
+    const cluster = { name: 'tally', voters: VOTERS };
+    const errors: string[] = [];
+    const handler = { asyncError: ({ code }: GraftError) => void errors.push(code) };
+    const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...this.#more };
+    const replica = await Replica.start<string, number, Tally>(options);
+    const { disk } = storage;
+    const started = { id, replica, tally, clock, disk, errors, isDiskFull: false, isDiskHanging: false };
+    this.replicas.push(started);
+    return started;
+  }
+}

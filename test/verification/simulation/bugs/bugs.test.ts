@@ -1,0 +1,62 @@
+// The table of deliberate bugs: each is a subclass of what it replaces, and names invariants that there are.
+import { expect, test } from 'vitest';
+import * as elector from '../../../../src/core/election/elector.js';
+import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
+import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
+import * as view from '../../../../src/node/health/status-view.js';
+import * as loop from '../../../../src/node/loop/loop.js';
+import { GroupCommit } from '../../../../src/storage/wal/group-commit.js';
+import { everyPoolInvariant } from '../../../../src/testing/pools/invariants/index.js';
+import { calmPoolPlan } from '../../../../src/testing/pools/plan/calm-pool-plan.js';
+import { everyInvariant } from '../../../../src/testing/simulation/invariants/index.js';
+import { drawPlan } from '../../../../src/testing/simulation/plan/draw-plan.js';
+import * as electors from '../../../core/election/mutants/without.js';
+import * as pools from '../../../core/pool/mutants/without.js';
+import { BUGS } from './bugs.js';
+import * as nodes from './nodes.js';
+import { POOL_BUGS } from './pool-bugs.js';
+import * as poolParts from './pool-parts.js';
+
+/** The modules that bugs name. */
+const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {
+  'src/core/election/elector': elector,
+  'src/node/loop/loop': loop,
+  'src/node/health/status-view': view,
+  'test/core/election/mutants/without': electors,
+  'test/verification/simulation/bugs/nodes': nodes,
+  'src/core/pool/voter/voter-rules': { VoterRules },
+  'src/core/pool/member/member-rules': { MemberRules },
+  'src/storage/group-commit': { GroupCommit },
+  'test/core/pool/mutants/without': pools,
+  'test/verification/simulation/bugs/pool-parts': poolParts,
+};
+
+const invariants = [...everyInvariant(drawPlan(1)), ...everyPoolInvariant(calmPoolPlan())].map(({ name }) => name);
+
+function classAt({ module, className }: { readonly module: string; readonly className: string }): object {
+  const named = MODULES[module]?.[className];
+  if (named === undefined) throw new Error(`${module} has no ${className}`);
+  return named;
+}
+
+test.each([...BUGS, ...POOL_BUGS])(
+  '$name: $by.className is a kind of $replaces.className, and harms what is watched',
+  (bug) => {
+    const [real, buggy] = [classAt(bug.replaces), classAt(bug.by)];
+    const ancestors: object[] = [];
+    for (
+      let each: object = Object.getPrototypeOf(buggy);
+      each !== Function.prototype;
+      each = Object.getPrototypeOf(each)
+    ) {
+      ancestors.push(each);
+    }
+    expect(ancestors).toContain(real);
+    expect(bug.breaks.length).toBeGreaterThan(0);
+    for (const name of bug.breaks) expect(invariants).toContain(name);
+  },
+);
+
+test('each has a name of its own', () => {
+  for (const bugs of [BUGS, POOL_BUGS]) expect(new Set(bugs.map(({ name }) => name)).size).toBe(bugs.length);
+});

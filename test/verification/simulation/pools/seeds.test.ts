@@ -1,0 +1,98 @@
+/** Whole pools in simulated worlds, from a seed: what a seed means, and that nothing breaks in the first ones. */
+import { describe, expect, test } from 'vitest';
+import { drawPoolPlan } from '../../../../src/testing/pools/plan/draw-pool-plan.js';
+import { allPoolSometimes } from '../../../../src/testing/pools/pool-sometimes.js';
+import { PoolTrace } from '../../../../src/testing/pools/pool-trace.js';
+import { runPoolWorld } from '../../../../src/testing/pools/run-pool-world.js';
+import { digestOfTrace } from '../../../../src/testing/simulation/digest.js';
+import { rounds } from '../../../support/rounds.js';
+
+const digest = (seed: number) => digestOfTrace((write) => runPoolWorld(seed, { hearers: [new PoolTrace(write)] }));
+
+describe('one seed', () => {
+  test.each([1, 2, 3, 5])('%i: run twice, the same world, byte for byte', async (seed) => {
+    const [one, other] = [await digest(seed), await digest(seed)];
+    expect(one.report.steps).toBeGreaterThan(20);
+    expect(one.digest).toBe(other.digest);
+  });
+
+  test('means for ever what it means today: plan, steps and occurrences of a few are pinned', async () => {
+    const meanings = [];
+    for (const seed of [1, 2, 3, 4, 5, 6]) {
+      const sometimes = allPoolSometimes();
+      const { plan, verdict, steps, simulatedMs } = await runPoolWorld(seed, { hearers: sometimes });
+      const happened = sometimes.flatMap(({ name, count }) => (count > 0 ? [`${name}: ${count}`] : []));
+      const machines = `${plan.voters.length} voters, ${plan.members.length} members`;
+      const faults = plan.schedule.map(({ kind }) => kind).join(' ');
+      meanings.push({ seed, machines, faults, verdict, steps, ms: Math.round(simulatedMs), happened });
+    }
+    expect(meanings).toMatchSnapshot();
+  });
+
+  const first = rounds({ quick: 10, all: 400 });
+  test(`the first ${first} keep every invariant`, { timeout: 120_000 }, async () => {
+    const failed = [];
+    for (let seed = 1; seed <= first; seed++) {
+      const { verdict, breach } = await runPoolWorld(seed);
+      if (verdict !== 'passed') failed.push({ seed, breach });
+    }
+    expect(failed).toEqual([]);
+  });
+});
+
+test('worlds with shards keep every invariant too', { timeout: 120_000 }, async () => {
+  const seeds = Array.from({ length: 200 }, (_, index) => 1_001 + index);
+  const count = rounds({ quick: 2, all: 40 });
+  const withShards = seeds.filter((seed) => drawPoolPlan(seed).shards !== undefined).slice(0, count);
+  expect(withShards.length).toBeGreaterThanOrEqual(Math.min(count, 8));
+  for (const seed of withShards) expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
+});
+
+test.each(['loseMachine', 'addVoter', 'removeVoter'])('so do worlds with %s', { timeout: 120_000 }, async (kind) => {
+  let left = rounds({ quick: 1, all: 20 });
+  for (let seed = 1_001; left > 0 && seed < 2_000; seed++) {
+    if (!drawPoolPlan(seed).schedule.some((item) => item.kind === kind)) continue;
+    expect(await runPoolWorld(seed)).toMatchObject({ verdict: 'passed' });
+    left -= 1;
+  }
+  expect(left).toBe(0);
+});
+
+test('members that come and go are back when the faults end: seed 972, where one came back as the world ended', async () => {
+  expect(await runPoolWorld(972)).toMatchObject({ verdict: 'passed' });
+});
+
+test('nobody is deposed who was not elected: seed 1931, where a closing member won a shard', async () => {
+  expect(await runPoolWorld(1_931, { keep: [1, 2], untilStep: 700 })).toMatchObject({ verdict: 'passed' });
+});
+
+test('a floor on the disk stands for a vote: seed 38017, where an election was forgotten while writes failed', async () => {
+  expect(await runPoolWorld(38_017, { keep: [4] })).toMatchObject({ verdict: 'passed' });
+});
+
+test('delays alone never end a lease: seed 14943, where a promise of 150 ms met delays of 60 ms', async () => {
+  expect(await runPoolWorld(14_943)).toMatchObject({ verdict: 'passed' });
+});
+
+test('a world ends when all is well for a while: seed 25292, where the only member had stepped down, and came back', async () => {
+  expect((await runPoolWorld(25292)).verdict).toBe('passed');
+});
+
+test('plans have one to five voters and members, new and kept journals, and every kind of fault within 300 seeds', () => {
+  const plans = Array.from({ length: 300 }, (_, seed) => drawPoolPlan(seed));
+  const sizes = (machines: 'voters' | 'members') => [...new Set(plans.map((plan) => plan[machines].length))].sort();
+  expect([sizes('voters'), sizes('members')]).toEqual([
+    [1, 2, 3, 4, 5],
+    [1, 2, 3, 4, 5],
+  ]);
+  expect(new Set(plans.map(({ hasBegun }) => hasBegun)).size).toBe(2);
+  expect([...new Set(plans.flatMap(({ schedule }) => schedule.map(({ kind }) => kind)))].sort()).toEqual([
+    ...['crash', 'crashAtWrite', 'cut', 'failWrites', 'freeze', 'hangWrites', 'isolate', 'loseDisk', 'pause'],
+    ...['restart', 'rollingRestart', 'split', 'stepDown', 'storm', 'suspend', 'wallJump'],
+  ]);
+});
+
+// The member had given a shard up and forgotten its term. Delayed invitations then made it campaign in that term again.
+test('a member does not lead a shard twice with one token', async () => {
+  expect(await runPoolWorld(281_734_238)).toMatchObject({ verdict: 'passed' });
+});

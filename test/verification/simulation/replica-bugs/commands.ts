@@ -1,0 +1,8 @@
+import { type ProposalFinding, RecentProposals } from '../../../../src/core/replication/recent-proposals.js';
+
+/** Without rule 26 (exactly once): a command that is in the log twice is applied twice. */
+export class AppliesRepeatedCommands extends RecentProposals {
+  override take(): ProposalFinding {
+    return 'new';
+  }
+}

@@ -1,0 +1,16 @@
+import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
+
+/** Without rule 20 (commit), by a side door: a follower that has caught up with older terms counts for the new one too. */
+export class CountsCopiesOfCatchingUp extends EntrySender {
+  protected override quorumIndex(): number {
+    const index = super.quorumIndex();
+    return index > 0 && index === this.firstIndex - 1 ? this.firstIndex : index;
+  }
+}
+
+/** Without rule 22 (one seat at a time): waits for the last change in its own log, and not for an entry of its own term. */
+export class ChangesTheVotersBeforeItsFirstCommit extends EntrySender {
+  protected override mayChangeVoters(): boolean {
+    return !this.state.voters.isChanging;
+  }
+}

@@ -1,0 +1,19 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { decodeCandidate, encodeCandidate } from '../../../src/core/replication/position.js';
+
+test('a candidate travels as numbers of eight bytes, the highest byte first', () => {
+  const number = fc.maxSafeNat();
+  fc.assert(
+    fc.property(number, number, fc.array(number, { maxLength: 5 }), (term, index, storageIds) => {
+      const candidate = { position: { term, index }, storageIds };
+      const hex = [term, index, ...storageIds].map((each) => each.toString(16).padStart(16, '0')).join('');
+      expect(Buffer.from(encodeCandidate(candidate)).toString('hex')).toBe(hex);
+      expect(decodeCandidate(Buffer.from(hex, 'hex'))).toEqual(candidate);
+    }),
+  );
+});
+
+test.each(['', '00'.repeat(8), '00'.repeat(17), `0020${'00'.repeat(14)}`])('the bytes "%s" are no candidate', (hex) => {
+  expect(decodeCandidate(Buffer.from(hex, 'hex'))).toBeUndefined();
+});
