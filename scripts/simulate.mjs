@@ -1,4 +1,4 @@
-// `npm run simulate`: runs simulated clusters of whole nodes, each decided by one seed; see docs/simulation.md.
+// `npm run simulate`: runs simulated clusters of whole nodes, each decided by one seed; see docs/internals/verification.md.
 import { join } from 'node:path';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 

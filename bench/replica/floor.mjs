@@ -1,5 +1,5 @@
 // The least that a commit can cost with our design: node floor.mjs <JSON>. This is the ceiling, with the work on bytes and
-// commands that docs/replica-design.md asks for. It calls no code of the library, and still knows nothing of Raft.
+// commands that docs/internals/replication.md asks for. It calls no code of the library, and still knows nothing of Raft.
 import { statSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-# A replicated map: three nodes of graft kv, which talk over HTTP. docs/kv.md says how to make the secret graft-kv. The image
+# A replicated map: three nodes of graft kv, which talk over HTTP. docs/guide/kv.md says how to make the secret graft-kv. The image
 # is made from deploy/docker/kv.Dockerfile.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 # A service in any number of copies, of which one leads: no disk, no fixed names.
-# examples/kubernetes/pool-service.mjs, or your own. docs/kubernetes.md has the rest.
+# examples/kubernetes/pool-service.mjs, or your own. docs/operations/deploying.md has the rest.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

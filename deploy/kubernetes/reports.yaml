@@ -1,4 +1,4 @@
-# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/kubernetes.md says why each line is
+# A service of which one pod leads: examples/kubernetes/service.mjs, or your own. docs/operations/deploying.md says why each line is
 # as it is; test/deploy holds them to what it says.
 apiVersion: v1
 kind: Service
@@ -25,7 +25,7 @@ metadata:
     app.kubernetes.io/name: reports
 spec:
   serviceName: reports
-  # As many as VOTERS names. To add or remove a voter: docs/kubernetes.md.
+  # As many as VOTERS names. To add or remove a voter: docs/operations/deploying.md.
   replicas: 3
   # All at once when the set is created: a pod is ready once it knows a leader, and one pod alone has none.
   podManagementPolicy: Parallel
@@ -50,7 +50,7 @@ spec:
         prometheus.io/port: '8080'
     spec:
       automountServiceAccountToken: false
-      # Longer than everything that a pod does to end: docs/kubernetes.md has the sum.
+      # Longer than everything that a pod does to end: docs/operations/deploying.md has the sum.
       terminationGracePeriodSeconds: 30
       # One host that is lost must not take the majority along.
       # So each voter needs a host of its own, and stays Pending without one.

@@ -5,7 +5,7 @@
 #
 # It evicts pods instead of deleting them, so the API server checks the PodDisruptionBudget and a concurrent node drain
 # cannot take a second voter. It exits with 0 when every pod is up to date and available, and with 1 after TIMEOUT seconds
-# (600) without progress. It is safe to interrupt and to run again. See docs/kubernetes.md.
+# (600) without progress. It is safe to interrupt and to run again. See docs/operations/deploying.md.
 set -eu
 
 name=${1:?usage: sh rollout.sh NAME [NAMESPACE]}

@@ -1,4 +1,4 @@
-# The three voters of all pools: graft voters, once for all services. docs/kubernetes.md says why each line is as it is;
+# The three voters of all pools: graft voters, once for all services. docs/operations/deploying.md says why each line is as it is;
 # test/deploy holds them to what it says. The image is made from deploy/docker/voters.Dockerfile.
 apiVersion: v1
 kind: Service

@@ -161,4 +161,4 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.id }} of cluster {{ $labels.cluster }} reports {{ $labels.code }}'
-          description: 'docs/errors.md says for each code what to do.'
+          description: 'docs/reference/errors.md says for each code what to do.'

@@ -101,7 +101,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Voter {{ $labels.voter }} reports {{ $labels.code }}'
-          description: 'docs/errors.md says for each code what to do.'
+          description: 'docs/reference/errors.md says for each code what to do.'
 
       - alert: GraftPoolMisconfigured
         expr: >-
@@ -113,7 +113,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
-          description: 'docs/errors.md says for each code what to do.'
+          description: 'docs/reference/errors.md says for each code what to do.'
 
       - alert: GraftPoolStoreUnreliable
         expr: >-
@@ -125,4 +125,4 @@ groups:
           severity: warning
         annotations:
           summary: 'Members of pool {{ $labels.pool }} report {{ $labels.code }}'
-          description: 'The bucket or the voters were lost or unreachable, or are not replicated. See docs/errors.md.'
+          description: 'The bucket or the voters were lost or unreachable, or are not replicated. See docs/reference/errors.md.'

@@ -34,7 +34,7 @@ async function checkDashboard(user, { url }) {
   });
 }
 
-/** Runs three nodes, as in docs/cli.md. */
+/** Runs three nodes, as in docs/reference/cli.md. */
 async function checkRun(user, { url }) {
   await check('three graft run elect; after kill -9 of the one that leads another runs the program', async () => {
     const env = { ...process.env, NATS_URL: url };

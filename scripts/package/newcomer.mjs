@@ -7,10 +7,10 @@ import { check } from './check.mjs';
 import { ADDRESS, firstProgram, oneLeads, only } from './documented-programs.mjs';
 import { project, UserProject } from './user-project.mjs';
 
-const PROJECTS = readFileSync(join(project, 'docs/projects.md'), 'utf8');
-const POOLS = readFileSync(join(project, 'docs/pools.md'), 'utf8');
+const PROJECTS = readFileSync(join(project, 'docs/reference/compatibility.md'), 'utf8');
+const POOLS = readFileSync(join(project, 'docs/guide/pools.md'), 'utf8');
 
-/** The file in `dist/` that each command of docs/projects.md writes. ncc writes others beside it. */
+/** The file in `dist/` that each command of docs/reference/compatibility.md writes. ncc writes others beside it. */
 const BUNDLES = { esbuild: 'esbuild.mjs', rolldown: 'rolldown.mjs', ncc: 'ncc/index.mjs', webpack: 'webpack.cjs' };
 
 /** Makes a folder with `npm init`, as a reader of the README does, and installs common tools. */
@@ -25,10 +25,10 @@ export async function prepareNewcomer(folder, tarball) {
 export async function checkAsNewcomer(user, server) {
   const commonJs = only(/^<!-- runs: as CommonJS -->\n```js\n(.*?)^```$/ms, PROJECTS);
   user.write('service.cjs', commonJs.replace(ADDRESS, server.url));
-  await check('the first program runs as CommonJS, as in docs/projects.md', () =>
+  await check('the first program runs as CommonJS, as in docs/reference/compatibility.md', () =>
     oneLeads(user.path('service.cjs'), ['a', 'b', 'c'], user.folder),
   );
-  await check('so does the pool of docs/pools.md: three voters, and a service in any number of copies', () =>
+  await check('so does the pool of docs/guide/pools.md: three voters, and a service in any number of copies', () =>
     copyLeads(user, server),
   );
   const { file, program } = firstProgram(server);

@@ -9,7 +9,7 @@ import { pinned, project, UserProject } from './user-project.mjs';
 
 const GRAFT = 'node_modules/graft-election/dist/cli/main.js';
 
-/** Writes each file of docs/recipes.md under its name, and installs everything that the recipes use. */
+/** Writes each file of docs/guide/recipes.md under its name, and installs everything that the recipes use. */
 export async function prepareRecipes(folder, tarball) {
   const frameworks = [
     'croner',
@@ -22,7 +22,7 @@ export async function prepareRecipes(folder, tarball) {
   const others = ['reflect-metadata', 'rxjs', 'sql.js', '@types/sql.js', pinned('nats'), pinned('@types/node')];
   const user = await UserProject.create(folder, [tarball, ...frameworks, ...others]);
   user.take('recipes');
-  const page = readFileSync(join(project, 'docs/recipes.md'), 'utf8');
+  const page = readFileSync(join(project, 'docs/guide/recipes.md'), 'utf8');
   // Code that a recipe needs and does not show is given beside the file's name.
   const files = page.matchAll(/^<!-- file: ([\w.-]+)(?:; given: ([^\n]*))? -->\n```(?:ts|sh)\n(.*?)^```$/gms);
   for (const [, name, given = '', code] of files) user.write(name, given === '' ? code : `${given}\n${code}`);

@@ -2,7 +2,7 @@ import { isError } from './cause.js';
 
 /**
  * Every error of this library, one `code` each. Codes are stable: match them, not the prose and not `instanceof`.
- * docs/errors.md says for each what to do about it; a test holds the two lists together.
+ * docs/reference/errors.md says for each what to do about it; a test holds the two lists together.
  */
 export type GraftErrorCode =
   // Mistakes of the caller. Thrown by the call.

@@ -2,7 +2,7 @@ import { GraftError } from './errors.js';
 
 declare const nodeIdBrand: unique symbol;
 
-/** The id of a node, checked: it can safely stand in a subject, a file name or a URL (docs/design.md, section 4). */
+/** The id of a node, checked: it can safely stand in a subject, a file name or a URL (docs/internals/election.md, section 4). */
 export type NodeId = string & { readonly [nodeIdBrand]: true };
 
 /** The name of a cluster, checked: tokens as in {@link NodeId}, with single dots between them. */

@@ -35,7 +35,7 @@ export type ChangeReason =
   | 'duplicateId'
   /** More voters are alive than the cluster's size (rule 3). */
   | 'tooManyVoters'
-  /** Term and vote could not be made durable (docs/design.md, section 5). */
+  /** Term and vote could not be made durable (docs/internals/election.md, section 5). */
   | 'persistFailed'
   | 'closed';
 

@@ -1,5 +1,5 @@
 /**
- * The exit codes of `graft`, for scripts (docs/cli.md). With `graft run --on-exit exit`, the code is that of the
+ * The exit codes of `graft`, for scripts (docs/reference/cli.md). With `graft run --on-exit exit`, the code is that of the
  * program.
  */
 export const EXIT = {

@@ -157,7 +157,7 @@ function help(): string {
     `Commands:\n${commands.join('\n')}`,
     // Not taken from the commands for pools, which are loaded only when needed.
     [
-      'Pools, for any number of copies without disks (docs/pools.md):',
+      'Pools, for any number of copies without disks (docs/guide/pools.md):',
       '  voters     runs one of the few voters of all pools; graft voters status asks them',
       '  run, status, watch, dashboard, step-down and demo with --pool: graft COMMAND --pool --help',
     ].join('\n'),

@@ -13,7 +13,7 @@ export interface Watched {
 }
 
 /**
- * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/observability.md lists
+ * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/operations/monitoring.md lists
  * them. One object serves one registry, and any number of nodes.
  */
 export class NodeMetrics<Registry extends RegistryLike> {

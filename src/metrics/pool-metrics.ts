@@ -134,7 +134,7 @@ function errorSamples(labels: Labels, alwaysShown: readonly GraftErrorCode[], er
   return Object.entries({ ...zeros, ...errors }).map(([code, count]) => [{ ...labels, code }, count]);
 }
 
-/** Prometheus metrics of the voters and members of pools in this process; docs/observability.md has the list. */
+/** Prometheus metrics of the voters and members of pools in this process; docs/operations/monitoring.md has the list. */
 export class PoolMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
   readonly #voters = new Set<WatchedVoter>();

@@ -1,6 +1,6 @@
 /**
  * Elections for services that run in any number of copies, without disks or fixed names (`graft-election/pool`). The
- * copies are members, and one of them leads. A few voters elect it. docs/pool-design.md has the rules.
+ * copies are members, and one of them leads. A few voters elect it. docs/internals/pools.md has the rules.
  */
 
 export { GraftError, type GraftErrorCode } from '../base/errors.js';

@@ -37,7 +37,7 @@ interface Replacing {
 /** The time that entries are applied for before messages get a turn, in milliseconds. */
 const TURN_MS = 5;
 
-/** Applies committed entries in order, each once (docs/replica-design.md, rule 27, applying). */
+/** Applies committed entries in order, each once (docs/internals/replication.md, rule 27, applying). */
 export class ApplyQueue {
   readonly #ports: ApplyQueuePorts;
   readonly #waiting = new Set<WaitingForEntry>();

@@ -13,7 +13,7 @@ export interface HeirWaitPorts {
 }
 
 /**
- * Delays a handover until an heir has the whole log (docs/replica-design.md, rule 25, transfer). The voters would refuse an
+ * Delays a handover until an heir has the whole log (docs/internals/replication.md, rule 25, transfer). The voters would refuse an
  * heir that lacks an entry, and nobody would lead until an election timeout has passed.
  */
 export class HeirWait {

@@ -5,7 +5,7 @@
  * - `ReplicatedMap` is a map, ready to use.
  * - `Replica` holds a state of your own: a `StateMachine`.
  *
- * docs/replica.md is for users, and docs/replica-design.md has the rules.
+ * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
  */
 
 export { GraftError, type GraftErrorCode } from '../base/errors.js';

@@ -4,7 +4,7 @@ import { describeRefused, isThenable, tagOf, toBytes } from './returned-values.j
 import type { StateMachine } from './state-machine.js';
 
 // Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
-// wrong would lose acknowledged commands for good (docs/replica-design.md, rule 28, snapshots).
+// wrong would lose acknowledged commands for good (docs/internals/replication.md, rule 28, snapshots).
 
 type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore'>;
 

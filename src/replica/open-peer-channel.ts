@@ -39,7 +39,7 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
   }
   const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
   const broadcast = broadcastOf(cluster, id);
-  const permissions = 'what replicas need is in docs/driver-nats.md, permissions';
+  const permissions = 'what replicas need is in docs/reference/nats.md, permissions';
   const receive = (_subject: string, payload: Uint8Array): void => take(undefined, payload);
   const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
   payloadsMayBeKept = channel.payloadsMayBeKept === true;

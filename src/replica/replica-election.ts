@@ -64,7 +64,7 @@ export class ReplicaElection {
     this.#options = {
       ...{ cluster, id, rpc, timings, priority, drainTimeoutMs, logger, signal, clock, rng },
       log: ports.log,
-      // Terms may begin at 1: a lost log is recognised in another way (docs/replica-design.md, rule 22, lost disk).
+      // Terms may begin at 1: a lost log is recognised in another way (docs/internals/replication.md, rule 22, lost disk).
       firstTerm: 1,
       handler: {
         ...(asyncError && { asyncError }),

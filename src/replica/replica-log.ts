@@ -64,7 +64,7 @@ const RETRY_MS = 1_000;
 
 /**
  * The log of a replica, open for as long as it runs. Entries, term and vote go into one log, in the order in which they
- * came up. So no entry is durable before its term (docs/replica-design.md, rule 16, one owner).
+ * came up. So no entry is durable before its term (docs/internals/replication.md, rule 16, one owner).
  *
  * After a failed write it closes the log and opens it anew, until that succeeds (rule 18, a write that failed) or shows
  * damage, which does not pass (rule 30, damage).

@@ -85,7 +85,7 @@ export class DeadlineTimer implements Timers {
    *
    * While the event loop was blocked, heartbeats may have arrived that nobody has read yet. They would have moved the
    * deadline. Without this order, a follower that was busy for longer than its election timeout would campaign against
-   * a healthy leader (docs/design.md, section 2).
+   * a healthy leader (docs/internals/election.md, section 2).
    */
   #checkAfterPendingInput(lateMs: number): void {
     this.#askedAtMs = this.#clock.nowMs();

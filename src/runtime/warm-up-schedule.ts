@@ -48,7 +48,7 @@ export interface WarmUpScheduleParts {
  * Decides when a node warms up: before it joins its cluster, and now and then after that.
  *
  * V8 compiles code when it first runs, and drops it after a while without use. An election is rare, so without a
- * warm-up a failover would wait for the compiler (docs/design.md, section 2). If the code had been dropped since the
+ * warm-up a failover would wait for the compiler (docs/internals/election.md, section 2). If the code had been dropped since the
  * last warm-up, the next one comes soon; if not, the pauses grow. A process has one V8, so a node that starts beside
  * another one that is warm begins with long pauses. Of a thousand nodes, one warms up for all.
  */

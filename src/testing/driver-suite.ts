@@ -30,7 +30,7 @@ export interface DriverSuiteOptions {
 }
 
 /**
- * Declares the tests that every `RpcDriver` must pass (docs/drivers.md).
+ * Declares the tests that every `RpcDriver` must pass (docs/reference/drivers.md).
  *
  * @example
  * describeRpcDriver({

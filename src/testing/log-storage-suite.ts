@@ -13,7 +13,7 @@ export interface LogStorageSuiteOptions {
   readonly cutsPower: boolean;
 }
 
-/** Declares the tests that every `LogStorage` must pass (docs/replica-design.md, section 4). */
+/** Declares the tests that every `LogStorage` must pass (docs/internals/replication.md, section 4). */
 export function describeLogStorage({ runner, name, createStorage, cutsPower }: LogStorageSuiteOptions): void {
   runner.describe(`${name} keeps the contract of LogStorage`, () => {
     for (const { title, cutsPower: needsCuts, run } of STORAGE_CASES) {

@@ -49,7 +49,7 @@ test('what help texts and deploy/ point at is in the package: docs and examples'
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8')),
   );
   const pages = new Set(sources.flatMap((text) => text.match(/\b(?:docs|examples)\/[\w/-]+\.\w+/g) ?? []));
-  expect(pages).toContain('docs/cli.md');
+  expect(pages).toContain('docs/reference/cli.md');
   for (const page of pages) {
     expect(manifest.files).toContain(page.split('/')[0]);
     expect([page, existsSync(new URL(`../../${page}`, import.meta.url))]).toEqual([page, true]);

@@ -14,7 +14,7 @@ export interface Wall {
 }
 
 /**
- * The only files that may start a timer (docs/design.md, section 2): the node's clock, limits on how long IO may take, the pulse by
+ * The only files that may start a timer (docs/internals/election.md, section 2): the node's clock, limits on how long IO may take, the pulse by
  * which a main thread shows that it lives, and what the command line waits for.
  */
 const TIMER_OWNERS = [

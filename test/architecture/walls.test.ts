@@ -1,4 +1,4 @@
-// Each folder must not know some others (docs/design.md, section 2). These tests are the walls between them.
+// Each folder must not know some others (docs/internals/election.md, section 2). These tests are the walls between them.
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// A program does not outlive its lease: the decision, and its timing (docs/cli.md, what it promises).
+// A program does not outlive its lease: the decision, and its timing (docs/reference/cli.md, what it promises).
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { dueActionOf } from '../../src/cli/run/guard/program-deadline.js';

@@ -1,4 +1,4 @@
-// docs/cli.md: what it shows is typed, what it quotes is printed, and its table of exit codes is the program's.
+// docs/reference/cli.md: what it shows is typed, what it quotes is printed, and its table of exit codes is the program's.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
 import { ShellCommand } from './shell-command.js';
 
-const { path, text } = await readPage('docs/cli.md');
+const { path, text } = await readPage('docs/reference/cli.md');
 const blocks = codeBlocks(path, text);
 const marked = (mark: string) => blocks.find((block) => block.mark === mark)?.code ?? '';
 

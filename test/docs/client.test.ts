@@ -1,4 +1,4 @@
-// docs/client.md: each piece of code is compiled, and the first one is run against a cluster.
+// docs/reference/client.md: each piece of code is compiled, and the first one is run against a cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AskedCluster, VOTERS } from '../client/inquirers.js';
 import { NatsServer } from '../support/nats-server.js';
@@ -7,7 +7,7 @@ import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const { path, text } = await readPage('docs/client.md');
+const { path, text } = await readPage('docs/reference/client.md');
 const programs = codeBlocks(path, text).filter(({ language }) => language === 'ts');
 const address = 'nats://127.0.0.1:4222';
 
@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-test('the code in docs/client.md compiles under strict options', async () => {
+test('the code in docs/reference/client.md compiles under strict options', async () => {
   await using project = await UserProject.create();
   expect(programs).toHaveLength(4);
   expect(await project.complaints(asFiles(programs))).toBe('');

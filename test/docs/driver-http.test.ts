@@ -1,12 +1,12 @@
-// docs/driver-http.md: each piece of TypeScript is compiled. The program of its three terminals runs in test/transport/http.
+// docs/reference/http.md: each piece of TypeScript is compiled. The program of its three terminals runs in test/transport/http.
 import { expect, test } from 'vitest';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { UserProject } from './user-project.js';
 
-const { path, text } = await readPage('docs/driver-http.md');
+const { path, text } = await readPage('docs/reference/http.md');
 
-test('the code in docs/driver-http.md compiles under strict options, against the types of Express and Fastify', async () => {
+test('the code in docs/reference/http.md compiles under strict options, against the types of Express and Fastify', async () => {
   await using project = await UserProject.create();
   const programs = codeBlocks(path, text).filter(({ language }) => language === 'ts');
   const files = programs.map(({ line, mark = '', code }) => {

@@ -1,4 +1,4 @@
-// docs/kv.md: its first section is typed into real shells, and nothing is lost in the ways that it invites to try.
+// docs/guide/kv.md: its first section is typed into real shells, and nothing is lost in the ways that it invites to try.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
 }, async () => {
   await using command = await InstalledCommand.create();
   await using ports = await ReservedPorts.reserve(6);
-  const page = await readPage('docs/kv.md');
+  const page = await readPage('docs/guide/kv.md');
   const text = page.text.replace(/\b7([45])0([012])\b/g, (_, kind, at) =>
     String(ports.all[(kind === '5' ? 0 : 3) + Number(at)]),
   );

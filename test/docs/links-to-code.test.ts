@@ -1,4 +1,4 @@
-// docs/tour.md leads newcomers through the code by file and function. A file that has moved, or a function that has
+// docs/internals/architecture.md leads newcomers through the code by file and function. A file that has moved, or a function that has
 // another name now, would lose them on the way.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
@@ -38,9 +38,9 @@ function indexAfter(tokens: readonly Token[], [first, second]: readonly [string,
   return index < 0 ? index : index + 2;
 }
 
-describe('docs/tour.md', () => {
+describe('docs/internals/architecture.md', () => {
   test('names functions that the file beside them declares', async () => {
-    const { text } = await readPage('docs/tour.md');
+    const { text } = await readPage('docs/internals/architecture.md');
     const mentions = mentionsIn(text);
     expect(mentions.length).toBeGreaterThan(10);
     const missing: string[] = [];

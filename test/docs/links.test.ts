@@ -39,7 +39,7 @@ function faultsIn(pages: readonly Page[]): readonly string[] {
 describe('relative links', () => {
   test('lead to a file, and to a heading where they name one, in every page', async () => {
     const pages = await readPages();
-    expect(pages.map(({ path }) => path)).toEqual(expect.arrayContaining(['README.md', 'docs/design.md']));
+    expect(pages.map(({ path }) => path)).toEqual(expect.arrayContaining(['README.md', 'docs/internals/election.md']));
     expect(pages.flatMap(linksIn).length).toBeGreaterThan(10);
     expect(faultsIn(pages)).toEqual([]);
   });

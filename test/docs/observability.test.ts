@@ -1,4 +1,4 @@
-// docs/observability.md: its programs run and print what stands below them, and its tables say what the code says.
+// docs/operations/monitoring.md: its programs run and print what stands below them, and its tables say what the code says.
 import * as prom from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import { WORK_STATES } from '../../src/base/work-state.js';
@@ -10,7 +10,7 @@ import { RunningService } from './running-service.js';
 import { membersOf } from './source-types.js';
 import { UserProject } from './user-project.js';
 
-const { path, text } = await readPage('docs/observability.md');
+const { path, text } = await readPage('docs/operations/monitoring.md');
 const blocks = codeBlocks(path, text);
 const programs = blocks.filter(({ language }) => language === 'ts');
 

@@ -7,14 +7,14 @@ import { UserProject } from './user-project.js';
 
 const PAGES = [
   'README.md',
-  'docs/errors.md',
+  'docs/reference/errors.md',
   'docs/fencing-token.md',
   'docs/jetstream.md',
-  'docs/leading.md',
-  'docs/options.md',
-  'docs/pools.md',
-  'docs/replica.md',
-  'docs/testing.md',
+  'docs/guide/elections.md',
+  'docs/reference/options.md',
+  'docs/guide/pools.md',
+  'docs/guide/replicas.md',
+  'docs/guide/testing.md',
 ];
 
 /** Besides code: commands to type, statements for a database, and what a program prints. */

@@ -1,4 +1,4 @@
-// docs/simulation.md says what the code says: invariants, what has to happen, deliberate bugs.
+// docs/internals/verification.md says what the code says: invariants, what has to happen, deliberate bugs.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { everyPoolInvariant } from '../../src/testing/pools/invariants/index.js';
@@ -13,12 +13,12 @@ import { REPLICA_BUGS } from '../verification/simulation/replica-bugs/replica-bu
 import { REPLICA_INVARIANTS } from '../verification/simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';
 
-const { text } = await readPage('docs/simulation.md');
+const { text } = await readPage('docs/internals/verification.md');
 
 /** The rows below a heading, without the head of their table. */
 function rowsUnder(heading: string): readonly (readonly string[])[] {
   const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
-  if (section === undefined) throw new Error(`docs/simulation.md has no section ${heading}`);
+  if (section === undefined) throw new Error(`docs/internals/verification.md has no section ${heading}`);
   const rows = section.split('\n').filter((line) => line.startsWith('| '));
   return rows.slice(1).map((line) =>
     line
@@ -32,7 +32,7 @@ function rowOf({ name, rule, breaks: [caughtBy], firstSeed, withinSeeds }: Bug):
   return [name, rule, caughtBy, String(firstSeed), String(withinSeeds)];
 }
 
-describe('docs/simulation.md', () => {
+describe('docs/internals/verification.md', () => {
   test('lists every invariant with its kind and its source, and no other', () => {
     expect(rowsUnder('What must always hold').map(([name, kind, , source]) => [name, kind, source])).toEqual(
       everyInvariant(drawPlan(1)).map(({ name, kind, source }) => [name, kind, source]),

@@ -25,15 +25,15 @@ async function namesIn(path: string): Promise<readonly string[]> {
   );
 }
 
-describe('docs/errors.md', () => {
+describe('docs/reference/errors.md', () => {
   test('explains every error code that there is, and no other', async () => {
     const codes = await membersOf('base/errors.ts', /^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
     expect(codes.length).toBeGreaterThan(20);
-    expect([...(await namesIn('docs/errors.md'))].sort()).toEqual([...codes].sort());
+    expect([...(await namesIn('docs/reference/errors.md'))].sort()).toEqual([...codes].sort());
   });
 });
 
-describe('docs/options.md', () => {
+describe('docs/reference/options.md', () => {
   test('lists every option and every timing that there is, and no other', async () => {
     const field = /^ {2}readonly (\w+)\??:/gm;
     const options = [
@@ -55,12 +55,12 @@ describe('docs/options.md', () => {
       ...timings.map((name) => `timings.${name}`),
       ...ofReplicas.filter((name) => !options.includes(name)),
     ];
-    const listed = (await namesIn('docs/options.md')).filter((name) => name !== 'size' && name !== 'voters');
+    const listed = (await namesIn('docs/reference/options.md')).filter((name) => name !== 'size' && name !== 'voters');
     expect([...listed].sort()).toEqual([...expected].sort());
   });
 
   test('gives the defaults of the timings as they are', async () => {
-    const defaults = new Map((await rowsOf('docs/options.md')).map(([name, value]) => [name, value]));
+    const defaults = new Map((await rowsOf('docs/reference/options.md')).map(([name, value]) => [name, value]));
     for (const [name, value] of Object.entries(DEFAULT_TIMINGS)) {
       expect(defaults.get(`\`timings.${name}\``), name).toBe(String(value));
     }
@@ -69,7 +69,7 @@ describe('docs/options.md', () => {
   });
 });
 
-describe('docs/wire.md', () => {
+describe('docs/reference/formats.md', () => {
   test('lists every field of every message, with its number in proto/graft.proto', async () => {
     const proto = await readFile(new URL('../../proto/graft.proto', import.meta.url), 'utf8');
     const messages = [...proto.matchAll(/^message (\w+) \{([^{}]*)\}/gm)].map(([, name = '', body = '']) => [
@@ -77,7 +77,7 @@ describe('docs/wire.md', () => {
       [...body.matchAll(/(\w+) = (\d+);/g)].map(([, field, number]) => `\`${field}\` ${number}`),
     ]);
     expect(messages).toHaveLength(5);
-    const listed = (await rowsOf('docs/wire.md')).map(([name = '', ...cells]) => [
+    const listed = (await rowsOf('docs/reference/formats.md')).map(([name = '', ...cells]) => [
       name,
       cells.flatMap((cell) => cell.match(/`\w+` \d+/g) ?? []),
     ]);
@@ -95,9 +95,9 @@ describe('docs/README.md', () => {
   });
 });
 
-describe('docs/timings.md', () => {
+describe('docs/operations/timings.md', () => {
   test('has profiles that are accepted, with the lease that follows from each', async () => {
-    const page = await readPage('docs/timings.md');
+    const page = await readPage('docs/operations/timings.md');
     const profiles = [...page.text.matchAll(/^\| [^|]+ \| (\d+) \| (\d+) \| (\d+) \| ([\d.]+) \| (\d+) \|/gm)];
     expect(profiles).toHaveLength(4);
     const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs, maxClockDrift } = RELAXED_TIMINGS;

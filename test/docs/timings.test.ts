@@ -1,4 +1,4 @@
-// docs/timings.md: its example runs and prints what stands below it, and its checks are those that are made.
+// docs/operations/timings.md: its example runs and prints what stands below it, and its checks are those that are made.
 import { expect, test } from 'vitest';
 import {
   ELECTIONS_PER_TIMEOUT,
@@ -16,7 +16,7 @@ import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const { path, text } = await readPage('docs/timings.md');
+const { path, text } = await readPage('docs/operations/timings.md');
 
 test('the example compiles under strict options, and prints what stands below it', async () => {
   const blocks = codeBlocks(path, text);

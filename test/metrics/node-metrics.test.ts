@@ -1,4 +1,4 @@
-/** docs/observability.md: what the metrics of graft-election/metrics say, read through the real prom-client. */
+/** docs/operations/monitoring.md: what the metrics of graft-election/metrics say, read through the real prom-client. */
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';

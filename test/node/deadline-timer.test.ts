@@ -1,4 +1,4 @@
-/** The event loop blocks between a timer and its look at the clock (docs/design.md, section 2). */
+/** The event loop blocks between a timer and its look at the clock (docs/internals/election.md, section 2). */
 import { expect, test } from 'vitest';
 import type { Clock } from '../../src/runtime/clock.js';
 import { DeadlineTimer } from '../../src/runtime/deadline-timer.js';

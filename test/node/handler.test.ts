@@ -1,4 +1,4 @@
-/** A handler hears every change and error. The election goes on, whatever the user's code does (docs/leading.md). */
+/** A handler hears every change and error. The election goes on, whatever the user's code does (docs/guide/elections.md). */
 import { describe, expect, test } from 'vitest';
 import type { GraftError } from '../../src/base/errors.js';
 import type { Handler, StateChange } from '../../src/node/events/handlers/handler.js';

@@ -165,7 +165,7 @@ class HastyClock implements Clock {
   }
 }
 
-describe('the event loop of a follower was blocked for 600 ms (docs/design.md, section 2)', () => {
+describe('the event loop of a follower was blocked for 600 ms (docs/internals/election.md, section 2)', () => {
   /** Blocks the heir, which waits the shortest; resolves with the states that it took. */
   async function blockHeir(makeClock: (base: NodeClock) => Clock): Promise<readonly string[]> {
     const sim = new Sim();
@@ -199,7 +199,7 @@ describe('the event loop of a follower was blocked for 600 ms (docs/design.md, s
   });
 });
 
-describe('a block of 600 ms begins between a timer and its look at the clock (docs/design.md, section 2)', () => {
+describe('a block of 600 ms begins between a timer and its look at the clock (docs/internals/election.md, section 2)', () => {
   /** Blocks one node. At the end of the block it looks at the clock, and has not read its messages yet. */
   async function blockBeforeLook(
     id: string,

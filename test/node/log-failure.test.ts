@@ -1,5 +1,5 @@
 /**
- * A write that fails gives no vote and no leadership. The node follows on, and tries again (docs/design.md, section 5).
+ * A write that fails gives no vote and no leadership. The node follows on, and tries again (docs/internals/election.md, section 5).
  */
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';

@@ -1,4 +1,4 @@
-/** Writes of term and vote, one at a time, and the messages that wait for them (rule 1; docs/design.md, section 2). */
+/** Writes of term and vote, one at a time, and the messages that wait for them (rule 1; docs/internals/election.md, section 2). */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { GraftError } from '../../src/base/errors.js';
 import { parseNodeId } from '../../src/base/names.js';

@@ -1,4 +1,4 @@
-/** Wrong use is an error with a code and the value (docs/errors.md), and a start that fails leaves nothing behind. */
+/** Wrong use is an error with a code and the value (docs/reference/errors.md), and a start that fails leaves nothing behind. */
 import { execFile } from 'node:child_process';
 import { access, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

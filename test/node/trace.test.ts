@@ -1,5 +1,5 @@
 /**
- * docs/observability.md: what is published on node:diagnostics_channel, and that it costs nothing while nobody listens.
+ * docs/operations/monitoring.md: what is published on node:diagnostics_channel, and that it costs nothing while nobody listens.
  */
 import { describe, expect, test, vi } from 'vitest';
 import { Elector } from '../../src/core/election/elector.js';

@@ -94,7 +94,7 @@ test('a global installation from git can be upgraded to a new commit', async () 
   const { clone, sh } = await stage();
   const install = `npm install -g "git+file://${clone}"`;
   await sh(`${install}; cd clone; ${COMMIT}`);
-  // npm 10 fails before it runs any script of the package. docs/projects.md gives this way around it.
+  // npm 10 fails before it runs any script of the package. docs/reference/compatibility.md gives this way around it.
   await sh(install).catch((error: unknown) => {
     expect(String(error)).toContain('ENOTEMPTY');
     return sh(`npm uninstall -g mini; ${install}`);

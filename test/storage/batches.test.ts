@@ -1,6 +1,6 @@
 /**
  * Damage to a file of batches is noticed. A write that a crash has cut short is skipped (rule P1, votes;
- * docs/replica-design.md, rule 30, damage).
+ * docs/internals/replication.md, rule 30, damage).
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Writes that go past the page cache (docs/replica-design.md, section 4). */
+/** Writes that go past the page cache (docs/internals/replication.md, section 4). */
 import { constants, write as writeToDescriptor } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { join } from 'node:path';

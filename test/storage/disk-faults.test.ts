@@ -1,4 +1,4 @@
-/** A disk that really fails costs one save, never the state, and the next save works (docs/design.md, section 5). */
+/** A disk that really fails costs one save, never the state, and the next save works (docs/internals/election.md, section 5). */
 import { chmod, chown, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

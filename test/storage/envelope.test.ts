@@ -1,4 +1,4 @@
-/** Graft's envelope, in which a log file keeps a state (docs/design.md, section 5). */
+/** Graft's envelope, in which a log file keeps a state (docs/internals/election.md, section 5). */
 
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';

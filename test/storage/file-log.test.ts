@@ -1,4 +1,4 @@
-/** The log file (docs/design.md, section 5): votes survive, and it has one owner (rules 1 and 4). */
+/** The log file (docs/internals/election.md, section 5): votes survive, and it has one owner (rules 1 and 4). */
 import { createHash } from 'node:crypto';
 import {
   lstat,

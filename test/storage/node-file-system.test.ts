@@ -1,4 +1,4 @@
-/** When an overwrite resolves, it survives a power cut, on each system in its own way (docs/design.md, section 5). */
+/** When an overwrite resolves, it survives a power cut, on each system in its own way (docs/internals/election.md, section 5). */
 import { constants } from 'node:fs';
 import nodeFs, { readdir, readFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-// The promises of docs/observability.md also hold for a node in a thread: its user gets metrics, messages on channels,
+// The promises of docs/operations/monitoring.md also hold for a node in a thread: its user gets metrics, messages on channels,
 // and log lines.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import * as prom from 'prom-client';

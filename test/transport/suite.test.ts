@@ -27,7 +27,7 @@ describeRpcDriver({
 
 describeRpcDriver({
   runner: { describe, test },
-  name: 'the minimal driver of docs/drivers.md',
+  name: 'the minimal driver of docs/reference/drivers.md',
   createNetwork: () => hubNetwork((hub) => new EventHubRpcDriver(hub)),
   capabilities: HEALTHY,
 });
@@ -110,9 +110,9 @@ describe('the suite names the mistake of the driver', () => {
   });
 });
 
-test('docs/drivers.md shows the minimal driver as it is tested', async () => {
+test('docs/reference/drivers.md shows the minimal driver as it is tested', async () => {
   const source = await readFile(new URL('./minimal/event-hub-rpc-driver.ts', import.meta.url), 'utf8');
-  const page = await readFile(new URL('../../docs/drivers.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../docs/reference/drivers.md', import.meta.url), 'utf8');
   expect(page).toContain(source.replace('../../../src/transport/index.js', 'graft-election/driver'));
 });
 

@@ -30,7 +30,7 @@ export const kvCommand: Command = {
     '  GET /kv          all values, as lines of JSON; ?prefix=P for some',
     '  GET /changes     the same, and then every change',
     '',
-    'At the first start all nodes have to be there. Afterwards a majority is enough. docs/kv.md has the rest.',
+    'At the first start all nodes have to be there. Afterwards a majority is enough. docs/guide/kv.md has the rest.',
   ].join('\n'),
   examples: [
     'graft kv -c flags --voters a,b,c --id a --dir ./a --serve 7500',

@@ -39,7 +39,7 @@ export const runCommand: Command = {
     '  lease runs out  for example without a network: SIGTERM when --warn-before of the lease is left, and SIGKILL when',
     '                  --kill-before is. A guard process does this even if graft run is stopped, blocked or killed.',
     '  otherwise       for example when the log cannot be written: SIGKILL at once.',
-    'SIGKILL goes to the whole process group of PROGRAM. docs/cli.md has the limits of all this.',
+    'SIGKILL goes to the whole process group of PROGRAM. docs/reference/cli.md has the limits of all this.',
     '',
     'When PROGRAM ends by itself, --on-exit decides:',
     '  restart    start it again after 100 ms, then after twice as long each time, 30 s at most; a run of 10 s resets this',

@@ -15,7 +15,7 @@ export const statusCommand: Command = {
   usage: '--cluster NAME [options]',
   details:
     'Asks every node for its status, and lists the voters that do not answer. It has no vote, and does not need the\n' +
-    'permissions of a node (docs/driver-nats.md has those that it needs).',
+    'permissions of a node (docs/reference/nats.md has those that it needs).',
   examples: [
     'graft status --cluster reports',
     'graft status -c reports --voters a,b,c --server nats://n1:4222,nats://n2:4222 --creds ops.creds',

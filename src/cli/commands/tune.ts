@@ -22,7 +22,7 @@ export const tuneCommand: Command = {
     'needlessly slack: after a crash, the next leader comes later than necessary. Lower them, unless you want it so.\n' +
     '\n' +
     "The measurements are from the past hour, and for writes since the node's start. Ask when the machines are busiest.\n" +
-    'docs/timings.md has the formulas.',
+    'docs/operations/timings.md has the formulas.',
   examples: [
     'graft tune --cluster reports',
     'graft tune -c reports --json | jq .recommended',

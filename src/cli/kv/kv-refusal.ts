@@ -1,7 +1,7 @@
 import { causeText } from '../../base/cause.js';
 import { GraftError } from '../../base/errors.js';
 
-/** The codes with which `graft kv` refuses a request, and the HTTP status of each (docs/kv.md). */
+/** The codes with which `graft kv` refuses a request, and the HTTP status of each (docs/guide/kv.md). */
 export const KV_STATUS = {
   BAD_REQUEST: 400,
   WRONG_TOKEN: 401,

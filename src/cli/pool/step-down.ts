@@ -19,7 +19,7 @@ export const poolStepDownCommand: Command = {
   details:
     'A planned handover: the work of the member ends first, then the next member leads within milliseconds. Later, the member\n' +
     'may lead again. This needs the permission of the service, and one more: to publish to graft-pool.NAME.member.*\n' +
-    '(docs/pools.md).',
+    '(docs/guide/pools.md).',
   examples: ['graft step-down --pool orders --member orders-7d9f', 'graft step-down --pool orders --election nightly'],
   flags: [
     {

@@ -320,7 +320,7 @@ export class Elector {
 
   /**
    * The write failed, so no message with this vote was sent. The vote may still be on the disk. So this node keeps it,
-   * and writes it again before anything relies on it (docs/design.md, section 5).
+   * and writes it again before anything relies on it (docs/internals/election.md, section 5).
    */
   #onPersistFailed(at: Instant): void {
     this.#election.voterState.persistFailed();

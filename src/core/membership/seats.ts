@@ -1,5 +1,5 @@
 /**
- * The directories that count in a cluster of replicas, as one of them knows it (docs/replica-design.md, rule 22, lost
+ * The directories that count in a cluster of replicas, as one of them knows it (docs/internals/replication.md, rule 22, lost
  * disk). A voter there is an id and a directory. A process that was replaced may still run behind a partition, so the id
  * alone does not say whose promise the lease rests on.
  */

@@ -9,7 +9,7 @@ interface CopiedLeader {
   readonly term: Term;
   readonly id: NodeId;
   /**
-   * The last entry that is proved to agree with the leader's log (docs/replica-design.md, rule 17, acknowledgement). What
+   * The last entry that is proved to agree with the leader's log (docs/internals/replication.md, rule 17, acknowledgement). What
    * follows may come from an older leader, and be replaced.
    */
   proved: LogIndex;

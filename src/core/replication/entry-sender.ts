@@ -17,7 +17,7 @@ const MOST_UNCOMMITTED_BYTES = 16 * 1_048_576;
 
 /** Copies the log of a leader to the other voters, and finds out what is committed (rules 17, 20 and 21; diss. 3.5). */
 export class EntrySender {
-  /** The term that this leader has won. All its entries have it (docs/replica-design.md, rule 16, one owner). */
+  /** The term that this leader has won. All its entries have it (docs/internals/replication.md, rule 16, one owner). */
   readonly term: Term;
   /** The first entry of that term. Nothing is served before it is committed (rule 23, serving). */
   readonly firstIndex: LogIndex;
@@ -69,7 +69,7 @@ export class EntrySender {
   }
 
   /**
-   * Gives a voter its seat again, whose directory is not in the list (docs/replica-design.md, rule 22, lost disk). From the
+   * Gives a voter its seat again, whose directory is not in the list (docs/internals/replication.md, rule 22, lost disk). From the
    * entry on, neither the former directory nor the new one counts, until the voter has learnt that the entry is committed.
    *
    * One list is changed at a time, and not before an entry of this term is committed. Otherwise two leaders could change

@@ -9,7 +9,7 @@ interface PendingWrite {
 }
 
 /**
- * Knows which entries are on the disk (docs/replica-design.md, rule 17, acknowledgement).
+ * Knows which entries are on the disk (docs/internals/replication.md, rule 17, acknowledgement).
  *
  * An index can be used twice: entries are removed, and others take their place. A write of the former ones may end after
  * that. So it is the write that counts, and never the index alone.

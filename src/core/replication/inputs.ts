@@ -5,7 +5,7 @@ import type { LogEntry, LogIndex, SeatList } from '../../storage/segments/log-st
 import type { LogMessage } from './messages.js';
 import type { LogPosition } from './position.js';
 
-/** The things that the election says at the instant of an input (docs/replica-design.md, section 2). */
+/** The things that the election says at the instant of an input (docs/internals/replication.md, section 2). */
 export interface ElectionFacts {
   readonly term: Term;
   readonly votedFor: NodeId | undefined;

@@ -45,7 +45,7 @@ export class LogView {
     return this.#base;
   }
 
-  /** The last entry (docs/replica-design.md, rule 19, position). It may not be on the disk yet. */
+  /** The last entry (docs/internals/replication.md, rule 19, position). It may not be on the disk yet. */
   get last(): LogPosition {
     return this.#last;
   }

@@ -18,7 +18,7 @@ export interface AppendRequest {
   readonly acknowledgedBy?: StorageId | undefined;
 }
 
-/** Tells the leader which entries a follower has on its disk (docs/replica-design.md, rule 17, acknowledgement). */
+/** Tells the leader which entries a follower has on its disk (docs/internals/replication.md, rule 17, acknowledgement). */
 export interface Acknowledgement {
   readonly kind: 'acknowledgement';
   readonly term: Term;

@@ -20,7 +20,7 @@ export interface OpenedLog extends LogViewStart {
 }
 
 /**
- * Joins the newest snapshot and the entries that were found (docs/replica-design.md, rule 28, snapshots). A crash may have
+ * Joins the newest snapshot and the entries that were found (docs/internals/replication.md, rule 28, snapshots). A crash may have
  * come between a snapshot from the leader and the removal of entries that it has replaced. Then the snapshot counts.
  * @throws GraftError `LOG_CORRUPT` when entries between the two are missing.
  */

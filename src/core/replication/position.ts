@@ -18,7 +18,7 @@ const NUMBER_BYTES = 8;
 
 /**
  * Tells whether a log that ends at `one` has everything that a committed log has, as far as a log that ends at `other`
- * can tell (docs/replica-design.md, rule 19, position; diss. 3.6.1). The term decides. The index counts only within one
+ * can tell (docs/internals/replication.md, rule 19, position; diss. 3.6.1). The term decides. The index counts only within one
  * term: a longer log with an older last term may lack committed entries.
  */
 export function isAtLeast(one: LogPosition, other: LogPosition): boolean {

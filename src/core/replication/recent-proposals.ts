@@ -20,7 +20,7 @@ export type ProposalFinding =
   | 'expired';
 
 /**
- * Recognises proposals that are in the log twice (docs/replica-design.md, rule 26, exactly once). It is part of the
+ * Recognises proposals that are in the log twice (docs/internals/replication.md, rule 26, exactly once). It is part of the
  * replicated state: all nodes find the same about each entry.
  */
 export class RecentProposals {

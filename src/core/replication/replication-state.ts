@@ -108,7 +108,7 @@ export class ReplicationState {
   }
 
   /**
-   * True when the present term and vote are on the disk. Nothing is acknowledged before (docs/replica-design.md, rule 16,
+   * True when the present term and vote are on the disk. Nothing is acknowledged before (docs/internals/replication.md, rule 16,
    * one owner).
    */
   get isTermDurable(): boolean {
@@ -142,7 +142,7 @@ export class ReplicationState {
 
   /**
    * Takes in that a snapshot from the leader is durable. It replaces the log, unless the log goes on from there. One that
-   * is older than what is committed changes nothing (docs/replica-design.md, rule 28, snapshots).
+   * is older than what is committed changes nothing (docs/internals/replication.md, rule 28, snapshots).
    */
   install(last: LogPosition, voters: SeatList | undefined): void {
     if (last.index <= this.commitIndex) return;

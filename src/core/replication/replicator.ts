@@ -42,7 +42,7 @@ export const REPLICATOR_PARTS = Object.freeze<ReplicatorParts>({
  * ```
  *
  * The election is a state machine of its own. Each input brings what the election says at that very instant, so the two
- * never disagree (docs/replica-design.md, section 2).
+ * never disagree (docs/internals/replication.md, section 2).
  */
 export class Replicator {
   readonly #state: ReplicationState;

@@ -62,7 +62,7 @@ const SPREAD = 2;
 export const SLACK = { recommended: 20, default: 10 } as const;
 
 /**
- * Judges `timings` by what was measured under them, and recommends others. It changes no timing. docs/timings.md
+ * Judges `timings` by what was measured under them, and recommends others. It changes no timing. docs/operations/timings.md
  * explains the calculation with an example.
  */
 export function adviseTimings(measured: Measured, timings: Timings): TimingsAdvice {

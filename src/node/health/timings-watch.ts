@@ -76,7 +76,7 @@ export class TimingsWatch {
     this.#options.report(
       new GraftError(
         code,
-        `the timings ${how}; recommended, on all nodes alike (docs/timings.md has how to change them): ` +
+        `the timings ${how}; recommended, on all nodes alike (docs/operations/timings.md has how to change them): ` +
           `${timingsSetting(recommended)}. ${why}`,
       ),
     );

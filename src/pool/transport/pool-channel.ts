@@ -41,7 +41,7 @@ export class PoolChannel {
         context.report(cause);
       }
     };
-    const permissions = 'what pools need is in docs/pools.md, permissions';
+    const permissions = 'what pools need is in docs/guide/pools.md, permissions';
     return new PoolChannel(await driver.openChannel({ ...context, receive: take, permissions }, signal));
   }
 

@@ -30,7 +30,7 @@ interface OpenBatch<Result> {
 }
 
 /**
- * Puts commands that come together into one proposal, which becomes one entry (docs/replica-design.md, rule 32, batches).
+ * Puts commands that come together into one proposal, which becomes one entry (docs/internals/replication.md, rule 32, batches).
  * Repeating, writing, sending and recognising an entry cost far more than applying a small command.
  */
 export class CommandBatcher<Result> {

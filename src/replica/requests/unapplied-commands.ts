@@ -14,7 +14,7 @@ interface CommandGroup {
 }
 
 /**
- * Counts the bytes that a leader has appended and not applied yet (docs/replica-design.md, rule 29, bounds). Its followers
+ * Counts the bytes that a leader has appended and not applied yet (docs/internals/replication.md, rule 29, bounds). Its followers
  * can commit without it. So the bound on uncommitted bytes does not help a leader whose disk or state machine is slow.
  */
 export class UnappliedCommands {

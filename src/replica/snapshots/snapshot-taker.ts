@@ -31,7 +31,7 @@ const TURN_MS = 5;
 const RETRY_MS = 10_000;
 
 /**
- * Writes snapshots, and then removes entries from the log (docs/replica-design.md, rule 28, snapshots). The entries since
+ * Writes snapshots, and then removes entries from the log (docs/internals/replication.md, rule 28, snapshots). The entries since
  * the snapshot before stay, for followers that are a little behind.
  */
 export class SnapshotTaker {

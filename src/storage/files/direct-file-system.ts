@@ -25,7 +25,7 @@ type WriteCallback = (error: Error | null, written: number) => void;
 
 /**
  * The file system of this machine, for files that are written much and seldom read. On Linux with ext4 or XFS, whole
- * blocks go past the page cache (O_DIRECT; docs/replica-design.md, section 4). They are as durable as with
+ * blocks go past the page cache (O_DIRECT; docs/internals/replication.md, section 4). They are as durable as with
  * {@link nodeFileSystem}, which does everything else.
  */
 export function directFileSystem(

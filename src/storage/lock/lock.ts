@@ -92,7 +92,7 @@ async function startLifeSign(file: string, { what }: LockNames): Promise<LifeSig
     throw new GraftError(
       'LOG_READ_FAILED',
       `${what} ${file} cannot be locked on Windows, where Node.js has no Unix sockets: run this process in WSL 2 or a ` +
-        'Linux container, or elect in a pool on JetStream, which needs no files (docs/projects.md, "Platforms")',
+        'Linux container, or elect in a pool on JetStream, which needs no files (docs/reference/compatibility.md, "Platforms")',
     );
   }
   const directory = dirname(file);

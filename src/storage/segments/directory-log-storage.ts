@@ -26,7 +26,7 @@ export interface DirectoryLogStorageOptions {
 }
 
 /**
- * Keeps a replicated log in a directory, as segments (docs/replica-design.md, section 4). It needs a POSIX file system.
+ * Keeps a replicated log in a directory, as segments (docs/internals/replication.md, section 4). It needs a POSIX file system.
  * While the log is open, a lock stands beside the segments (see {@link FileLock}).
  */
 export class DirectoryLogStorage implements LogStorage {

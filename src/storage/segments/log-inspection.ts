@@ -12,7 +12,7 @@ export interface LogInspection {
   readonly owner: LogOwner;
   readonly storageId: number;
   readonly hardState: HardState;
-  /** True if the cluster takes this directory for the log of its replica (docs/replica-design.md, rule 22, lost disk). */
+  /** True if the cluster takes this directory for the log of its replica (docs/internals/replication.md, rule 22, lost disk). */
   readonly isSeated: boolean;
   /** The oldest entry of the segments, and the newest with its term; undefined if they have none. */
   readonly entries: { readonly first: LogIndex; readonly last: LogIndex; readonly lastTerm: number } | undefined;

@@ -8,7 +8,7 @@ export type LogIndex = number;
 /** A random number that names a directory. A new directory gets a new one. */
 export type StorageId = number;
 
-/** A voter, and the directory that counts as its log (docs/replica-design.md, rule 22, lost disk). */
+/** A voter, and the directory that counts as its log (docs/internals/replication.md, rule 22, lost disk). */
 export interface ReplicaSeat {
   readonly voter: NodeId;
   readonly storageId: StorageId;
@@ -26,14 +26,14 @@ export interface SeatList {
 /** An entry of the replicated log. */
 export interface LogEntry {
   readonly index: LogIndex;
-  /** The term of the leader that appended it (docs/replica-design.md, rule 16, one owner). */
+  /** The term of the leader that appended it (docs/internals/replication.md, rule 16, one owner). */
   readonly term: Term;
   readonly payload: Uint8Array;
   /** The voters from this entry on. Such an entry has no payload. */
   readonly voters?: SeatList | undefined;
 }
 
-/** Term and vote, which a voter never forgets (docs/design.md, rule 1, term and vote). */
+/** Term and vote, which a voter never forgets (docs/internals/election.md, rule 1, term and vote). */
 export interface HardState {
   readonly term: Term;
   /** The one vote of `term`. */
@@ -79,13 +79,13 @@ export interface LogOwner {
 
 /** The functions that connect a log to its node. None of them may throw. */
 export interface LogPorts {
-  /** Draws the storage id of a new log: a random safe integer from 1 (docs/replica-design.md, rule 22, lost disk). */
+  /** Draws the storage id of a new log: a random safe integer from 1 (docs/internals/replication.md, rule 22, lost disk). */
   readonly createStorageId: () => number;
   /** Hears that all writes up to this number are durable. */
   readonly written: (upTo: number) => void;
   /**
    * Hears once that the disk has refused a write (`LOG_WRITE_FAILED`). Nothing more is written. The node closes the log,
-   * and opens it again to find out what it holds (docs/replica-design.md, rule 18, a write that failed).
+   * and opens it again to find out what it holds (docs/internals/replication.md, rule 18, a write that failed).
    */
   readonly failed: (error: GraftError) => void;
 }

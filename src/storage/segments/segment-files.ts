@@ -29,7 +29,7 @@ interface Spare {
 }
 
 /**
- * Makes and removes the files of segments (docs/replica-design.md, section 4). A new file has to be filled with zeros, so the
+ * Makes and removes the files of segments (docs/internals/replication.md, section 4). A new file has to be filled with zeros, so the
  * disk would write each byte twice. Therefore the file of an old segment is kept as a *spare*, and becomes a later one.
  */
 export class SegmentFiles {

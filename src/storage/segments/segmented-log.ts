@@ -45,7 +45,7 @@ interface OpenedDirectory {
 }
 
 /**
- * A log in a directory, as segments that are written one after the other (docs/replica-design.md, section 4). The caller
+ * A log in a directory, as segments that are written one after the other (docs/internals/replication.md, section 4). The caller
  * makes sure that nobody else has it open.
  */
 export class SegmentedLog implements StoredLog {
@@ -241,7 +241,7 @@ export class SegmentedLog implements StoredLog {
 
   /**
    * Decides whether this write checks that the segment still has its name, and notes the time if so. Entries without a
-   * check are lost if somebody has just removed or replaced the file (docs/replica-design.md, section 4).
+   * check are lost if somebody has just removed or replaced the file (docs/internals/replication.md, section 4).
    */
   #decideNameCheck(records: readonly LogRecord[]): boolean {
     const nowMs = this.#start.nowMs();

@@ -30,7 +30,7 @@ export interface StoredSegments {
   readonly segments: readonly Segment[];
   /** The log before its last write. */
   readonly places: EntryPlaces;
-  /** The last write, which may not be on the disk, though it was read (docs/replica-design.md, rule 18). */
+  /** The last write, which may not be on the disk, though it was read (docs/internals/replication.md, rule 18). */
   readonly lastWrite: { readonly number: number; readonly records: readonly LogRecord[] };
 }
 

@@ -17,7 +17,7 @@ const VERSION = 1;
 const NAME = /^\d{16}\.snapshot$/;
 
 /**
- * The snapshots beside the segments of a log (docs/replica-design.md, rule 28, snapshots). Each is a file that is named by
+ * The snapshots beside the segments of a log (docs/internals/replication.md, rule 28, snapshots). Each is a file that is named by
  * its last entry. It gets that name once it is whole and durable.
  */
 export class SnapshotFiles {

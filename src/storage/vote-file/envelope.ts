@@ -16,7 +16,7 @@ export interface Enveloped {
 }
 
 /**
- * Writes `state` in graft's own envelope (docs/design.md, section 5), as text. Without a node id and a save number it
+ * Writes `state` in graft's own envelope (docs/internals/election.md, section 5), as text. Without a node id and a save number it
  * equals what Go graft writes, byte for byte. Go graft reads it with both too, since it skips fields that it does not
  * know.
  * @throws GraftError `INTERNAL` for a term that is no safe integer from 0.

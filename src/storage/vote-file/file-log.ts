@@ -18,7 +18,7 @@ interface OpenLog {
 }
 
 /**
- * Keeps term and vote in a file that Go graft reads and writes too (docs/design.md, section 5). It needs a POSIX file
+ * Keeps term and vote in a file that Go graft reads and writes too (docs/internals/election.md, section 5). It needs a POSIX file
  * system: atomic rename, fsync, symbolic links and sockets. Its directory must exist.
  *
  * While the file is open, `<file>.lock` and a socket `.graft-lock-…` stand beside it (see {@link FileLock}), and

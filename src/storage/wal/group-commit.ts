@@ -19,7 +19,7 @@ const MOST_WAITING = 100_000;
 
 /**
  * Makes records durable, one write at a time. Records that come up during a write go into the next one (rule P1, votes;
- * docs/replica-design.md, section 4).
+ * docs/internals/replication.md, section 4).
  */
 export class GroupCommit<Item> {
   readonly #ports: GroupCommitPorts<Item>;

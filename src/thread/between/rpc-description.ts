@@ -11,11 +11,11 @@ export type RpcDescription =
   | { readonly http: HttpDescription }
   | ModuleDescription;
 
-/** Options for the client's `connect` (docs/driver-nats.md). The driver opens a connection of its own with them. */
+/** Options for the client's `connect` (docs/reference/nats.md). The driver opens a connection of its own with them. */
 export type NatsDescription = Omit<NatsConnectOptions, 'authenticator' | 'reconnectDelayHandler' | 'reconnectToServer'>;
 
 /**
- * Options of an `HttpRpcDriver` that listens by itself (docs/driver-http.md). It cannot be mounted into a server of
+ * Options of an `HttpRpcDriver` that listens by itself (docs/reference/http.md). It cannot be mounted into a server of
  * another thread.
  */
 export type HttpDescription = Omit<HttpDriverOptions, 'listen' | 'undici'> & {

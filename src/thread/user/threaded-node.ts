@@ -34,7 +34,7 @@ interface StatusReading {
  *
  * Each member promises the same as the one of `Node`. Questions such as {@link isLeader} are answered from shared
  * memory and by the clock. The answer is right even if this thread was blocked and events are still to come. The
- * handler, listeners and work under `lead()` run in this thread. See docs/threads.md.
+ * handler, listeners and work under `lead()` run in this thread. See docs/guide/threads.md.
  */
 export class ThreadedNode implements ElectionNode {
   readonly id: NodeId;

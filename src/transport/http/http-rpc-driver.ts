@@ -40,7 +40,7 @@ interface Opened {
 }
 
 /**
- * Carries a node's messages over HTTP, directly to peers whose addresses are known (docs/driver-http.md).
+ * Carries a node's messages over HTTP, directly to peers whose addresses are known (docs/reference/http.md).
  *
  * It opens a server of its own, or {@link HttpRpcDriver.handler} is mounted into one of yours.
  */

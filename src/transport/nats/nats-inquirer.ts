@@ -23,7 +23,7 @@ interface Opened {
 /**
  * Asks nodes over NATS. It uses a connection that is handed over and still belongs to the caller, or opens one of its
  * own. It needs permission to publish to the cluster's `status` and `*.step_down`, and to subscribe to its `*.answer`,
- * and nothing else (docs/driver-nats.md).
+ * and nothing else (docs/reference/nats.md).
  */
 export class NatsInquirer implements Inquirer {
   readonly #source: NatsSource;

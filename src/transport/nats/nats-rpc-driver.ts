@@ -19,7 +19,7 @@ import { tolerantSource } from './tolerant-options.js';
  */
 export interface NatsDriverOptions {
   /**
-   * True if anybody who may publish on the cluster's subjects can make the node step down (docs/wire.md). Default
+   * True if anybody who may publish on the cluster's subjects can make the node step down (docs/reference/formats.md). Default
    * false.
    */
   readonly allowStepDown?: boolean;
@@ -35,7 +35,7 @@ const GROUP: OptionGroup = {
 };
 
 /**
- * Carries a node's messages over NATS (docs/driver-nats.md; the subjects are in docs/wire.md).
+ * Carries a node's messages over NATS (docs/reference/nats.md; the subjects are in docs/reference/formats.md).
  *
  * It takes a connection of `nats` 2.x or `@nats-io/transport-node` 3.x, which still belongs to the caller: several
  * nodes may share it, and the driver never closes, drains or reconfigures it. Or it takes the options to open one of

@@ -54,7 +54,7 @@ export class NatsSession {
       kindOf: (subject) => {
         return session.#subjects.covers(subject) ? subject.slice(subject.lastIndexOf('.') + 1) : undefined;
       },
-      permissions: 'what a node needs is in docs/driver-nats.md, permissions',
+      permissions: 'what a node needs is in docs/reference/nats.md, permissions',
     });
     return session;
   }

@@ -79,7 +79,7 @@ function isForMessages(use: SubjectUse | undefined): boolean {
 }
 
 /**
- * The subjects of one cluster (docs/wire.md).
+ * The subjects of one cluster (docs/reference/formats.md).
  *
  * Two clusters, nodes or kinds never share a subject, whatever their names are. Read from its end, a subject has a
  * kind, then an id if the kind is for one node, and the rest is the cluster. Ids have no dots, and no kind is for both

@@ -1,4 +1,4 @@
-// The output, streams and exit codes of every command, against a real nats-server (docs/cli.md). Tests that need a
+// The output, streams and exit codes of every command, against a real nats-server (docs/reference/cli.md). Tests that need a
 // separate process, for example for signals and closed readers, are in the other files of this folder.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

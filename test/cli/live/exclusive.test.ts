@@ -1,4 +1,4 @@
-// graft run never runs its program twice at any instant, whatever happens to its supervisors (docs/cli.md, what it
+// graft run never runs its program twice at any instant, whatever happens to its supervisors (docs/reference/cli.md, what it
 // promises).
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-// Pools without writing code: graft voters, and the promises of graft run to its program in a pool (docs/cli.md).
+// Pools without writing code: graft voters, and the promises of graft run to its program in a pool (docs/reference/cli.md).
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

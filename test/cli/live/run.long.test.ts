@@ -1,4 +1,4 @@
-// graft run: programs that end or are killed, clocks that are set, servers and guards that are gone (docs/cli.md).
+// graft run: programs that end or are killed, clocks that are set, servers and guards that are gone (docs/reference/cli.md).
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-// graft run: the environment of its program, and the ways in which it ends (docs/cli.md).
+// graft run: the environment of its program, and the ways in which it ends (docs/reference/cli.md).
 import { describe, expect, test, vi } from 'vitest';
 import { GraftProcess, graft } from '../graft-process.js';
 import { RunStage } from './run-stage.js';

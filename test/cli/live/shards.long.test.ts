@@ -1,4 +1,4 @@
-// `graft run --shards`: a program for each shard that a copy leads (docs/cli.md).
+// `graft run --shards`: a program for each shard that a copy leads (docs/reference/cli.md).
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Wrong use is an error with a stable code and the value that was wrong (docs/errors.md; rule 3, cluster).
+// Wrong use is an error with a stable code and the value that was wrong (docs/reference/errors.md; rule 3, cluster).
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';

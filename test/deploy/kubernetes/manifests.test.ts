@@ -1,4 +1,4 @@
-/** deploy/kubernetes: valid by Kubernetes' own schemas, and what docs/kubernetes.md says of it. */
+/** deploy/kubernetes: valid by Kubernetes' own schemas, and what docs/operations/deploying.md says of it. */
 import { readFile } from 'node:fs/promises';
 import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';

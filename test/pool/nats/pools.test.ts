@@ -10,8 +10,8 @@ import { readPage } from '../../docs/pages.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { NatsServer } from '../../support/nats-server.js';
 
-/** Each user has the permissions in docs/pools.md, and no others. */
-const { path, text } = await readPage('docs/pools.md');
+/** Each user has the permissions in docs/guide/pools.md, and no others. */
+const { path, text } = await readPage('docs/guide/pools.md');
 const shown = codeBlocks(path, text).find(({ mark }) => mark === 'tested: permissions')?.code ?? '';
 const CONFIG = shown.replaceAll(/\$\w+_PASSWORD/g, 'x');
 

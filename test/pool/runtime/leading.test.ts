@@ -1,5 +1,5 @@
 /**
- * `lead()` works on a pool as it does on a `Node` (docs/leading.md), and only one member leads at a time (rule P4,
+ * `lead()` works on a pool as it does on a `Node` (docs/guide/elections.md), and only one member leads at a time (rule P4,
  * promise; rule P5, lease).
  */
 import { describe, expect, test } from 'vitest';

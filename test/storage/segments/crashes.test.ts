@@ -1,5 +1,5 @@
 /**
- * A node dies at any instant, and finds every write that was reported as durable (docs/replica-design.md, rule 17,
+ * A node dies at any instant, and finds every write that was reported as durable (docs/internals/replication.md, rule 17,
  * acknowledgement; rule 18, a write that failed). The disk is simulated, so that every step of every write is tried, and
  * a power cut takes everything that was not synced.
  */

@@ -1,4 +1,4 @@
-/** Rule 30 (damage) of docs/replica-design.md, and real disks that fail. */
+/** Rule 30 (damage) of docs/internals/replication.md, and real disks that fail. */
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

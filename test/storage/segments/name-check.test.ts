@@ -1,4 +1,4 @@
-/** Somebody takes away the segment that a log writes to (docs/replica-design.md, section 4). */
+/** Somebody takes away the segment that a log writes to (docs/internals/replication.md, section 4). */
 import { copyFile, rename, rm, truncate } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';

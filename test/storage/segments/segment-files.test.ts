@@ -1,4 +1,4 @@
-/** The files of old segments become new ones (docs/replica-design.md, section 4). Crashes are in crashes.test.ts. */
+/** The files of old segments become new ones (docs/internals/replication.md, section 4). Crashes are in crashes.test.ts. */
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';

@@ -1,4 +1,4 @@
-// The example in docs/driver-http.md: three terminals, no server, curl.
+// The example in docs/reference/http.md: three terminals, no server, curl.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
@@ -106,9 +106,9 @@ test('three terminals elect; curl shows the status, steps the leader down, and a
   expect(await leader()).not.toBe(third);
 });
 
-test('docs/driver-http.md shows the example as it is', async () => {
+test('docs/reference/http.md shows the example as it is', async () => {
   const [page, code] = await Promise.all([
-    readFile(join(root, 'docs/driver-http.md'), 'utf8'),
+    readFile(join(root, 'docs/reference/http.md'), 'utf8'),
     readFile(join(root, 'examples/http/node.mjs'), 'utf8'),
   ]);
   expect(page).toContain(code.slice(code.indexOf('import')).trim());

@@ -1,4 +1,4 @@
-/** The contract of drivers that open channels (docs/drivers.md), in memory and over a real server. */
+/** The contract of drivers that open channels (docs/reference/drivers.md), in memory and over a real server. */
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { GraftError } from '../../../src/base/errors.js';

@@ -6,7 +6,7 @@ import { NatsServer } from '../../support/nats-server.js';
 import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 
-/** The promises of NATS while no connection breaks. When one does, fewer hold (docs/driver-nats.md). */
+/** The promises of NATS while no connection breaks. When one does, fewer hold (docs/reference/nats.md). */
 const capabilities = {
   reliable: true,
   ordered: true,

@@ -34,7 +34,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await server.stop();
   });
 
-  it('hears every kind of message on its subject in docs/wire.md', async () => {
+  it('hears every kind of message on its subject in docs/reference/formats.md', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     await driver.init(node);

@@ -42,7 +42,7 @@ const plainAnswer = fc.record({ cluster, id }).map(({ cluster, id }) => ({
 }));
 const anyUse = fc.oneof(broadcastUse, directUse, inquiryUses, plainAnswer);
 
-describe('ClusterSubjects (docs/design.md, section 4)', () => {
+describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
   it('gives two different uses two different subjects, whatever the names of clusters and ids are', () => {
     fc.assert(
       fc.property(anyUse, anyUse, (one, other) => {

@@ -22,7 +22,7 @@ export class LogDisk {
   }
 }
 
-/** The middle of the file, and then a copy (docs/design.md section 5). */
+/** The middle of the file, and then a copy (docs/internals/election.md section 5). */
 const WRITES_OF_A_START = 2;
 
 /** The file system of the member whose {@link LogDisk} has that flag. */

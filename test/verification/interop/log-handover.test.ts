@@ -1,4 +1,4 @@
-// A log goes from a plain peer to a Node.js node and back (docs/design.md, section 5). The plain peer is the model.
+// A log goes from a plain peer to a Node.js node and back (docs/internals/election.md, section 5). The plain peer is the model.
 // test/storage/envelope.test.ts takes over files that Go graft really wrote.
 import { expect, test } from 'vitest';
 import { INTEROP, MixedCluster } from './mixed-cluster.js';

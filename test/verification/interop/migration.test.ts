@@ -1,4 +1,4 @@
-// docs/migrating-from-go-graft.md, step by step. The peers that are migrated from are the model (plain-graft.mjs).
+// docs/operations/migrating-from-go.md, step by step. The peers that are migrated from are the model (plain-graft.mjs).
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFailed, test, vi } from 'vitest';
 import { decodeLog } from '../../../src/storage/vote-file/image.js';

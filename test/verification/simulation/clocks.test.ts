@@ -134,7 +134,7 @@ describe('a leader whose process stands still past its lease', () => {
     })();
   });
 
-  test('a follower that was blocked for 600 ms reads its messages before it calls an election: the term stays (docs/design.md, section 2)', async () => {
+  test('a follower that was blocked for 600 ms reads its messages before it calls an election: the term stays (docs/internals/election.md, section 2)', async () => {
     await simulated({ voters: 3, mayReport: ['EVENT_LOOP_BLOCKED'] }, async (cluster) => {
       const leader = await cluster.lead('a');
       for (let block = 0; block < 20; block++) {

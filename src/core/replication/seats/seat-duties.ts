@@ -5,7 +5,7 @@ import type { ReplicationState } from '../replication-state.js';
 import { has } from './seat-lists.js';
 
 /**
- * Finds out whether the directory of this node counts (docs/replica-design.md, rule 22, lost disk).
+ * Finds out whether the directory of this node counts (docs/internals/replication.md, rule 22, lost disk).
  *
  * **First start.** The voter with the first id proposes a list of all voters and their directories. Each of them writes it
  * down and says so. When all have, the list is in force. If fewer were enough, two voters with empty directories could

@@ -19,7 +19,7 @@ export interface SeatListsStart {
 }
 
 /**
- * Knows which directories count (docs/replica-design.md, rule 22, lost disk). A voter that comes back with an empty
+ * Knows which directories count (docs/internals/replication.md, rule 22, lost disk). A voter that comes back with an empty
  * directory has forgotten entries that were committed by its word, so it must not vote for a leader that lacks them.
  */
 export class SeatLists {

@@ -14,11 +14,11 @@ interface Told {
  * Leadership is gained and lost by turns, and a loss carries the term of the gain. Nothing is reported after CLOSED. A
  * process that dies reports no loss.
  *
- * Source: rule 8; docs/design.md, section 2: loss comes first, and no gain has to be taken back.
+ * Source: rule 8; docs/internals/election.md, section 2: loss comes first, and no gain has to be taken back.
  */
 export class GainedThenLost implements Invariant {
   readonly name = 'gained and lost alternate';
-  readonly source = 'rule 8; docs/design.md, section 2';
+  readonly source = 'rule 8; docs/internals/election.md, section 2';
   readonly kind = 'safety';
   readonly hears = ['started', 'crashed', 'closed', 'stateChange'] as const;
   readonly #told = new Map<string, Told>();

@@ -14,11 +14,11 @@ interface Heard {
  * A follower campaigns only after its leader has been silent for the election timeout. A heartbeat that arrives while
  * the process is stopped counts too: the process must read it first when it goes on.
  *
- * Source: rules 5 and 10; docs/design.md, section 2; diss. 3.4.
+ * Source: rules 5 and 10; docs/internals/election.md, section 2; diss. 3.4.
  */
 export class LeaderHeardNoElection implements Invariant {
   readonly name = 'leader heard, no election';
-  readonly source = 'rule 5; docs/design.md, section 2';
+  readonly source = 'rule 5; docs/internals/election.md, section 2';
   readonly kind = 'liveness';
   readonly hears = ['started', 'durable', 'saveFailed', 'delivered', 'stateChange'] as const;
   readonly messages = ['heartbeat'] as const;

@@ -8,7 +8,7 @@ export interface Plan {
   readonly seed: number;
   readonly cluster: Cluster;
   readonly machines: readonly MachinePlan[];
-  /** The complete timings. They are the same for all nodes (docs/timings.md, "Changing"). */
+  /** The complete timings. They are the same for all nodes (docs/operations/timings.md, "Changing"). */
   readonly timings: Timings;
   readonly preVote: boolean;
   readonly network: NetworkPlan;
@@ -86,7 +86,7 @@ export function expectsSurplusVoters({ harm }: Plan): boolean {
  */
 export type Whom = string;
 
-/** A pattern of cut links between the voters; docs/simulation.md has pictures. */
+/** A pattern of cut links between the voters; docs/internals/verification.md has pictures. */
 export type Shape =
   /** All links are cut but those of the centre, so only the centre reaches a quorum. */
   | 'quorumLoss'

@@ -7,7 +7,7 @@ const BURST = 12;
 /** A node receives many messages at one instant. Only a network that was frozen causes that. */
 export class Burst extends Sometimes {
   readonly name = 'what was held arrives in one burst';
-  readonly source = 'rule 8; docs/design.md, section 2';
+  readonly source = 'rule 8; docs/internals/election.md, section 2';
   readonly hears = ['delivered'] as const;
   readonly #atMs = new Map<string, number>();
   readonly #arrived = new Map<string, number>();

@@ -41,7 +41,7 @@ export async function judge(world: PlayedWorld, play: () => Promise<void>): Prom
       const breach = {
         kind: 'safety',
         invariant: 'nothing is thrown',
-        source: 'docs/design.md',
+        source: 'docs/internals/election.md',
         text,
         step,
         atMs,

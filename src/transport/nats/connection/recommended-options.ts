@@ -1,6 +1,6 @@
 /**
  * Options for the clients' `connect` that suit an election; the times are milliseconds. The driver's own connections
- * have them. Spread them into `connect` for a connection of yours. docs/driver-nats.md says for each what would happen
+ * have them. Spread them into `connect` for a connection of yours. docs/reference/nats.md says for each what would happen
  * with the client's default.
  */
 export const RECOMMENDED_CONNECT_OPTIONS = {

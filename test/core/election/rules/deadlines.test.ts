@@ -1,4 +1,4 @@
-// `handle` names the next deadline. Being woken early, or late, is harmless (docs/design.md, section 2).
+// `handle` names the next deadline. Being woken early, or late, is harmless (docs/internals/election.md, section 2).
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,

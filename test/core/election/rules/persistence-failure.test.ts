@@ -1,4 +1,4 @@
-// A write of term and vote fails (docs/design.md, section 5).
+// A write of term and vote fails (docs/internals/election.md, section 5).
 import { describe, expect, test } from 'vitest';
 import {
   candidate,

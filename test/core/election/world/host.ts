@@ -114,7 +114,7 @@ export class Host<Message> {
     this.#inbox = [];
   }
 
-  /** Messages that piled up come first, then the timers (docs/design.md, section 2). */
+  /** Messages that piled up come first, then the timers (docs/internals/election.md, section 2). */
   #goOn(): void {
     if (this.blocked) return;
     this.#options.onGoingOn?.();

@@ -21,7 +21,7 @@ describe.each([
     const home = compiledSimulation({ bug });
     const { failures } = await sweep({ kind, ranges: [{ from: firstSeed, count: 1 }], workers: 1, home });
     // If it is another seed now, `npm run simulate -- --bugs` finds it. Write it into the list of bugs and into
-    // docs/simulation.md.
+    // docs/internals/verification.md.
     expect(failures.map(({ seed, invariant }) => ({ seed, invariant }))).toEqual([
       { seed: firstSeed, invariant: breaks[0] },
     ]);

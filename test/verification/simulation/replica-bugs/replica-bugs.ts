@@ -16,7 +16,7 @@ const ELIGIBILITY: ClassAt = { module: 'src/node/work/eligibility', className: '
 const HERE = 'test/verification/simulation/replica-bugs';
 const TWINS = 'test/core/replication/mutants/without';
 
-/** Each name begins with the number of its line in docs/replica-hazards.md. No code that ships contains them. */
+/** Each name begins with the number of its line in docs/internals/hazards.md. No code that ships contains them. */
 export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [ReplicaInvariant] })[] = [
   {
     name: 'H1: entry under a term that was not won',

@@ -1,4 +1,4 @@
-/** Everything that has to hold in a world of replicas. docs/simulation.md says what each means. */
+/** Everything that has to hold in a world of replicas. docs/internals/verification.md says what each means. */
 export const REPLICA_INVARIANTS = {
   'entries have a term that was won': { kind: 'safety', source: 'rule 16' },
   'term before entries': { kind: 'safety', source: 'rule 16' },
