@@ -1,15 +1,8 @@
 import { causeText } from '../base/cause.js';
 import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
-import type {
-  LogEntry,
-  LogIndex,
-  LogPorts,
-  LogRecord,
-  LogSnapshot,
-  LogStorage,
-  StoredLog,
-} from '../storage/segments/log-storage.js';
+import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
+import type { LogPorts, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
 import { describeRefused, isThenable, isUint8Array } from './returned-values.js';
 
 /**

@@ -12,26 +12,14 @@ export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
 export type { ReplicaStatus } from '../base/replica-status.js';
 export type { Timings, TimingsName } from '../core/election/options.js';
+export type { ReplicaSeat, SeatList, StorageId } from '../core/membership/seats.js';
+export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode, Waiting } from '../node/election-node.js';
 export type { Handler } from '../node/events/handlers/handler.js';
 export type { LoggerLike } from '../runtime/logger.js';
 export type { LeadOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';
-export type {
-  HardState,
-  LogEntry,
-  LogIndex,
-  LogOwner,
-  LogPorts,
-  LogRecord,
-  LogSnapshot,
-  LogStorage,
-  ReplicaSeat,
-  SeatList,
-  SnapshotPlace,
-  StorageId,
-  StoredLog,
-} from '../storage/segments/log-storage.js';
+export type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from '../storage/segments/log-storage.js';
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';

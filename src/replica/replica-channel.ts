@@ -1,8 +1,8 @@
 import { GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { AppendRequest, ReplicaMessage } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
-import type { LogIndex } from '../storage/segments/log-storage.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import { encodeReplicaMessage } from '../wire/replica/messages.js';

@@ -1,6 +1,7 @@
 import type { GraftError } from '../base/errors.js';
 import { isNodeId } from '../base/names.js';
 import type { ReplicaStatus } from '../base/replica-status.js';
+import type { SeatList } from '../core/membership/seats.js';
 import type { ElectionFacts } from '../core/replication/inputs.js';
 import { decodeCandidate, encodeCandidate } from '../core/replication/position.js';
 import type { Replicator } from '../core/replication/replicator.js';
@@ -8,7 +9,6 @@ import type { HostedNode } from '../node/host.js';
 import { Node } from '../node/node.js';
 import { type NodeOptions, parseNodeOptions } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
-import type { SeatList } from '../storage/segments/log-storage.js';
 import type { TermLog } from '../storage/vote-file/term-log.js';
 import { HeirWait } from './heir-wait.js';
 import type { ReplicaSettings } from './options.js';

@@ -2,23 +2,14 @@ import { GraftError } from '../base/errors.js';
 import { isNodeId, type NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
 import type { WriteNumber } from '../base/write-number.js';
+import type { SeatList, StorageId } from '../core/membership/seats.js';
+import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import type { LogViewStart } from '../core/replication/log-view.js';
 import { openLog } from '../core/replication/opened-log.js';
 import type { LogPosition } from '../core/replication/position.js';
 import { has, type PlacedSeatList } from '../core/replication/seats/seat-lists.js';
 import type { Timers } from '../runtime/clock.js';
-import type {
-  HardState,
-  LogEntry,
-  LogIndex,
-  LogRecord,
-  LogSnapshot,
-  LogStorage,
-  SeatList,
-  SnapshotPlace,
-  StorageId,
-  StoredLog,
-} from '../storage/segments/log-storage.js';
+import type { LogStorage, SnapshotPlace, StoredLog } from '../storage/segments/log-storage.js';
 import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
 
 /** The functions that connect a {@link ReplicaLog}. None of them may throw. */

@@ -1,8 +1,9 @@
 import { causeText } from '../base/cause.js';
 import { GraftError } from '../base/errors.js';
+import type { SeatList } from '../core/membership/seats.js';
+import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
-import type { LogEntry, LogIndex, SeatList } from '../storage/segments/log-storage.js';
 import { decodeCommandBatch } from '../wire/replica/messages.js';
 import { decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/replica/state.js';
 import { captureChunks, restoreChunks } from './machine-snapshots.js';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../base/write-number.js';
-import type { LogIndex, LogRecord } from '../../storage/segments/log-storage.js';
+import type { LogIndex, LogRecord } from './log.js';
 import type { LogMessage } from './messages.js';
 
 /** Something that has to be done after an input, in this order. */

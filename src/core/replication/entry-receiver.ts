@@ -1,6 +1,6 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { LogEntry, LogIndex } from '../../storage/segments/log-storage.js';
+import type { LogEntry, LogIndex } from './log.js';
 import type { AppendRequest } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
 

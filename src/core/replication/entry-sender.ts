@@ -1,7 +1,8 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { LogEntry, LogIndex, StorageId } from '../../storage/segments/log-storage.js';
+import type { StorageId } from '../membership/seats.js';
 import { FollowerCopy } from './follower-copy.js';
+import type { LogEntry, LogIndex } from './log.js';
 import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
 import { has, storageIdOf } from './seats/seat-lists.js';

@@ -1,5 +1,5 @@
 import type { WriteNumber } from '../../base/write-number.js';
-import type { LogIndex } from '../../storage/segments/log-storage.js';
+import type { LogIndex } from './log.js';
 
 /** A write that is under way. */
 interface PendingWrite {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
-import type { LogIndex, StorageId } from '../../storage/segments/log-storage.js';
+import type { StorageId } from '../membership/seats.js';
+import type { LogIndex } from './log.js';
 
 /** The copy of the log that one other voter has, as far as its leader knows. */
 export class FollowerCopy {

@@ -1,7 +1,8 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../base/write-number.js';
-import type { LogEntry, LogIndex, SeatList } from '../../storage/segments/log-storage.js';
+import type { SeatList } from '../membership/seats.js';
+import type { LogEntry, LogIndex } from './log.js';
 import type { LogMessage } from './messages.js';
 import type { LogPosition } from './position.js';
 

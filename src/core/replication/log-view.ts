@@ -1,5 +1,5 @@
 import type { Term } from '../../base/messages.js';
-import type { LogEntry, LogIndex } from '../../storage/segments/log-storage.js';
+import type { LogEntry, LogIndex } from './log.js';
 import type { LogPosition } from './position.js';
 
 /** Entries of one term that follow each other. */

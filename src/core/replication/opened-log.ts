@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { LogIndex } from '../../storage/segments/log-storage.js';
+import type { LogIndex } from './log.js';
 import { LogView, type LogViewStart } from './log-view.js';
 import type { LogPosition } from './position.js';
 

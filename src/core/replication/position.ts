@@ -1,5 +1,6 @@
 import type { Term } from '../../base/messages.js';
-import type { LogIndex, StorageId } from '../../storage/segments/log-storage.js';
+import type { StorageId } from '../membership/seats.js';
+import type { LogIndex } from './log.js';
 
 /** The last entry of a log: its term, and its index. `0` and `0` for an empty log. */
 export interface LogPosition {

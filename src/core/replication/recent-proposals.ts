@@ -1,4 +1,4 @@
-import type { LogIndex } from '../../storage/segments/log-storage.js';
+import type { LogIndex } from './log.js';
 import type { CommandBatch, RequestId } from './messages.js';
 import { ProposalQueue } from './proposal-queue.js';
 

@@ -1,18 +1,12 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../base/write-number.js';
-import type {
-  HardState,
-  LogEntry,
-  LogIndex,
-  LogRecord,
-  SeatList,
-  StorageId,
-} from '../../storage/segments/log-storage.js';
 import type { Electorate } from '../membership/electorate.js';
+import type { SeatList, StorageId } from '../membership/seats.js';
 import type { ReplicatorEffect } from './effects.js';
 import type { FlushedEntries } from './flushed-entries.js';
 import type { ElectionFacts } from './inputs.js';
+import type { HardState, LogEntry, LogIndex, LogRecord } from './log.js';
 import { LogView, type LogViewStart } from './log-view.js';
 import type { LogMessage } from './messages.js';
 import type { LogPosition } from './position.js';

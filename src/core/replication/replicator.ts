@@ -1,12 +1,12 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { LogEntry, LogIndex } from '../../storage/segments/log-storage.js';
 import type { Electorate } from '../membership/electorate.js';
 import type { ReplicatorOutcome } from './effects.js';
 import { EntryReceiver } from './entry-receiver.js';
 import { EntrySender } from './entry-sender.js';
 import { FlushedEntries } from './flushed-entries.js';
 import type { ElectionFacts, ReplicatorInput } from './inputs.js';
+import type { LogEntry, LogIndex } from './log.js';
 import type { LogMessage } from './messages.js';
 import { type Candidate, isAtLeast, type LogPosition } from './position.js';
 import type { KnownSeats } from './reads/read-rounds.js';

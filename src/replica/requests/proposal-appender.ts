@@ -1,10 +1,10 @@
 import type { Term } from '../../base/messages.js';
 import type { ElectionFacts } from '../../core/replication/inputs.js';
+import type { LogIndex } from '../../core/replication/log.js';
 import type { CommandBatch, RequestId } from '../../core/replication/messages.js';
 import { ProposalQueue } from '../../core/replication/proposal-queue.js';
 import type { Replicator } from '../../core/replication/replicator.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogIndex } from '../../storage/segments/log-storage.js';
 import { bytesOf, encodeCommandBatches } from '../../wire/replica/messages.js';
 import { UnappliedCommands } from './unapplied-commands.js';
 

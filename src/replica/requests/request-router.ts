@@ -2,6 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
 import type { ElectionFacts } from '../../core/replication/inputs.js';
+import type { LogIndex } from '../../core/replication/log.js';
 import type {
   Proposal,
   ProposalRefusal,
@@ -12,7 +13,6 @@ import type {
   ReplicaMessage,
 } from '../../core/replication/messages.js';
 import { drawIncarnation } from '../../runtime/identity.js';
-import type { LogIndex } from '../../storage/segments/log-storage.js';
 import { bytesOf } from '../../wire/replica/messages.js';
 import type { AppliedProposal, CommandOutcome, ProposalOutcome } from '../replicated-state.js';
 import { CommandBatcher } from './command-batcher.js';

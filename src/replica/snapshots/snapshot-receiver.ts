@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/names.js';
+import type { LogIndex, LogSnapshot } from '../../core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../core/replication/messages.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogIndex, LogSnapshot } from '../../storage/segments/log-storage.js';
 
 /** The functions that connect a {@link SnapshotReceiver}. */
 export interface SnapshotReceiverPorts {

@@ -1,8 +1,8 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { LogIndex, LogSnapshot } from '../../core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../core/replication/messages.js';
 import type { Timer, Timers } from '../../runtime/clock.js';
-import type { LogIndex, LogSnapshot } from '../../storage/segments/log-storage.js';
 
 /** The functions that connect a {@link SnapshotSender}. */
 export interface SnapshotSenderPorts {

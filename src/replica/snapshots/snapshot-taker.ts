@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
+import type { LogIndex } from '../../core/replication/log.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogIndex } from '../../storage/segments/log-storage.js';
 import { joinChunks } from '../../wire/replica/state.js';
 import type { ReplicaLog } from '../replica-log.js';
 

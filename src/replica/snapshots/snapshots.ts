@@ -1,8 +1,8 @@
 import type { NodeId } from '../../base/names.js';
 import type { ElectionFacts } from '../../core/replication/inputs.js';
+import type { LogIndex, LogSnapshot } from '../../core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../core/replication/messages.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogIndex, LogSnapshot } from '../../storage/segments/log-storage.js';
 import { votersIn } from '../../wire/replica/state.js';
 import type { ReplicaLog } from '../replica-log.js';
 import type { ReplicationInput } from '../replication-loop.js';

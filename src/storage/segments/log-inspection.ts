@@ -1,8 +1,10 @@
 import { GraftError } from '../../base/errors.js';
+import type { ReplicaSeat } from '../../core/membership/seats.js';
+import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { SegmentFileSystem } from '../files/log-file-system.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batches.js';
 import { type EntryRange, entriesIn } from './entry-places.js';
-import type { HardState, LogIndex, LogOwner, LogRecord, ReplicaSeat, SnapshotPlace } from './log-storage.js';
+import type { LogOwner, SnapshotPlace } from './log-storage.js';
 import { decodeWrite } from './records.js';
 import { readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';

@@ -1,70 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
-
-/** The place of an entry in the log: a safe integer from 1. */
-export type LogIndex = number;
-
-/** A random number that names a directory. A new directory gets a new one. */
-export type StorageId = number;
-
-/** A voter, and the directory that counts as its log (docs/internals/replication.md, rule 22, lost disk). */
-export interface ReplicaSeat {
-  readonly voter: NodeId;
-  readonly storageId: StorageId;
-}
-
-/** The seats of all voters. */
-export interface SeatList {
-  /** Rises with each list, from 1. */
-  readonly version: number;
-  readonly seats: readonly ReplicaSeat[];
-  /** False while the voters still agree on it, when a cluster starts for the first time. */
-  readonly isInForce: boolean;
-}
-
-/** An entry of the replicated log. */
-export interface LogEntry {
-  readonly index: LogIndex;
-  /** The term of the leader that appended it (docs/internals/replication.md, rule 16, one owner). */
-  readonly term: Term;
-  readonly payload: Uint8Array;
-  /** The voters from this entry on. Such an entry has no payload. */
-  readonly voters?: SeatList | undefined;
-}
-
-/** Term and vote, which a voter never forgets (docs/internals/election.md, rule 1, term and vote). */
-export interface HardState {
-  readonly term: Term;
-  /** The one vote of `term`. */
-  readonly votedFor: NodeId | undefined;
-}
-
-/**
- * A change of the log:
- *
- * - `hardState` replaces term and vote.
- * - `voters` replaces the list of voters that this node knows to count, or to be agreed on.
- * - `entry` appends an entry. Its index follows that of the last one.
- * - `truncate` removes the entry `from` and all after it. Another leader's entries take their place.
- * - `restart` removes all entries, and lets the next one have the index `next`. A snapshot from the leader has replaced
- *   them.
- */
-export type LogRecord =
-  | ({ readonly kind: 'hardState' } & HardState)
-  | ({ readonly kind: 'voters' } & SeatList)
-  | ({ readonly kind: 'entry' } & LogEntry)
-  | { readonly kind: 'truncate'; readonly from: LogIndex }
-  | { readonly kind: 'restart'; readonly next: LogIndex };
-
-/** The whole state after an entry. The entries up to there are then no longer needed. */
-export interface LogSnapshot {
-  /** The term of the last entry that it has. */
-  readonly term: Term;
-  /** The index of that entry. */
-  readonly index: LogIndex;
-  readonly state: Uint8Array;
-}
+import type { SeatList, StorageId } from '../../core/membership/seats.js';
+import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 
 /** Describes a {@link LogSnapshot} without its state. */
 export interface SnapshotPlace extends Omit<LogSnapshot, 'state'> {

@@ -1,5 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { isClusterName } from '../../base/names.js';
+import type { SeatList } from '../../core/membership/seats.js';
+import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
 import { readId, readInteger, readOptionalId, refuse } from '../../wire/fields.js';
 import { WireReader } from '../../wire/reader.js';
 import type * as wire from '../../wire/replica/replica.pb.js';
@@ -7,7 +9,7 @@ import { readLogWrite, writeLogWrite } from '../../wire/replica/replica.pb.js';
 import { fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from '../../wire/replica/voters.js';
 import { WireWriter } from '../../wire/writer.js';
 import type { ReusedMemory } from '../wal/reused-memory.js';
-import type { HardState, LogIndex, LogOwner, LogRecord, SeatList } from './log-storage.js';
+import type { LogOwner } from './log-storage.js';
 
 /** The newest version of the format, and the only one so far. */
 const VERSION = 1;

@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { causeText } from '../../base/cause.js';
 import { GraftError } from '../../base/errors.js';
+import type { LogRecord } from '../../core/replication/log.js';
 import type { SegmentFileSystem } from '../files/log-file-system.js';
 import { readIfThere } from '../files/read-if-there.js';
 import { BATCH_BLOCK_BYTES, blocksOf, type Damage, readBatches } from '../wal/batches.js';
 import { EntryPlaces, indexAfter, type WritePlace } from './entry-places.js';
-import type { LogOwner, LogRecord } from './log-storage.js';
+import type { LogOwner } from './log-storage.js';
 import { decodeWrite, type LogWrite, type SegmentHeader } from './records.js';
 
 const NAME = /^\d{16}\.log$/;

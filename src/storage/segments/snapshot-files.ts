@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { causeText } from '../../base/cause.js';
 import { GraftError } from '../../base/errors.js';
+import type { LogSnapshot } from '../../core/replication/log.js';
 import { readInteger, readTerm, refuse } from '../../wire/fields.js';
 import { WireReader } from '../../wire/reader.js';
 import { readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
@@ -9,7 +10,7 @@ import type { LogFileHandle } from '../files/log-file-system.js';
 import { readIfThere } from '../files/read-if-there.js';
 import { replaceFile } from '../files/replace-file.js';
 import { encodeBatchFile, readBatches } from '../wal/batches.js';
-import type { LogSnapshot, SnapshotPlace } from './log-storage.js';
+import type { SnapshotPlace } from './log-storage.js';
 import type { LogDirectory } from './segments.js';
 
 /** The newest version of the format, and the only one so far. */

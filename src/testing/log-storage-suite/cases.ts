@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { parseNodeId } from '../../base/names.js';
-import type { LogIndex, LogRecord } from '../../storage/segments/log-storage.js';
+import type { LogIndex, LogRecord } from '../../core/replication/log.js';
 import { seededRng } from '../random.js';
 import { entry, hardState, LogUser, type StorageUnderTest, shown } from './bench.js';
 

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
+import type { SeatList } from '../../core/membership/seats.js';
 import type { RememberedProposal } from '../../core/replication/recent-proposals.js';
-import type { SeatList } from '../../storage/segments/log-storage.js';
 import { readInteger } from '../fields.js';
 import { WireReader } from '../reader.js';
 import { WireWriter } from '../writer.js';

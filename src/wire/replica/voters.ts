@@ -1,4 +1,5 @@
-import type { LogEntry, SeatList } from '../../storage/segments/log-storage.js';
+import type { SeatList } from '../../core/membership/seats.js';
+import type { LogEntry } from '../../core/replication/log.js';
 import { readId, readInteger, refuse } from '../fields.js';
 import type * as wire from './replica.pb.js';
 

@@ -1,4 +1,5 @@
-import type { LogPorts, LogRecord, LogSnapshot, StoredLog } from '../../../src/storage/segments/log-storage.js';
+import type { LogRecord, LogSnapshot } from '../../../src/core/replication/log.js';
+import type { LogPorts, StoredLog } from '../../../src/storage/segments/log-storage.js';
 import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.js';
 
 /** Breaks one promise of a storage. The other calls go to the correct log. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/names.js';
-import type { ReplicaSeat, SeatList } from '../../../storage/segments/log-storage.js';
+import type { ReplicaSeat, SeatList } from '../../membership/seats.js';
 import type { SeatNotice } from '../messages.js';
 import type { ReplicationState } from '../replication-state.js';
 import { has } from './seat-lists.js';

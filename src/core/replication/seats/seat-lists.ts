@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/names.js';
 import type { WriteNumber } from '../../../base/write-number.js';
-import type { LogIndex, ReplicaSeat, SeatList, StorageId } from '../../../storage/segments/log-storage.js';
+import type { ReplicaSeat, SeatList, StorageId } from '../../membership/seats.js';
+import type { LogIndex } from '../log.js';
 
 /** A list of voters in the log, and the entry that has it. */
 export interface PlacedSeatList {

@@ -1,8 +1,8 @@
 import { EntryReceiver } from '../../../../src/core/replication/entry-receiver.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
 import { FlushedEntries } from '../../../../src/core/replication/flushed-entries.js';
+import type { LogEntry } from '../../../../src/core/replication/log.js';
 import { SeatLists } from '../../../../src/core/replication/seats/seat-lists.js';
-import type { LogEntry } from '../../../../src/storage/segments/log-storage.js';
 
 // Parts of a replicator, each with one rule taken away.
 

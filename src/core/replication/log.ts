@@ -1,0 +1,49 @@
+import type { Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { SeatList } from '../membership/seats.js';
+
+/** The position of an entry in the log: a safe integer from 1. */
+export type LogIndex = number;
+
+/** An entry of the replicated log. */
+export interface LogEntry {
+  readonly index: LogIndex;
+  /** The term of the leader that appended it (docs/internals/replication.md, rule 16, one owner). */
+  readonly term: Term;
+  readonly payload: Uint8Array;
+  /** The configuration from this entry on. Such an entry has no payload. */
+  readonly voters?: SeatList | undefined;
+}
+
+/** Term and vote, which a voter never forgets (docs/internals/election.md, rule 1, term and vote). */
+export interface HardState {
+  readonly term: Term;
+  /** The one vote of `term`. */
+  readonly votedFor: NodeId | undefined;
+}
+
+/**
+ * A change of the log:
+ *
+ * - `hardState` replaces term and vote.
+ * - `voters` replaces the stored configuration, which is either committed or proposed at the first start.
+ * - `entry` appends an entry. Its index follows that of the last one.
+ * - `truncate` removes the entry `from` and all after it. Another leader's entries take their place.
+ * - `restart` removes all entries, and lets the next one have the index `next`. A snapshot from the leader has replaced
+ *   them.
+ */
+export type LogRecord =
+  | ({ readonly kind: 'hardState' } & HardState)
+  | ({ readonly kind: 'voters' } & SeatList)
+  | ({ readonly kind: 'entry' } & LogEntry)
+  | { readonly kind: 'truncate'; readonly from: LogIndex }
+  | { readonly kind: 'restart'; readonly next: LogIndex };
+
+/** The whole state after an entry. It replaces the entries up to that one. */
+export interface LogSnapshot {
+  /** The term of the last entry that it covers. */
+  readonly term: Term;
+  /** The index of that entry. */
+  readonly index: LogIndex;
+  readonly state: Uint8Array;
+}
