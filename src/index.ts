@@ -21,8 +21,7 @@ export {
   type TimingsVerdict,
 } from './core/tuning/advise-timings.js';
 export type { Measured, Spread } from './core/tuning/measured.js';
-export type { ElectionNode, TransferOptions, Waiting } from './node/election-node.js';
-export type { Listener, NodeEvents } from './node/events/events.js';
+export type { ElectionNode, TransferOptions } from './node/election-node.js';
 export { ChanHandler, type ChanHandlerOptions, type ObservedChange } from './node/events/handlers/chan-handler.js';
 export type { Handler, StateChange } from './node/events/handlers/handler.js';
 export type { ElectionEvent, Origin, TraceEvents, TraceMessage, VoteEvent } from './node/events/trace-events.js';
@@ -30,7 +29,9 @@ export type { NodeStatus } from './node/health/status.js';
 export { Node } from './node/node.js';
 export type { NodeOptions } from './node/options.js';
 export type { Clock, Timer } from './runtime/clock.js';
+export type { Listener, NodeEvents } from './runtime/events.js';
 export type { LoggerLike } from './runtime/logger.js';
+export type { Waiting } from './runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from './runtime/work/lead-options.js';
 export type { Leadership, Work } from './runtime/work/leader-task.js';
 export { FileLog } from './storage/vote-file/file-log.js';

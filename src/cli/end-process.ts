@@ -1,4 +1,4 @@
-import { pause } from '../runtime/time-limit.js';
+import { pause } from '../runtime/timeouts.js';
 
 /** The names that Node gives to the work of its thread pool: reading files and resolving host names. */
 const POOLED = /^(?:FSReq|GetAddrInfo|GetNameInfo)/;

@@ -2,9 +2,9 @@ import { setMaxListeners } from 'node:events';
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { LONGEST_TIMER_MS } from '../base/instants.js';
 import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import { parseVoters } from '../core/election/options.js';
-import { pause, TimeLimit } from '../runtime/time-limit.js';
+import { pause, TimeLimit } from '../runtime/timeouts.js';
 import { warnIgnored } from '../runtime/warnings.js';
 import type { RefusalReason } from '../transport/control/answer.js';
 import type { Arrival, AskFailure, Inquirer } from '../transport/control/inquirer.js';
@@ -76,7 +76,7 @@ export class ClusterClient {
 
   /** @throws GraftError `INVALID_OPTION`, `INVALID_CLUSTER`, `INVALID_ID`. */
   constructor(options: ClusterClientOptions) {
-    checkNames(options, GROUP, [], warnIgnored);
+    checkOptions(options, GROUP, [], warnIgnored);
     const { cluster, inquirer, voters } = options;
     this.#cluster = parseClusterName(cluster, 'cluster');
     if (typeof inquirer?.ask !== 'function') {

@@ -1,17 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
+import type { OptionNames } from '../base/options.js';
 import type { State } from '../base/roles.js';
+import type { Listener, NodeEvents } from '../runtime/events.js';
+import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
-import type { Listener, NodeEvents } from './events/events.js';
 import type { NodeStatus } from './health/status.js';
-
-/** Options of a call that waits. */
-export interface Waiting {
-  /** Ends the waiting. The call then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 /** Options of `transfer()`. */
 export interface TransferOptions extends Waiting {
@@ -41,3 +37,7 @@ export interface ElectionNode extends AsyncDisposable {
   untilLeader(waiting?: Waiting): Promise<NodeId>;
   close(): Promise<void>;
 }
+
+export const TRANSFER_GROUPS: WaitingGroups = {
+  group: { prefix: '', names: { to: true, signal: true } satisfies OptionNames<TransferOptions> },
+};

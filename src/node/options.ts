@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { LONGEST_TIMER_MS } from '../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import type { Rng } from '../base/random.js';
 import {
   CLUSTER_GROUP,
@@ -13,15 +13,15 @@ import {
   TIMINGS_GROUP,
 } from '../core/election/options.js';
 import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
+import { SharedClock } from '../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
-import { SharedClock } from '../runtime/shared-clock.js';
+import { checkSignal } from '../runtime/timeouts.js';
 import { FileLog } from '../storage/vote-file/file-log.js';
 import { MemoryLog } from '../storage/vote-file/memory-log.js';
 import type { TermLog } from '../storage/vote-file/term-log.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkHandler } from './events/handlers/check-handler.js';
 import type { Handler } from './events/handlers/handler.js';
-import { checkSignal } from './waiting/check-waiting.js';
 
 /** Options of `Node.start`. */
 export interface NodeOptions extends ElectionOptions {
@@ -127,7 +127,7 @@ export function parseCommonOptions(
   if (typeof options !== 'object' || options === null) {
     throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
   }
-  checkNames(options, { prefix: '', names }, [TIMINGS_GROUP, CLUSTER_GROUP, ...groups]);
+  checkOptions(options, { prefix: '', names }, [TIMINGS_GROUP, CLUSTER_GROUP, ...groups]);
   const { handler = {}, drainTimeoutMs = DEFAULT_DRAIN_TIMEOUT_MS } = options;
   parseCluster(options.cluster);
   parseTimings(options.timings === undefined ? {} : options.timings);

@@ -21,9 +21,9 @@ export type {
   VoterElectionStatus,
   VoterStatus,
 } from '../core/pool/status.js';
-export type { Waiting } from '../node/election-node.js';
-export type { Listener } from '../node/events/events.js';
+export type { Listener } from '../runtime/events.js';
 export type { LoggerLike } from '../runtime/logger.js';
+export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';
 export { MemoryJournal } from '../storage/journal/memory-journal.js';

@@ -10,10 +10,9 @@ import type { VoterEffect, VoterInput } from '../core/pool/voter/voter-io.js';
 import { VoterRules } from '../core/pool/voter/voter-rules.js';
 import type { Clock } from '../runtime/clock.js';
 import type { DeadlineTimer } from '../runtime/deadline-timer.js';
-import { MachineLoop } from '../runtime/machine-loop.js';
-import { SteppedClock } from '../runtime/stepped-clock.js';
-import { untilAborted } from '../runtime/until-aborted.js';
-import { LastWarmUp, WarmUpSchedule } from '../runtime/warm-up-schedule.js';
+import { StepLoop } from '../runtime/step-loop.js';
+import { untilAborted } from '../runtime/timeouts.js';
+import { LastWarmUp, SteppedClock, WarmUpSchedule } from '../runtime/warm-up.js';
 import type { ControlMessage } from '../wire/pool/control.js';
 import { decodePoolMessage } from '../wire/pool/decode.js';
 import { encodePoolMessage } from '../wire/pool/encode.js';
@@ -83,14 +82,14 @@ export async function startWarmUps({ clock, rng, timer, signal }: WarmUpProcess)
  */
 export class PoolWarmUp {
   readonly #clock = new SteppedClock();
-  readonly #voter: MachineLoop<VoterInput, VoterEffect>;
+  readonly #voter: StepLoop<VoterInput, VoterEffect>;
   readonly #members: readonly WarmUpMember[];
 
   constructor() {
     const settings = settleVoter({ id: 'v', voters: ['v'], promiseMs: PROMISE_MS });
     const durable = new VoterDurableState({ id: 1, createdMs: 1 });
     const voter = new VoterRules({ settings, incarnation: 1, durable });
-    this.#voter = new MachineLoop(this.#clock, {
+    this.#voter = new StepLoop(this.#clock, {
       handle: (input) => voter.handle({ ...input, nowMs: this.#clock.nowMs() }),
       perform: (effect) => this.#deliver(effect),
     });
@@ -134,7 +133,7 @@ export class PoolWarmUp {
     const settings = { name: parseNodeId(`m${session}`), maxClockDrift: 0.05 };
     const rules = new MemberRules({ settings, session, rng: { next: () => 0 } });
     const now = () => ({ nowMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() });
-    const loop = new MachineLoop<MemberInput, MemberEffect>(this.#clock, {
+    const loop = new StepLoop<MemberInput, MemberEffect>(this.#clock, {
       handle: (input) => rules.handle({ ...input, ...now() }),
       perform: (effect) => {
         if (effect.kind === 'won') work.win(effect.term, () => undefined);

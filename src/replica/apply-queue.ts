@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
-import { untilAborted } from '../runtime/until-aborted.js';
+import { untilAborted } from '../runtime/timeouts.js';
 
 /** The functions that connect an {@link ApplyQueue}. */
 export interface ApplyQueuePorts {

@@ -1,7 +1,7 @@
 import type { NodeId } from '../base/names.js';
 import type { Timings } from '../core/election/options.js';
 import type { Timers } from '../runtime/clock.js';
-import { within } from '../runtime/within.js';
+import { within } from '../runtime/timeouts.js';
 
 /** The functions that connect an {@link HeirWait}. None of them may throw. */
 export interface HeirWaitPorts {

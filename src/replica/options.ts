@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { LONGEST_TIMER_MS } from '../base/instants.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import type { Rng } from '../base/random.js';
 import { parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../core/election/options.js';
 import type { Handler } from '../node/events/handlers/handler.js';
@@ -125,7 +125,7 @@ export function parseReplicaOptions<Command, Result>(
   if (typeof options !== 'object' || options === null) {
     throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
   }
-  checkNames(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  checkOptions(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
   const { name, voters } = parseReplicaCluster(options.cluster);
   const { machine, rpc, priority = 1, timeoutMs = DEFAULT_TIMEOUT_MS, codec = jsonCodec<Command>() } = options;
   const { snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
@@ -176,7 +176,7 @@ function parseReplicaCluster(cluster: ReplicationOptions['cluster']): {
     new GraftError('INVALID_CLUSTER', `cluster ${what}: give { name, voters }, with the ids of all replicas`);
   if (typeof cluster !== 'object' || cluster === null) throw refuse(`is ${describe(cluster)}`);
   if ('size' in cluster && cluster.size !== undefined) throw refuse('has a size, which a replicated log cannot use');
-  checkNames(cluster, REPLICA_CLUSTER);
+  checkOptions(cluster, REPLICA_CLUSTER);
   if (cluster.voters === undefined) throw refuse('has no voters');
   const { name, voters = [] } = parseCluster(cluster);
   return { name, voters };

@@ -1,5 +1,5 @@
 import type { GraftError } from '../base/errors.js';
-import type { OnIgnored } from '../base/option-names.js';
+import type { OnIgnored } from '../base/options.js';
 
 /** Emits `error` as a warning of the process, with the type `GraftWarning`. */
 export function warn(error: GraftError): void {

@@ -24,7 +24,7 @@ export {
   parseClusterName,
   parseNodeId,
 } from '../base/names.js';
+export { SharedParts } from '../runtime/host.js';
 export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
 export type { DriverContext, NodeControls, RpcDriver } from './rpc-driver.js';
-export { SharedParts } from './shared-parts.js';

@@ -1,7 +1,7 @@
 import type { GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
 import type { ClusterName, NodeId } from '../base/names.js';
-import type { SharedParts } from './shared-parts.js';
+import type { SharedParts } from '../runtime/host.js';
 
 /** The node behind a driver, as far as people may ask and command it over the driver's transport. */
 export interface NodeControls {

@@ -18,12 +18,7 @@ export interface Wall {
  * which a main thread shows that it lives, and what the command line waits for.
  */
 const TIMER_OWNERS = [
-  ...[
-    'src/runtime/clock.ts',
-    'src/runtime/delay-watch.ts',
-    'src/transport/nats/connection/attempt.ts',
-    'src/runtime/time-limit.ts',
-  ],
+  ...['src/runtime/clock.ts', 'src/runtime/clock.ts', 'src/runtime/timeouts.ts', 'src/runtime/timeouts.ts'],
   'src/thread/user/pulse.ts',
   'src/cli/run/guard/ticker.ts',
 ];

@@ -18,7 +18,7 @@ import { RESTART_PAUSES } from '../../src/cli/run/supervisor.js';
 import { table } from '../../src/cli/text/table.js';
 import { brief, durationText, elapsed } from '../../src/cli/text/time-text.js';
 import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../src/core/election/options.js';
-import { BackOff } from '../../src/runtime/work/back-off.js';
+import { BackOff } from '../../src/runtime/work/lead-options.js';
 
 const given = (...args: readonly string[]) =>
   parseFlags({ ...NODE_FLAGS, ...PROGRAM_FLAGS, ...TIMING_FLAGS }, args, {});

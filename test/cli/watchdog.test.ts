@@ -5,8 +5,7 @@ import { dueActionOf } from '../../src/cli/run/guard/program-deadline.js';
 import { type BothClocks, leaseEndFrom, type ProgramLeaseEnd } from '../../src/cli/run/guard/program-lease-end.js';
 import { Watchdog } from '../../src/cli/run/guard/watchdog.js';
 import { leaseLeftMs } from '../../src/core/election/leader/lease.js';
-import { machineClocks } from '../../src/runtime/machine-clocks.js';
-import { SteplessWallTime } from '../../src/runtime/stepless-wall-time.js';
+import { machineClocks, SteplessWallTime } from '../../src/runtime/machine-clocks.js';
 
 const margins = { warnMs: 180, killMs: 90 };
 /** Clocks that nobody has set. */

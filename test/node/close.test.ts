@@ -1,7 +1,7 @@
 /** Closing hands leadership over (rule 9, leadership transfer) and forgets no vote (rule 1, term and vote). */
 import { describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
-import { untilAborted } from '../../src/runtime/until-aborted.js';
+import { untilAborted } from '../../src/runtime/timeouts.js';
 import type { Leadership } from '../../src/runtime/work/leader-task.js';
 import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';

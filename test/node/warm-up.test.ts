@@ -6,7 +6,7 @@ import type { Message, MessageKind } from '../../src/base/messages.js';
 import { Node } from '../../src/node/node.js';
 import { WarmUp } from '../../src/node/warm-up/warm-up.js';
 import { type Clock, systemClock, type Timer } from '../../src/runtime/clock.js';
-import { LastWarmUp, WarmUpSchedule } from '../../src/runtime/warm-up-schedule.js';
+import { LastWarmUp, WarmUpSchedule } from '../../src/runtime/warm-up.js';
 import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';

@@ -1,4 +1,4 @@
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { DemoCluster } from '../demo/demo-cluster.js';
 import { EXIT } from '../exit-codes.js';

@@ -1,7 +1,7 @@
 import { type CallLimit, type ClusterClient, STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import { mayBeStalled, STALL_MS } from '../../client/stall-watch.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';

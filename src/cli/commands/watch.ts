@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { changesBetween } from '../../client/changes.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { RoundLimit } from './guards/round-limit.js';
 import { Observation } from './observation.js';
 import type { Snapshot } from './page-protocol.js';

@@ -1,5 +1,5 @@
 import { Node } from '../../node/node.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { MemoryLog } from '../../storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../testing/network/memory-network.js';
 import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';

@@ -1,6 +1,6 @@
 import { Pool } from '../../pool/member/pool.js';
 import { Voter } from '../../pool/voter/voter.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { MemoryJournal } from '../../storage/journal/memory-journal.js';
 import { MemoryNetwork } from '../../testing/network/memory-network.js';
 import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';

@@ -1,5 +1,5 @@
 import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
-import { TimeLimit } from '../../runtime/time-limit.js';
+import { TimeLimit } from '../../runtime/timeouts.js';
 import type { ListenAddress } from '../flags/listen-address.js';
 import { openPromRegistry } from '../http/prom-registry.js';
 import { type StatusReply, StatusServer } from '../http/status-server.js';

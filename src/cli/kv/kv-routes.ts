@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { describe } from '../../base/names.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/receiving/answer.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
 import { KvRefusal } from './kv-refusal.js';

@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { TimeLimit } from '../../runtime/time-limit.js';
+import { TimeLimit } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/receiving/answer.js';
 import { UsageError } from '../failure.js';
 import type { ListenAddress } from '../flags/listen-address.js';

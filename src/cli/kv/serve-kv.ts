@@ -1,6 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
 import { Replica } from '../../replica/replica.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { CommandCall } from '../command.js';
 import { createDriver } from '../commands/run.js';
 import { EXIT } from '../exit-codes.js';

@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 
 /** Milliseconds that a reader still has after this process was asked to end. */
 const LAST_MOMENT_MS = 1_000;

@@ -6,7 +6,7 @@ import { foreignVotersOf } from '../../pool/client/conflicts.js';
 import { changeVoters } from '../../pool/client/list-changer.js';
 import { votersOf } from '../../pool/client/pool-overview.js';
 import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Report } from '../../wire/pool/control.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';

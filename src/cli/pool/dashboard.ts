@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { PoolObservation } from '../dashboard/pool/pool-observation.js';
 import { PAGE_FLAGS, readPageFlags, servePage } from '../dashboard/serve-page.js';

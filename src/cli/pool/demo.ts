@@ -1,4 +1,4 @@
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { DemoPool } from '../demo/demo-pool.js';
 import { EXIT } from '../exit-codes.js';

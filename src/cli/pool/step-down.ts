@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
 import type { ElectionOverview } from '../../pool/client/pool-overview.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { durationText } from '../text/time-text.js';

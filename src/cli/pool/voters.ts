@@ -1,7 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import { Voter } from '../../pool/voter/voter.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { exitCodeOf } from '../failure.js';

@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit-codes.js';
 import { INTERVAL_FLAG, readIntervalFlag } from '../flags/interval-flag.js';

@@ -1,9 +1,8 @@
 import { constants } from 'node:os';
-import { machineClocks } from '../../runtime/machine-clocks.js';
-import { SteplessWallTime } from '../../runtime/stepless-wall-time.js';
-import { pause } from '../../runtime/time-limit.js';
-import { BackOff, type BackOffOptions } from '../../runtime/work/back-off.js';
+import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
+import { pause } from '../../runtime/timeouts.js';
 import type { RetryOptions } from '../../runtime/work/lead-options.js';
+import { BackOff, type BackOffOptions } from '../../runtime/work/lead-options.js';
 import type { Leadership } from '../../runtime/work/leader-task.js';
 import { FailedRuns, isFailure, WELL_MS } from './failed-runs.js';
 import type { ProgramCall } from './find-program.js';

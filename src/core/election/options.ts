@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { Electorate } from '../membership/electorate.js';
 import { leaseDurationMs } from './leader/lease.js';
 
@@ -192,7 +192,7 @@ export function parseCluster(cluster: Cluster): CheckedCluster {
   if (typeof cluster !== 'object' || cluster === null) {
     throw new GraftError('INVALID_CLUSTER', `cluster is ${describe(cluster)}: give { name, voters } or { name, size }`);
   }
-  checkNames(cluster, CLUSTER_GROUP);
+  checkOptions(cluster, CLUSTER_GROUP);
   const name = parseClusterName(cluster.name);
   const hasVoters = 'voters' in cluster && cluster.voters !== undefined;
   const hasSize = 'size' in cluster && cluster.size !== undefined;
@@ -249,7 +249,7 @@ export function parseTimings(timingsOrName: TimingsName | Partial<Timings>): Tim
       `timings is ${describe(given)}: give 'default', 'relaxed', or an object with values in milliseconds`,
     );
   }
-  checkNames(given, TIMINGS_GROUP);
+  checkOptions(given, TIMINGS_GROUP);
   const {
     electionTimeoutMinMs = DEFAULT_TIMINGS.electionTimeoutMinMs,
     electionTimeoutMaxMs = DEFAULT_TIMINGS.electionTimeoutMaxMs,

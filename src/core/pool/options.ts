@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { LONGEST_MS } from '../election/options.js';
 
 /** The options of a voter. Members need no timings: they learn them from every answer of the voters. */
@@ -73,7 +73,7 @@ export const DEFAULT_VOTER_OPTIONS = Object.freeze({
  * @throws GraftError `INVALID_ID`, `INVALID_OPTION`, with the value.
  */
 export function settleVoter(options: VoterOptions): VoterSettings {
-  checkNames(options, VOTER_OPTIONS);
+  checkOptions(options, VOTER_OPTIONS);
   const id = parseNodeId(options.id);
   if (!Array.isArray(options.voters) || options.voters.length === 0) {
     throw new GraftError('INVALID_OPTION', 'voters is no list of names, or an empty one: name every voter');

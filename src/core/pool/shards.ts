@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { type ElectionName, isElectionName, parseElectionName } from './ids.js';
 
 /**
@@ -56,7 +56,7 @@ export function parseShards(given: Shards): ShardGroup {
     const text = `lead() was given ${describe(given)}: give the name of an election, or { shards: 1000 }`;
     throw new GraftError('INVALID_OPTION', text);
   }
-  checkNames(given, SHARDS_GROUP);
+  checkOptions(given, SHARDS_GROUP);
   const { shards, name = 'shard' } = given;
   if (!Number.isInteger(shards) || shards < 1 || shards > MAX_SHARDS) {
     throw new GraftError(

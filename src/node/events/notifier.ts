@@ -1,12 +1,12 @@
 import type { GraftError, GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { OnIgnored } from '../../base/option-names.js';
+import type { OnIgnored } from '../../base/options.js';
 import type { State } from '../../base/roles.js';
 import type { Clock } from '../../runtime/clock.js';
+import { GuardedEvents, NODE_EVENTS } from '../../runtime/events.js';
+import { ErrorReports } from '../../runtime/reporter.js';
 import { warn, warnIgnoredOnce } from '../../runtime/warnings.js';
-import { ErrorReports } from './error-reports.js';
 import type { EventLogger } from './event-logger.js';
-import { GuardedEvents, NODE_EVENTS } from './events.js';
 import type { Handler, StateChange } from './handlers/handler.js';
 import type { TraceEvents } from './trace-events.js';
 import type { Tracer } from './tracer.js';

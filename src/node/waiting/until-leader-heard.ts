@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import { untilAborted } from '../../runtime/until-aborted.js';
-import type { GuardedEvents, Listener } from '../events/events.js';
+import type { GuardedEvents, Listener } from '../../runtime/events.js';
+import { untilAborted } from '../../runtime/timeouts.js';
 
 /**
  * Resolves with the next leader that the node `id` hears of.

@@ -2,7 +2,7 @@ import type { Message, Term } from '../../base/messages.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { Elector } from '../../core/election/elector.js';
 import { settle, type Timings } from '../../core/election/options.js';
-import { SteppedClock } from '../../runtime/stepped-clock.js';
+import { SteppedClock } from '../../runtime/warm-up.js';
 import { Loop } from '../loop/loop.js';
 
 /**

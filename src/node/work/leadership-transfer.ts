@@ -2,8 +2,8 @@ import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import type { Elector } from '../../core/election/elector.js';
+import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { GuardedEvents, Listener } from '../events/events.js';
 import type { Loop } from '../loop/loop.js';
 
 /** Parts of a {@link LeadershipTransfer}. */

@@ -4,7 +4,7 @@ import { parseNodeId } from '../../base/names.js';
 import type { CommandCall } from '../../cli/command.js';
 import { jetstreamApiPrefix, natsSource } from '../../cli/flags/nats/nats-flags.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { JetstreamBucketDriver, type ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
 import { DEFAULT_BUCKET } from '../member/keeper.js';

@@ -5,7 +5,7 @@ import type { CommandCall } from '../../cli/command.js';
 import { natsSource } from '../../cli/flags/nats/nats-flags.js';
 import type { VoterList } from '../../core/pool/messages.js';
 import { ListChange, type ListChangeStart } from '../../core/pool/reconfiguration/list-change.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
 import { PoolChannel } from '../transport/pool-channel.js';
 import { AMONG_VOTERS } from '../transport/subjects.js';

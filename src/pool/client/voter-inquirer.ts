@@ -4,7 +4,7 @@ import { parseNodeId } from '../../base/names.js';
 import type { CommandCall } from '../../cli/command.js';
 import { natsSource } from '../../cli/flags/nats/nats-flags.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
-import { pause } from '../../runtime/time-limit.js';
+import { pause } from '../../runtime/timeouts.js';
 import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
 import type { Report } from '../../wire/pool/control.js';
 import { PoolChannel } from '../transport/pool-channel.js';

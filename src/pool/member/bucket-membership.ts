@@ -13,8 +13,8 @@ import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
-import { MachineLoop } from '../../runtime/machine-loop.js';
-import { within } from '../../runtime/within.js';
+import { StepLoop } from '../../runtime/step-loop.js';
+import { within } from '../../runtime/timeouts.js';
 import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
 import {
   decodeElectionRecord,
@@ -51,7 +51,7 @@ export class BucketMembership implements Membership {
   readonly #keeper: BucketSettings;
   readonly #ports: MembershipPorts;
   readonly #rules: BucketMemberRules;
-  readonly #loop: MachineLoop<Happening, BucketMemberEffect>;
+  readonly #loop: StepLoop<Happening, BucketMemberEffect>;
   #bucket: OpenBucket | undefined;
   /** The number of shards of each group in which this member takes part. */
   readonly #shards = new Map<ElectionName, number>();
@@ -69,7 +69,7 @@ export class BucketMembership implements Membership {
     this.#keeper = keeper;
     this.#ports = ports;
     this.#rules = new BucketMemberRules({ settings: { ...member, promiseMs: keeper.promiseMs }, rng });
-    this.#loop = new MachineLoop(clock, {
+    this.#loop = new StepLoop(clock, {
       handle: (happening) => this.#handle(happening),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),

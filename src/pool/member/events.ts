@@ -1,6 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { OptionNames } from '../../base/option-names.js';
+import type { OptionNames } from '../../base/options.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type { LossReason } from '../../core/pool/member/member-io.js';
 

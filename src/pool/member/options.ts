@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { GraftError } from '../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../base/instants.js';
 import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
@@ -80,7 +80,7 @@ export function parsePoolOptions(options: PoolOptions): PoolSettings {
   if (typeof options !== 'object' || options === null) {
     throw new GraftError('INVALID_OPTION', `join() was given ${describe(options)}: give it an object of options`);
   }
-  checkNames(options, GROUP);
+  checkOptions(options, GROUP);
   const { drainTimeoutMs = 5_000, maxClockDrift = 0.05, logger } = options;
   const name = options.member === undefined ? defaultMemberName() : parseNodeId(options.member, 'member');
   return {

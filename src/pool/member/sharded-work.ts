@@ -1,7 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import { electionOf, type ShardGroup, shardOf } from '../../core/pool/shards.js';
-import { onAbort } from '../../runtime/on-abort.js';
+import { onAbort } from '../../runtime/timeouts.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
 import type { ElectionWork } from './election-work.js';

@@ -10,8 +10,8 @@ import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/identity.js';
-import { MachineLoop } from '../../runtime/machine-loop.js';
-import { within } from '../../runtime/within.js';
+import { StepLoop } from '../../runtime/step-loop.js';
+import { within } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { ControlMessage } from '../../wire/pool/control.js';
 import { PoolChannel } from '../transport/pool-channel.js';
@@ -34,7 +34,7 @@ export class VoterMembership implements Membership {
   readonly #driver: ChannelDriver;
   readonly #ports: MembershipPorts;
   readonly #rules: MemberRules;
-  readonly #loop: MachineLoop<Happening, MemberEffect>;
+  readonly #loop: StepLoop<Happening, MemberEffect>;
   readonly #silence: SilenceWatch;
   #channel: PoolChannel | undefined;
   /** The number of elections that this member leads. */
@@ -51,7 +51,7 @@ export class VoterMembership implements Membership {
     this.#ports = ports;
     this.#rules = new MemberRules({ settings: member, session: drawIncarnation(rng), rng });
     this.#silence = new SilenceWatch(pool, ports.report);
-    this.#loop = new MachineLoop(clock, {
+    this.#loop = new StepLoop(clock, {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),

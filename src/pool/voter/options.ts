@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { settleVoter, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
@@ -58,7 +58,7 @@ export function parseVoterOptions(options: VoterStartOptions): VoterStartSetting
   if (typeof options !== 'object' || options === null) {
     throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
   }
-  checkNames(options, GROUP);
+  checkOptions(options, GROUP);
   const { directory, rpc, logger, signal, clock = systemClock, rng = { next: Math.random }, ...rules } = options;
   const settings = settleVoter(rules);
   const writeLine = logger === undefined ? undefined : lineWriter(logger);

@@ -9,11 +9,11 @@ import type { VoterStatus } from '../../core/pool/status.js';
 import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
-import { GuardedEvents, type Listener } from '../../node/events/events.js';
 import type { Clock } from '../../runtime/clock.js';
+import { GuardedEvents, type Listener } from '../../runtime/events.js';
 import { drawIncarnation } from '../../runtime/identity.js';
-import { MachineLoop } from '../../runtime/machine-loop.js';
 import { Reporter } from '../../runtime/reporter.js';
+import { StepLoop } from '../../runtime/step-loop.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ControlMessage, PoolQuestion } from '../../wire/pool/control.js';
 import { PoolChannel } from '../transport/pool-channel.js';
@@ -46,7 +46,7 @@ export class Voter implements AsyncDisposable {
   readonly #rules: VoterRules;
   readonly #journal: VoterJournal;
   readonly #durable: VoterDurableState;
-  readonly #loop: MachineLoop<Happening, VoterEffect>;
+  readonly #loop: StepLoop<Happening, VoterEffect>;
   readonly #reporter: Reporter;
   readonly #events: GuardedEvents<VoterEvents>;
   readonly #held = new HeldMessages();
@@ -106,7 +106,7 @@ export class Voter implements AsyncDisposable {
       emit: (error) => this.#events.emit('asyncError', error),
     });
     this.#events = new GuardedEvents<VoterEvents>(this.#reporter.guard, { asyncError: true });
-    this.#loop = new MachineLoop(clock, {
+    this.#loop = new StepLoop(clock, {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
       failed: (error) => this.#endBy(error),

@@ -1,4 +1,4 @@
-import { ChangeFeed } from './change-feed.js';
+import { ChangeFeed } from '../../runtime/async-queue.js';
 
 /**
  * The readers of a state's changes. They hear nothing before the state has caught up: until then, a process that has

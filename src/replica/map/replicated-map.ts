@@ -2,8 +2,8 @@
 
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import type { Waiting } from '../../node/election-node.js';
-import { untilAborted } from '../../runtime/until-aborted.js';
+import type { Waiting } from '../../runtime/timeouts.js';
+import { untilAborted } from '../../runtime/timeouts.js';
 import { JsonCheck } from '../json-check.js';
 import { jsonCodec } from '../json-codec.js';
 import type { ReplicationOptions } from '../options.js';

@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Incarnation } from '../../base/messages.js';
 import type { RequestId } from '../../core/replication/messages.js';
 import type { Timer, Timers } from '../../runtime/clock.js';
-import { onAbort } from '../../runtime/on-abort.js';
+import { onAbort } from '../../runtime/timeouts.js';
 
 /** The result of trying to bring a request to the leader. */
 export type Delivery =

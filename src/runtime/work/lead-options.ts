@@ -1,17 +1,10 @@
 import { GraftError } from '../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../base/instants.js';
 import { describe } from '../../base/names.js';
-import {
-  checkNames,
-  type OnIgnored,
-  type OptionGroup,
-  type OptionNames,
-  throwIgnored,
-} from '../../base/option-names.js';
+import { checkOptions, type OnIgnored, type OptionGroup, type OptionNames, throwIgnored } from '../../base/options.js';
 import type { Settings } from '../../core/election/options.js';
-import type { Waiting } from '../../node/election-node.js';
-import { checkWaiting } from '../../node/waiting/check-waiting.js';
-import { BackOff } from './back-off.js';
+import type { Waiting } from '../timeouts.js';
+import { checkWaiting } from '../timeouts.js';
 
 /** The pauses before work that threw is tried again, in milliseconds. */
 export interface RetryOptions {
@@ -88,7 +81,7 @@ function parseRetry(retry: LeadOptions['retry']): BackOff | undefined {
       `retry is ${describe(retry)}: give true, or { firstPauseMs, longestPauseMs } in milliseconds`,
     );
   }
-  checkNames(given, RETRY_GROUP);
+  checkOptions(given, RETRY_GROUP);
   const firstMs = parsePause('firstPauseMs', given.firstPauseMs ?? DEFAULT_FIRST_MS, 1);
   const longestMs = parsePause(
     'longestPauseMs',
@@ -104,4 +97,36 @@ function parsePause(name: keyof RetryOptions, value: number, leastMs: number): n
     'INVALID_OPTION',
     `retry.${name} is ${describe(value)}: milliseconds, from ${leastMs} to ${LONGEST_TIMER_MS}`,
   );
+}
+
+/** Pauses between tries, in milliseconds. */
+export interface BackOffOptions {
+  /** The first pause. Each further one is twice as long. */
+  readonly firstMs: number;
+  readonly longestMs: number;
+  /** A run of this length was a success, and the pauses begin anew after it. */
+  readonly wellMs: number;
+}
+
+/** Computes pauses that grow with each failure in a row. */
+export class BackOff {
+  readonly #options: BackOffOptions;
+  #nextMs: number;
+
+  constructor(options: BackOffOptions) {
+    this.#options = options;
+    this.#nextMs = options.firstMs;
+  }
+
+  /**
+   * @param ranMs the length of the run that has failed.
+   * @returns the pause before the next try, in milliseconds.
+   */
+  next(ranMs: number): number {
+    const { firstMs, longestMs, wellMs } = this.#options;
+    if (ranMs >= wellMs) this.#nextMs = firstMs;
+    const waitMs = this.#nextMs;
+    this.#nextMs = Math.min(longestMs, this.#nextMs * 2);
+    return waitMs;
+  }
 }

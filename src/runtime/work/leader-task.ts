@@ -3,8 +3,8 @@ import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/work-state.js';
 import type { Timers } from '../clock.js';
-import { within } from '../within.js';
-import type { BackOff } from './back-off.js';
+import { within } from '../timeouts.js';
+import type { BackOff } from './lead-options.js';
 
 /** A leadership, as the work under `lead()` receives it. */
 export interface Leadership {

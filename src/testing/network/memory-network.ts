@@ -1,6 +1,6 @@
 import type { Message } from '../../base/messages.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
 import { warnIgnored } from '../../runtime/warnings.js';
@@ -107,7 +107,7 @@ export class MemoryNetwork {
 
   /** @throws GraftError `INVALID_OPTION` when an option is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
-    checkNames(options, GROUP, [], warnIgnored);
+    checkOptions(options, GROUP, [], warnIgnored);
     const { clock = systemClock, rng = seededRng(1), maxInFlight = DEFAULT_MAX_IN_FLIGHT, ...conditions } = options;
     this.#clock = clock;
     this.#rng = rng;

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
 import type { DriverContext, RpcDriver } from '../../transport/rpc-driver.js';
 import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
@@ -48,7 +48,7 @@ export class MockRpcDriver implements RpcDriver, ChannelDriver {
     if (typeof network?.attach !== 'function') {
       throw new GraftError('INVALID_OPTION', `network is ${describe(network)}: give a MemoryNetwork`);
     }
-    checkNames(options, GROUP);
+    checkOptions(options, GROUP);
     this.#network = network;
     this.#clock = options.clock;
     this.#onEncoded = options.onEncoded;

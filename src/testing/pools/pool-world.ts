@@ -1,5 +1,5 @@
 import { AssertionError } from 'node:assert';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { PoolMessage } from '../../core/pool/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
@@ -91,7 +91,7 @@ export class PoolWorld implements PoolWorldView {
 
   /** Makes a world in which no process has started yet. */
   constructor(options: PoolWorldOptions = {}) {
-    checkNames(options, GROUP);
+    checkOptions(options, GROUP);
     const { plan = calmPoolPlan(options), service = () => ({}), invariants = [], hearers = [] } = options;
     this.plan = plan;
     this.network = new MemoryNetwork({ clock: this.clock, rng: derivedRng(plan.seed, 'network') });

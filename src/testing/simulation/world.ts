@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Node } from '../../node/node.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { decodeFrame } from '../../wire/election/codec.js';
@@ -81,7 +81,7 @@ export class World implements WorldView {
 
   /** Makes a world in which no process has started yet. */
   constructor(options: WorldOptions = {}) {
-    checkNames(options, GROUP, [], warnIgnored);
+    checkOptions(options, GROUP, [], warnIgnored);
     const { plan = calmPlan(options), service = () => ({}), invariants = [], hearers = [] } = options;
     if (typeof service !== 'function') {
       throw new GraftError(

@@ -3,8 +3,13 @@ import type { Term } from '../../base/messages.js';
 import type { State } from '../../base/roles.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { LeaseEnd } from '../../core/election/leader/lease.js';
-import { type MachineClocks, machineClocks } from '../../runtime/machine-clocks.js';
-import { type ClockComparison, compareClocks, steplessWallMs } from '../../runtime/stepless-wall-time.js';
+import {
+  type ClockComparison,
+  compareClocks,
+  type MachineClocks,
+  machineClocks,
+  steplessWallMs,
+} from '../../runtime/machine-clocks.js';
 
 /** A part of the node's state, all of one moment. */
 export interface StatusSnapshot {

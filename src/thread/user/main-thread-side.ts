@@ -6,7 +6,7 @@ import { leaseLeftMs } from '../../core/election/leader/lease.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
 import { Notifier } from '../../node/events/notifier.js';
 import type { NodeStatus } from '../../node/health/status.js';
-import { within } from '../../runtime/within.js';
+import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
 import type { FromWorker, NodeCall, WorkerNodeFacts, WorkerStart } from '../between/messages.js';
 import { unpackError, unpackGraftError } from '../between/packed-error.js';

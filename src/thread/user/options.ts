@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { NodeOptions } from '../../node/options.js';
 import { COMMON_OPTIONS, type CommonSettings, parseCommonOptions } from '../../node/options.js';
 import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';
@@ -87,7 +87,7 @@ export function parseThreadedOptions(options: ThreadedNodeOptions): ThreadedSett
       `thread is ${describe(thread)}: give { mainThreadTimeoutMs, ... }, or nothing`,
     );
   }
-  checkNames(thread, THREAD_GROUP);
+  checkOptions(thread, THREAD_GROUP);
   return {
     ...common,
     rpc: parseRpc(rpc),

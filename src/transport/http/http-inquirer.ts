@@ -3,7 +3,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { causeText, isError } from '../../base/cause.js';
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
 import { encodeQuestion } from '../control/question.js';
@@ -52,7 +52,7 @@ export class HttpInquirer implements Inquirer {
    *   that is not `https:` although `tls` is given, or if there is no address at all.
    */
   constructor(options: HttpInquirerOptions) {
-    checkNames(options, GROUP);
+    checkOptions(options, GROUP);
     checkCredentialOptions(options);
     const { peers, prefix = '/cluster', tls } = options;
     if (typeof peers !== 'object' || peers === null || Array.isArray(peers)) {

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import {
   type CredentialOptions,
   checkCredentialOptions,
@@ -94,7 +94,7 @@ export interface HttpSettings {
  */
 export function parseHttpOptions(options: HttpDriverOptions): HttpSettings {
   if (typeof options !== 'object' || options === null) throw invalid(`the options are ${describe(options)}`, EXAMPLE);
-  checkNames(options, GROUP, [LISTEN_GROUP, TLS_GROUP]);
+  checkOptions(options, GROUP, [LISTEN_GROUP, TLS_GROUP]);
   const {
     tls,
     secret,
@@ -169,7 +169,7 @@ function checkListen(listen: HttpListenOptions | 'mounted'): HttpListenOptions |
   if (typeof listen !== 'object' || listen === null) {
     throw invalid(`listen is ${describe(listen)}`, "give { host, port } or 'mounted'");
   }
-  checkNames(listen, LISTEN_GROUP);
+  checkOptions(listen, LISTEN_GROUP);
   const { host, port } = listen;
   if (host !== undefined && (typeof host !== 'string' || host === '')) {
     throw invalid(`listen.host is ${describe(host)}`, 'give a name or an address of this machine');

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../base/instants.js';
 import { describe } from '../../base/names.js';
-import { type OnIgnored, throwIgnored } from '../../base/option-names.js';
+import { type OnIgnored, throwIgnored } from '../../base/options.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsConnectOptions } from './connection/connection-like.js';
 import { checkAuthentication } from './own-connection/credentials.js';
 import type { NatsConnectSource } from './own-connection/dialler.js';

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
+import { Attempt } from '../../runtime/timeouts.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { encodeQuestion } from '../control/question.js';
 import { checkLimit, checkSource, type NatsSource } from './check-options.js';
-import { Attempt } from './connection/attempt.js';
 import { readClientFailure } from './connection/client-failure.js';
 import { isNatsConnection, type NatsConnectionLike } from './connection/connection-like.js';
 import { ConnectionMonitor } from './connection/connection-monitor.js';

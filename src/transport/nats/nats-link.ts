@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../base/instants.js';
-import { SharedParts } from '../shared-parts.js';
+import { SharedParts } from '../../runtime/host.js';
+import { Attempt } from '../../runtime/timeouts.js';
 import { checkSource, type NatsSource } from './check-options.js';
-import { Attempt } from './connection/attempt.js';
 import { isNatsConnection, type NatsConnectionLike } from './connection/connection-like.js';
 import { ConnectionMonitor } from './connection/connection-monitor.js';
 import { AbsentServer } from './own-connection/absent-server.js';

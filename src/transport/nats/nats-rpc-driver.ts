@@ -1,14 +1,14 @@
 import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import type { SharedParts } from '../../runtime/host.js';
+import { Attempt } from '../../runtime/timeouts.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
-import type { SharedParts } from '../shared-parts.js';
 import { NatsChannels } from './channels/nats-channels.js';
 import { checkLimit, type NatsSource } from './check-options.js';
-import { Attempt } from './connection/attempt.js';
 import { NatsLink } from './nats-link.js';
 import { NatsSession } from './session.js';
 import { tolerantSource } from './tolerant-options.js';
@@ -58,7 +58,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
    *   is unknown or out of range.
    */
   constructor(source: NatsSource | NatsLink, options: NatsDriverOptions = {}) {
-    checkNames(options, GROUP);
+    checkOptions(options, GROUP);
     const { initTimeoutMs = 5_000, closeTimeoutMs = 1_000, allowStepDown = false } = options;
     this.#isShared = source instanceof NatsLink;
     this.#link = source instanceof NatsLink ? source : new NatsLink(tolerantSource(source));

@@ -1,11 +1,11 @@
 import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { Attempt } from '../../runtime/timeouts.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { QuestionKind } from '../control/question.js';
 import type { DriverContext } from '../rpc-driver.js';
 import { NatsChannel, type SubjectListener } from './channels/nats-channel.js';
-import type { Attempt } from './connection/attempt.js';
 import type { NatsMessageLike } from './connection/connection-like.js';
 import type { LinkedConnection } from './nats-link.js';
 import { QuestionListener } from './question-listener.js';

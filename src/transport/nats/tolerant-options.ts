@@ -2,7 +2,7 @@
 // options to the client unchecked, so its entry points (NatsRpcDriver, NatsInquirer and the command line) repair such
 // options and warn. Pool.join on JetStream and NatsLink refuse them.
 import { GraftError } from '../../base/errors.js';
-import type { OnIgnored } from '../../base/option-names.js';
+import type { OnIgnored } from '../../base/options.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { type NatsSource, withoutMistakenNames } from './check-options.js';
 import { isNatsConnection, type NatsConnectOptions } from './connection/connection-like.js';

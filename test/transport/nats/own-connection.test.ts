@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import type { NodeConnectionOptions as OptionsV3 } from '@nats-io/transport-node';
 import { nkeys, type ConnectionOptions as OptionsV2 } from 'nats';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Attempt } from '../../../src/transport/nats/connection/attempt.js';
+import { Attempt } from '../../../src/runtime/timeouts.js';
 import { NatsRpcDriver, RECOMMENDED_CONNECT_OPTIONS } from '../../../src/transport/nats/index.js';
 import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.js';
 import { NatsServer } from '../../support/nats-server.js';

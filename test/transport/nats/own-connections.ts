@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { Attempt } from '../../../src/transport/nats/connection/attempt.js';
+import { Attempt } from '../../../src/runtime/timeouts.js';
 import { type NatsConnectSource, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.js';
 import { heartbeat, heartbeatRounds, type Recorder, recorder } from './recorder.js';

@@ -1,5 +1,9 @@
-import { machineClocks } from '../../../runtime/machine-clocks.js';
-import { type ClockComparison, type SteplessWallTime, steplessWallMs } from '../../../runtime/stepless-wall-time.js';
+import {
+  type ClockComparison,
+  machineClocks,
+  type SteplessWallTime,
+  steplessWallMs,
+} from '../../../runtime/machine-clocks.js';
 
 /**
  * An instant by both clocks (rule 8, lease). The monotonic clock counts from the start of the machine, and is the same

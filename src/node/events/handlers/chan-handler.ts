@@ -1,8 +1,8 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
+import { NewestQueue } from '../../../runtime/async-queue.js';
 import { checkHooks } from './check-handler.js';
 import type { Handler, StateChange } from './handler.js';
-import { NewestQueue } from './newest-queue.js';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {

@@ -1,6 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
-import { nearestName, type OptionNames } from '../../../base/option-names.js';
+import { nearestName, type OptionNames } from '../../../base/options.js';
 import { warnIgnored } from '../../../runtime/warnings.js';
 import type { Handler } from './handler.js';
 

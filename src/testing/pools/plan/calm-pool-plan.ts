@@ -1,6 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe, parseNodeId } from '../../../base/names.js';
-import type { OptionNames } from '../../../base/option-names.js';
+import type { OptionNames } from '../../../base/options.js';
 import type { NetworkPlan } from '../../simulation/plan/plan.js';
 import type { PoolPlan } from './pool-plan.js';
 

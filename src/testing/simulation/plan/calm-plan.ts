@@ -1,4 +1,4 @@
-import type { OptionNames } from '../../../base/option-names.js';
+import type { OptionNames } from '../../../base/options.js';
 import {
   type Cluster,
   parseTimings,

@@ -1,6 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
-import { pause, TimeLimit } from '../../../runtime/time-limit.js';
+import { pause, TimeLimit } from '../../../runtime/timeouts.js';
 import { REJECTION_STATUS } from '../receiving/rejections.js';
 import { CHANNEL_PATH } from '../routes.js';
 import { exchange, type PeerReply } from '../sending/exchange.js';

@@ -1,6 +1,6 @@
 import { causeText } from '../../../base/cause.js';
 import { GraftError } from '../../../base/errors.js';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { Credentials } from './credentials.js';
 
 /** Milliseconds between two readings of the files. */

@@ -1,6 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe, type NodeId } from '../../../base/names.js';
-import { checkNames, type OptionGroup, type OptionNames } from '../../../base/option-names.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../../base/options.js';
 
 /**
  * Mutual TLS: each side shows a certificate that `ca` has signed and that has the node's name. Each of the three parts
@@ -63,7 +63,7 @@ export function checkCredentialOptions({ secret, secretFile, tls }: CredentialOp
     if (tls[part] !== undefined) throw invalid(`tls.${part} and tls.${part}File are both given`, 'give one');
     checkPath(`tls.${part}File`, file);
   }
-  checkNames(tls, TLS_GROUP);
+  checkOptions(tls, TLS_GROUP);
 }
 
 /** Returns the name that the certificate of `id` must have. */

@@ -3,7 +3,7 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { Socket } from 'node:net';
 import { causeText, isError } from '../../../base/cause.js';
 import { GraftError } from '../../../base/errors.js';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { PresentedTls } from '../credentials/credentials.js';
 import type { HttpSettings } from '../options.js';
 import { refuseRequest } from './answer.js';

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 
 export interface BodyLimits {
   readonly maxBytes: number;

@@ -1,4 +1,4 @@
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike } from './client-like.js';
 
 /** The whole answer of a peer. */

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 
 /** The longest delay before a handshake, in milliseconds. */
 export const MAX_BACKOFF_MS = 8_000;

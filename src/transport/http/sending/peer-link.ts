@@ -1,6 +1,6 @@
 import type { GraftError } from '../../../base/errors.js';
 import { describe, type NodeId } from '../../../base/names.js';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import { REJECTION_STATUS } from '../receiving/rejections.js';
 import { ID_PATH, pathOf } from '../routes.js';
 import type { HttpPoolLike, HttpRequestLike } from './client-like.js';

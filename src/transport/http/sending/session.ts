@@ -3,7 +3,7 @@ import { GraftError } from '../../../base/errors.js';
 import { LONGEST_TIMER_MS } from '../../../base/instants.js';
 import type { Message } from '../../../base/messages.js';
 import { describe, type NodeId } from '../../../base/names.js';
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { DriverContext } from '../../rpc-driver.js';
 import { type ChannelCounts, ChannelLink } from '../channel/channel-link.js';
 import { toPeerNamed } from '../credentials/certificate-names.js';

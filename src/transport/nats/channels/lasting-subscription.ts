@@ -1,4 +1,4 @@
-import { TimeLimit } from '../../../runtime/time-limit.js';
+import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from '../connection/connection-like.js';
 
 /** Milliseconds from a refusal to the next try. */

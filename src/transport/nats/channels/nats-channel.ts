@@ -1,6 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
+import type { Attempt } from '../../../runtime/timeouts.js';
 import type { DriverContext } from '../../rpc-driver.js';
-import type { Attempt } from '../connection/attempt.js';
 import { readClientFailure } from '../connection/client-failure.js';
 import type { NatsConnectionLike, NatsMessageLike } from '../connection/connection-like.js';
 import type { ConnectionEnd, ConnectionMonitor } from '../connection/connection-monitor.js';

@@ -1,7 +1,7 @@
 import { GraftError } from '../../../base/errors.js';
+import { Attempt } from '../../../runtime/timeouts.js';
 import type { Channel, ChannelContext } from '../../channel-driver.js';
 import type { NatsSource } from '../check-options.js';
-import { Attempt } from '../connection/attempt.js';
 import { NatsLink } from '../nats-link.js';
 import { NatsChannel, type NatsChannelStart } from './nats-channel.js';
 import { RecentSubjects } from './recent-subjects.js';

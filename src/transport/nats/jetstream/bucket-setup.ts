@@ -1,9 +1,9 @@
 import { GraftError } from '../../../base/errors.js';
-import { pause } from '../../../runtime/time-limit.js';
+import type { Attempt } from '../../../runtime/timeouts.js';
+import { pause } from '../../../runtime/timeouts.js';
 import type { BucketContext } from '../../bucket-driver.js';
 import type { NatsChannel } from '../channels/nats-channel.js';
 import type { ChannelPreparation } from '../channels/nats-channels.js';
-import type { Attempt } from '../connection/attempt.js';
 import { apiPrefixFlag, describeNoJetstream } from './api-prefix.js';
 import { BucketCreation } from './bucket-creation.js';
 import { isRecord, isWithoutJetstream, JETSTREAM_ERROR, type JetstreamAnswer } from './jetstream-api.js';

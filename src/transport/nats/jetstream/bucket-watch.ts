@@ -1,6 +1,5 @@
 import { GraftError } from '../../../base/errors.js';
-import { onAbort } from '../../../runtime/on-abort.js';
-import { pause } from '../../../runtime/time-limit.js';
+import { onAbort, pause } from '../../../runtime/timeouts.js';
 import { type BucketSetup, RETRY_MS } from './bucket-setup.js';
 import type { JetstreamBucket } from './jetstream-bucket.js';
 

@@ -1,5 +1,5 @@
 import { GraftError } from '../../../base/errors.js';
-import { pause } from '../../../runtime/time-limit.js';
+import { pause } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketReply, BucketWrite } from '../../bucket-driver.js';
 import { EncodedHeaders } from '../channels/encoded-headers.js';
 import type { NatsChannel, SubjectListener } from '../channels/nats-channel.js';

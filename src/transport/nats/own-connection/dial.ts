@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
-import type { Attempt } from '../connection/attempt.js';
+import type { Attempt } from '../../../runtime/timeouts.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsConnectOptions } from '../connection/connection-like.js';
 import { RECOMMENDED_CONNECT_OPTIONS } from '../connection/recommended-options.js';
 import { loadAuthenticator, loadTlsFiles } from './credentials.js';

@@ -1,6 +1,5 @@
 import { GraftError } from '../../../base/errors.js';
-import { pause } from '../../../runtime/time-limit.js';
-import { Attempt } from '../connection/attempt.js';
+import { Attempt, pause } from '../../../runtime/timeouts.js';
 import { readClientFailure } from '../connection/client-failure.js';
 import type { NatsConnectOptions, NatsStatusLike } from '../connection/connection-like.js';
 import { RECOMMENDED_CONNECT_OPTIONS } from '../connection/recommended-options.js';

@@ -1,7 +1,7 @@
 import { EventEmitter, on, setMaxListeners } from 'node:events';
 import type { GraftError } from '../../../base/errors.js';
-import { untilAborted } from '../../../runtime/until-aborted.js';
-import type { Attempt } from '../connection/attempt.js';
+import type { Attempt } from '../../../runtime/timeouts.js';
+import { untilAborted } from '../../../runtime/timeouts.js';
 import type {
   NatsConnectionLike,
   NatsPublishOptions,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Attempt } from '../../../src/transport/nats/connection/attempt.js';
+import { Attempt } from '../../src/runtime/timeouts.js';
 
 const never = new Promise<never>(() => {});
 

@@ -1,11 +1,10 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
 import { expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../src/index.js';
+import { SharedClock, SharedParts } from '../../src/runtime/host.js';
 import { MergedTimers } from '../../src/runtime/merged-timers.js';
-import { SharedClock } from '../../src/runtime/shared-clock.js';
-import { LastWarmUp } from '../../src/runtime/warm-up-schedule.js';
+import { LastWarmUp } from '../../src/runtime/warm-up.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { SharedParts } from '../../src/transport/shared-parts.js';
 
 test('each part is made once, for all that have the same shared parts', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];

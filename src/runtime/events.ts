@@ -1,9 +1,9 @@
 import { EventEmitter } from 'eventemitter3';
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../../base/option-names.js';
-import type { StateChange } from './handlers/handler.js';
+import { GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
+import { describe, type NodeId } from '../base/names.js';
+import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../base/options.js';
+import type { StateChange } from '../node/events/handlers/handler.js';
 
 /** The events of a node: each name, and the value that listeners receive. */
 export interface NodeEvents {

@@ -25,7 +25,7 @@ export function throwIgnored(error: GraftError): never {
  * @param elsewhere other groups in which an unknown name may belong.
  * @throws GraftError `INVALID_OPTION`, with the name and what is likely to be meant.
  */
-export function checkNames(
+export function checkOptions(
   given: object,
   group: OptionGroup,
   elsewhere: readonly OptionGroup[] = [],

@@ -1,8 +1,14 @@
 // Rule 8: the wall time that ends a lease goes on while the machine sleeps, and is not moved by whoever sets the clock.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type MachineClocks, machineClocks, UPTIME_STEP_MS, uptimeFrom } from '../../src/runtime/machine-clocks.js';
-import { SteplessWallTime, steplessWallMs } from '../../src/runtime/stepless-wall-time.js';
+import {
+  type MachineClocks,
+  machineClocks,
+  SteplessWallTime,
+  steplessWallMs,
+  UPTIME_STEP_MS,
+  uptimeFrom,
+} from '../../src/runtime/machine-clocks.js';
 
 /** Uptime is asked twice, and wall time is in whole milliseconds. */
 const ERROR_MS = 2 * UPTIME_STEP_MS + 1;

@@ -9,7 +9,7 @@ export interface StepResult<Effect> {
   readonly nextDeadlineMs: number;
 }
 
-/** The functions that connect a {@link MachineLoop}. None of them may throw. */
+/** The functions that connect a {@link StepLoop}. None of them may throw. */
 export interface MachineLoopPorts<Happening, Effect> {
   /** Hands an input to the machine, together with the present time. */
   readonly handle: (happening: Happening | { readonly kind: 'deadline' }) => StepResult<Effect>;
@@ -24,7 +24,7 @@ export interface MachineLoopPorts<Happening, Effect> {
  * Feeds a state machine one input after the other. All effects of an input are performed before the next input is
  * taken. A listener of the user may cause further inputs at once; they wait for their turn.
  */
-export class MachineLoop<Happening, Effect> {
+export class StepLoop<Happening, Effect> {
   /** The only timer of the machine and of everything around it. */
   readonly timer: DeadlineTimer;
   readonly #ports: MachineLoopPorts<Happening, Effect>;
