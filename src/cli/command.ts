@@ -1,4 +1,4 @@
-import { EXIT, EXIT_HELP } from './exit-codes.js';
+import { EXIT, EXIT_HELP } from './exit.js';
 import { type Flags, type FlagValues, flagsHelp } from './flags/flags.js';
 import type { Terminal } from './output/terminal.js';
 

@@ -1,7 +1,6 @@
 #!/usr/bin/env node
-import { endProcess } from './end-process.js';
-import { errorStream } from './output/error-stream.js';
-import { Output } from './output/output.js';
+import { endProcess } from './exit.js';
+import { errorStream, Output } from './output/output.js';
 import { runProgram } from './program.js';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

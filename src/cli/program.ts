@@ -1,17 +1,6 @@
 import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
-import { dashboardCommand } from './commands/dashboard.js';
-import { demoCommand } from './commands/demo.js';
-import { kvCommand } from './commands/kv.js';
-import { logCommand } from './commands/log.js';
-import { runCommand } from './commands/run.js';
-import { statusCommand } from './commands/status.js';
-import { stepDownCommand } from './commands/step-down.js';
-import { tuneCommand } from './commands/tune.js';
-import { watchCommand } from './commands/watch.js';
-import { endAtOnce } from './end-process.js';
-import { EXIT } from './exit-codes.js';
-import { exitCodeOf, failureText, UsageError } from './failure.js';
+import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.js';
 import { parseFlags } from './flags/flags.js';
 import type { Output } from './output/output.js';
 import { Terminal } from './output/terminal.js';
@@ -26,33 +15,43 @@ export interface ProgramStart {
   readonly onEndAsked: (callback: () => void) => () => void;
 }
 
-const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ['run', runCommand],
-  ['status', statusCommand],
-  ['watch', watchCommand],
-  ['dashboard', dashboardCommand],
-  ['step-down', stepDownCommand],
-  ['tune', tuneCommand],
-  ['log', logCommand],
-  ['kv', kvCommand],
-  ['demo', demoCommand],
+type CommandLoader = () => Promise<Command>;
+
+/** Each command is imported on demand, so that it starts without loading the code of the others. */
+const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+  ['run', async () => (await import('./run/command.js')).runCommand],
+  ['status', async () => (await import('./commands/status.js')).statusCommand],
+  ['watch', async () => (await import('./commands/watch.js')).watchCommand],
+  ['dashboard', async () => (await import('./dashboard/command.js')).dashboardCommand],
+  ['step-down', async () => (await import('./commands/step-down.js')).stepDownCommand],
+  ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
+  ['log', async () => (await import('./commands/log.js')).logCommand],
+  ['kv', async () => (await import('./kv/command.js')).kvCommand],
+  ['demo', async () => (await import('./demo/command.js')).demoCommand],
 ]);
 
-/**
- * Finds the command that the arguments name, and its own arguments. The commands for pools are loaded only when they
- * are needed, so that other commands start sooner.
- */
+/** `graft voters`, and the `--pool` forms of the other commands. */
+const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+  ['voters', async () => (await import('./voters/command.js')).votersCommand],
+  ['voters status', async () => (await import('./commands/status.js')).votersStatusCommand],
+  ['voters remove', async () => (await import('./voters/change-voters.js')).removeVoterCommand],
+  ['voters begin-anew', async () => (await import('./voters/change-voters.js')).beginAnewCommand],
+  ['run', async () => (await import('./run/pool-command.js')).poolRunCommand],
+  ['status', async () => (await import('./commands/status.js')).poolStatusCommand],
+  ['watch', async () => (await import('./commands/watch.js')).poolWatchCommand],
+  ['dashboard', async () => (await import('./dashboard/command.js')).poolDashboardCommand],
+  ['step-down', async () => (await import('./commands/step-down.js')).poolStepDownCommand],
+  ['demo', async () => (await import('./demo/command.js')).poolDemoCommand],
+]);
+
+/** Finds the command that the arguments name, and its own arguments. */
 async function findCommand([name = '', ...args]: readonly string[]): Promise<FoundCommand> {
-  const beforeProgram = args.slice(0, args.includes('--') ? args.indexOf('--') : args.length);
-  if (name === 'voters' || namesPool(beforeProgram)) {
-    const { POOL_COMMANDS } = await import('./pool/commands.js');
-    const longName = `${name} ${args[0] ?? ''}`;
-    const longCommand = POOL_COMMANDS.get(longName);
-    if (longCommand !== undefined) return { name: longName, command: longCommand, args: args.slice(1) };
-    const command = POOL_COMMANDS.get(name);
-    if (command !== undefined) return { name, command, args };
-  }
-  return { name, command: COMMANDS.get(name), args };
+  const longName = `${name} ${args[0] ?? ''}`;
+  const subcommand = POOL_COMMANDS.get(longName);
+  if (subcommand !== undefined) return { name: longName, command: await subcommand(), args: args.slice(1) };
+  const [options] = split(args, true);
+  const poolForm = name === 'voters' || namesPool(options) ? POOL_COMMANDS.get(name) : undefined;
+  return { name, command: await (poolForm ?? COMMANDS.get(name))?.(), args };
 }
 
 /**
@@ -89,11 +88,13 @@ async function runWords(start: ProgramStart, asked: AbortController): Promise<nu
   const isHelp = ['--help', '-h', 'help'].includes(first);
   const { name, command, args } = await findCommand(isHelp ? start.args.slice(1) : start.args);
   if (isHelp) {
-    out.write(`${command === undefined ? help() : commandHelp(name, command)}\n`);
+    out.write(`${command === undefined ? await help() : commandHelp(name, command)}\n`);
     return EXIT.done;
   }
   if (command === undefined) {
-    error.write(name === '' ? `${help()}\n` : `graft: there is no command ${JSON.stringify(name)}; see graft --help\n`);
+    error.write(
+      name === '' ? `${await help()}\n` : `graft: there is no command ${JSON.stringify(name)}; see graft --help\n`,
+    );
     return EXIT.usage;
   }
   return await runCommandNamed(name, command, { ...start, args }, asked);
@@ -149,13 +150,14 @@ function split(args: readonly string[], takesProgram: boolean): readonly [readon
   return at < 0 ? [args, []] : [args.slice(0, at), args.slice(at + 1)];
 }
 
-function help(): string {
-  const commands = [...COMMANDS].map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`);
+async function help(): Promise<string> {
+  const commands = await Promise.all(
+    [...COMMANDS].map(async ([name, load]) => `  ${name.padEnd(10)} ${(await load()).summary}`),
+  );
   return [
     'graft: leader election among a few processes, over NATS or HTTP',
     'Usage: graft COMMAND [options]',
     `Commands:\n${commands.join('\n')}`,
-    // Not taken from the commands for pools, which are loaded only when needed.
     [
       'Pools, for any number of copies without disks (docs/guide/pools.md):',
       '  voters     runs one of the few voters of all pools; graft voters status asks them',

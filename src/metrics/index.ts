@@ -9,4 +9,4 @@ export type {
   MetricConfiguration,
   PromClientLike,
   RegistryLike,
-} from './prom-client-like.js';
+} from './registry-metrics.js';

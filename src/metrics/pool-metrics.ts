@@ -1,7 +1,7 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import type { VoterStatus } from '../core/pool/status.js';
 import type { MembershipStatus } from '../pool/member/status.js';
-import type { GaugeLike, Labels, RegistryLike } from './prom-client-like.js';
+import type { GaugeLike, Labels, RegistryLike } from './registry-metrics.js';
 import { RegistryMetrics, type RegistryOptions } from './registry-metrics.js';
 
 type ErrorCounts = MembershipStatus['errors'];

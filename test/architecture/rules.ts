@@ -20,7 +20,7 @@ export interface Wall {
 const TIMER_OWNERS = [
   ...['src/runtime/clock.ts', 'src/runtime/clock.ts', 'src/runtime/timeouts.ts', 'src/runtime/timeouts.ts'],
   'src/thread/user/pulse.ts',
-  'src/cli/run/guard/ticker.ts',
+  'src/cli/run/guard/watchdog.ts',
 ];
 
 /** What src may import that is not its own and not Node's: the two dependencies of package.json. */

@@ -4,9 +4,8 @@ import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
-import { terminalLogger } from '../../src/cli/pool/terminal-logger.js';
+import { terminalLogger, withBlockAdvice } from '../../src/cli/output/terminal-logger.js';
 import { RunLog } from '../../src/cli/run/run-log.js';
-import { withBlockAdvice } from '../../src/cli/text/block-advice.js';
 import { EventLoopDelay } from '../../src/node/health/event-loop-delay.js';
 import { describeBlock } from '../../src/pool/member/event-loop-block.js';
 

@@ -1,6 +1,6 @@
 // The words of graft watch and graft dashboard for a warning that has ended.
 import { expect, test } from 'vitest';
-import { changeText } from '../../src/cli/text/change-text.js';
+import { changeText } from '../../src/cli/text/cluster-text.js';
 import { changesBetween } from '../../src/client/changes.js';
 import { leading, type Report, statusOf } from './dashboard/reports.js';
 

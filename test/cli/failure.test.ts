@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { GraftError, type GraftErrorCode } from '../../src/base/errors.js';
-import { EXIT } from '../../src/cli/exit-codes.js';
-import { exitCodeOf } from '../../src/cli/failure.js';
+import { EXIT, exitCodeOf } from '../../src/cli/exit.js';
 
 test.each<[GraftErrorCode, number]>([
   ['DRIVER_FAILED', EXIT.unreachable],

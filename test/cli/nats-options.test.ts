@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseFlags } from '../../src/cli/flags/flags.js';
-import { jetstreamApiPrefix, NATS_FLAGS, natsSource } from '../../src/cli/flags/nats/nats-flags.js';
-import { TLS_FLAGS } from '../../src/cli/flags/tls-flags.js';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from '../../src/cli/flags/nats-flags.js';
 import { recordWarnings } from '../support/warnings.js';
 
 let home: string;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseFlags } from '../../src/cli/flags/flags.js';
-import { FailedRuns } from '../../src/cli/run/failed-runs.js';
+import { table } from '../../src/cli/output/terminal.js';
 import { isProgram } from '../../src/cli/run/find-program.js';
 import type { ProgramEnd } from '../../src/cli/run/guard/guard-messages.js';
 import {
@@ -14,8 +14,7 @@ import {
   readTimingFlags,
   TIMING_FLAGS,
 } from '../../src/cli/run/run-flags.js';
-import { RESTART_PAUSES } from '../../src/cli/run/supervisor.js';
-import { table } from '../../src/cli/text/table.js';
+import { FailedRuns, RESTART_PAUSES } from '../../src/cli/run/supervisor.js';
 import { brief, durationText, elapsed } from '../../src/cli/text/time-text.js';
 import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../src/core/election/options.js';
 import { BackOff } from '../../src/runtime/work/lead-options.js';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
-import { spreadLines } from '../../src/cli/pool/spread-lines.js';
+import { spreadLines } from '../../src/cli/text/pool-text.js';
 import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { spreadsOf } from '../../src/pool/client/spread-overview.js';
 import type { PoolReport } from '../../src/wire/pool/control.js';

@@ -1,9 +1,13 @@
 // A program does not outlive its lease: the decision, and its timing (docs/reference/cli.md, what it promises).
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { dueActionOf } from '../../src/cli/run/guard/program-deadline.js';
-import { type BothClocks, leaseEndFrom, type ProgramLeaseEnd } from '../../src/cli/run/guard/program-lease-end.js';
-import { Watchdog } from '../../src/cli/run/guard/watchdog.js';
+import {
+  type BothClocks,
+  dueActionOf,
+  leaseEndFrom,
+  type ProgramLeaseEnd,
+  Watchdog,
+} from '../../src/cli/run/guard/watchdog.js';
 import { leaseLeftMs } from '../../src/core/election/leader/lease.js';
 import { machineClocks, SteplessWallTime } from '../../src/runtime/machine-clocks.js';
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../scripts/free-port.mjs';
-import { EXIT } from '../../src/cli/exit-codes.js';
+import { EXIT } from '../../src/cli/exit.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { imitatePlatform } from '../support/platform.js';
 import { graftHere } from './graft-here.js';

@@ -2,9 +2,9 @@
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
+import { tuneLines } from '../../src/cli/commands/tune.js';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
-import { tuneLines } from '../../src/cli/text/tune-view.js';
 import { Round } from '../../src/client/cluster-status.js';
 import { adviseCluster } from '../../src/client/cluster-timings.js';
 import { parseTimings } from '../../src/core/election/options.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { EXIT } from '../../src/cli/exit-codes.js';
+import { EXIT } from '../../src/cli/exit.js';
 import { graft } from '../cli/graft-process.js';
 import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';

@@ -53,6 +53,7 @@ test('its example serves the page and every file that it names, and ends with co
       queue.push(new URL(linked ?? imported ?? '', new URL(file, url)).pathname);
     }
   }
-  expect(served.size).toBeGreaterThan(15);
+  // No page names these two: the crawl finds them only by following the imports of imports.
+  expect([...served]).toEqual(expect.arrayContaining(['/dashboard/page-protocol.js', '/text/time-text.js']));
   expect(await dashboard.end('SIGINT')).toBe(0);
 });

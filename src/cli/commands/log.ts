@@ -1,11 +1,15 @@
-import { realpath, stat } from 'node:fs/promises';
+import { readFile, readlink, realpath, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { GraftError } from '../../base/errors.js';
+import { nodeFileSystem } from '../../storage/files/node-file-system.js';
+import { describeSelf, parseOwner } from '../../storage/lock/lock-owner.js';
+import { lifeOf } from '../../storage/lock/owner-life.js';
+import { LOCKED_NAME } from '../../storage/segments/directory-log-storage.js';
+import { inspectLog, type LogInspection } from '../../storage/segments/log-inspection.js';
+import { decodeLog } from '../../storage/vote-file/image.js';
 import type { Command } from '../command.js';
-import { EXIT } from '../exit-codes.js';
-import { UsageError } from '../failure.js';
-import { readLogDirectory } from '../log/log-directory.js';
-import { readLogFile } from '../log/log-file.js';
-import { type ShownLog, unreadable } from '../log/shown-log.js';
-import { table } from '../text/table.js';
+import { EXIT, UsageError } from '../exit.js';
+import { table } from '../output/terminal.js';
 
 export const logCommand: Command = {
   summary: 'checks the log of a node or a replica, and shows its content',
@@ -37,4 +41,130 @@ async function readLog(path: string): Promise<ShownLog> {
   const real = await realpath(path).catch(unreadable(path));
   const isDirectory = (await stat(real).catch(unreadable(path))).isDirectory();
   return isDirectory ? await readLogDirectory(path, real) : await readLogFile(path, real);
+}
+
+/** A log that was read and checked, as `graft log` shows it. */
+export interface ShownLog {
+  /** The value for `--json`. */
+  readonly content: object;
+  /** The table for people: a name and a text each. */
+  readonly rows: readonly (readonly [name: string, text: string])[];
+  /** Says what was checked and found right. */
+  readonly checked: string;
+}
+
+/** Makes a function that reports a failure to read `path`. */
+export function unreadable(path: string): (cause: Error) => never {
+  return (cause) => {
+    if (cause instanceof GraftError) throw cause;
+    throw new GraftError('LOG_READ_FAILED', `log ${path} cannot be read: ${cause.message}`, { cause });
+  };
+}
+
+/**
+ * Reads the file in which a node keeps its term and vote.
+ * @param path the path as it was given.
+ * @param file the real path. Links are resolved once, since the lock is beside the real file, and a save may replace it.
+ * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`, `LOG_TERM_TOO_LARGE`.
+ */
+export async function readLogFile(path: string, file: string): Promise<ShownLog> {
+  const { term, votedFor: vote, nodeId: id, isNew } = decodeLog(await readFile(file).catch(unreadable(path)), path);
+  const owner = await lockHolderOf(file);
+  return {
+    content: { file: path, id, term, vote, isNew, owner },
+    rows: [
+      ['file', path],
+      ['node', id ?? 'unknown: a new log, or one that Go graft wrote'],
+      ['term', String(term)],
+      ['vote', vote === undefined ? 'none in this term' : JSON.stringify(vote)],
+      ['new', isNew ? 'yes: its node waits longer before it votes' : 'no'],
+      ['in use', lockText(owner)],
+    ],
+    checked: 'the digest is right',
+  };
+}
+
+/** The number of times that a log is read while its replica runs. */
+const ATTEMPTS = 10;
+
+/**
+ * Reads the directory in which a replica keeps its log.
+ * @param path the path as it was given.
+ * @param directory the real path.
+ * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+ */
+export async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
+  const {
+    owner: of,
+    storageId,
+    hardState,
+    isSeated,
+    entries,
+    snapshots,
+    segments,
+  } = await inspect(directory).catch(unreadable(path));
+  const owner = await lockHolderOf(join(directory, LOCKED_NAME));
+  const { term, votedFor: vote } = hardState;
+  const snapshot = snapshots.at(-1);
+  const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
+  return {
+    content: { directory: path, ...of, storageId, counts: isSeated, term, vote, entries, snapshots, segments, owner },
+    rows: [
+      ['directory', path],
+      ['replica', `${of.id} of cluster ${of.cluster}`],
+      ['storage id', String(storageId)],
+      ['counts', isSeated ? 'yes' : 'not yet: its replica does not vote, and learns from the others'],
+      ['term', String(term)],
+      ['vote', vote ?? 'none in this term'],
+      [
+        'entries',
+        entries === undefined ? 'none' : `${entries.first} to ${entries.last}, the last of term ${entries.lastTerm}`,
+      ],
+      ['snapshot', snapshot === undefined ? 'none' : `of entry ${snapshot.index}, with ${snapshot.bytes} bytes`],
+      ['segments', `${segments.length}, with ${bytes} bytes`],
+      ['in use', lockText(owner)],
+    ],
+    checked: 'every segment and snapshot is whole',
+  };
+}
+
+/**
+ * Reads a log, several times if need be. While its replica runs, a file may be written, or removed, between two steps of
+ * the reading, which looks like damage.
+ */
+async function inspect(directory: string): Promise<LogInspection> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await inspectLog(nodeFileSystem(process.platform), directory);
+    } catch (error) {
+      const isDamaged = error instanceof GraftError && error.code === 'LOG_CORRUPT';
+      const isInUse = (await lockHolderOf(join(directory, LOCKED_NAME))) !== undefined;
+      if (!isDamaged || !isInUse || attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** The process that has a log open, as far as it can be seen from here. */
+export interface LockHolder {
+  readonly pid: number;
+  readonly host: string;
+}
+
+/**
+ * Returns the process that has locked `file`, by its real path. A lock that was left by a crash has no holder. If it is
+ * unknown whether the process lives, it counts as alive.
+ */
+export async function lockHolderOf(file: string): Promise<LockHolder | undefined> {
+  const owner = parseOwner(await readlink(`${file}.lock`).catch(() => ''));
+  if (owner === undefined) return undefined;
+  const directory = dirname(file);
+  const self = await describeSelf(directory, owner.socket);
+  const life = await lifeOf(owner, self, directory).catch(() => 'unknown');
+  const { pid, host } = owner;
+  return life === 'ended' ? undefined : { pid, host };
+}
+
+/** Words a holder for a table. */
+export function lockText(holder: LockHolder | undefined): string {
+  return holder === undefined ? 'no' : `by process ${holder.pid} on ${holder.host}`;
 }

@@ -1,17 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { causeText } from '../../base/cause.js';
+import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
+import { decodeQuestion, MAX_QUESTION_BYTES } from '../../transport/control/question.js';
 import { answerJson } from '../../transport/http/receiving/answer.js';
+import { readBody } from '../../transport/http/receiving/read-body.js';
 import { VERSION } from '../../version.js';
-import { UsageError } from '../failure.js';
-import type { ListenAddress } from '../flags/listen-address.js';
+import { UsageError } from '../exit.js';
+import type { ListenAddress } from '../flags/flags.js';
 import type { Asset } from './assets.js';
-import { PAGE_HEADERS } from './guards/page-headers.js';
-import { type GuardRefusal, RequestGuard } from './guards/request-guard.js';
 import { MAX_LISTENERS, OpenPages } from './open-pages.js';
 import type { PoolSnapshot, Snapshot } from './page-protocol.js';
-import { StepDownRoute } from './step-down-route.js';
+import { type GuardRefusal, RequestGuard } from './request-guard.js';
 
 const LIMITS = {
   maxHeaderSize: 8_192,
@@ -156,3 +157,63 @@ function refuse(response: ServerResponse, { status, message, headers }: GuardRef
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
   answerJson(response, { error: 'refused', message }, status);
 }
+
+const BODY_LIMITS = { maxBytes: MAX_QUESTION_BYTES, timeoutMs: 5_000 };
+
+/** Makes the leader hand over, for a page that may ask for it. The body is the same question that a node gets. */
+export class StepDownRoute {
+  readonly #client: ClusterClient;
+  readonly #signal: AbortSignal;
+  #isUnderWay = false;
+
+  /** @param signal ends a step-down that is under way. */
+  constructor(client: ClusterClient, signal: AbortSignal) {
+    this.#client = client;
+    this.#signal = signal;
+  }
+
+  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const body = await readBody(request, BODY_LIMITS);
+    const asked =
+      'bytes' in body ? decodeQuestion(body.bytes) : { error: body.rejection, message: 'no body came whole' };
+    if ('error' in asked) {
+      response.shouldKeepAlive = false;
+      answerJson(response, asked, 400);
+      return;
+    }
+    if (this.#isUnderWay) {
+      // A second one would make the new leader hand over too.
+      answerJson(response, { error: 'busy', message: 'a step-down is under way' }, 409);
+      return;
+    }
+    this.#isUnderWay = true;
+    try {
+      const { from, to, term } = await this.#client.stepDown({ ...asked, signal: this.#signal });
+      answerJson(response, { from, to: to ?? null, term });
+    } catch (error) {
+      if (!(error instanceof GraftError)) throw error;
+      answerJson(response, { error: error.code, message: error.message }, 409);
+    } finally {
+      this.#isUnderWay = false;
+    }
+  }
+}
+
+/**
+ * The headers of every answer. The page loads nothing from elsewhere, contains no inline script or style, cannot be
+ * framed, and is not cached. So even if a node sent a text with a script in it, the script could not run.
+ */
+export const PAGE_HEADERS: Readonly<Record<string, string>> = {
+  'content-security-policy': [
+    "default-src 'none'",
+    ...["script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'"],
+    ...["base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'"],
+    "require-trusted-types-for 'script'",
+  ].join('; '),
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'no-referrer',
+  'x-content-type-options': 'nosniff',
+  'x-frame-options': 'DENY',
+  'cache-control': 'no-store',
+};

@@ -1,8 +1,7 @@
 import { changesBetween } from '../../client/changes.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import type { NodeReport } from '../../transport/control/node-report.js';
-import { changeText } from '../text/change-text.js';
-import { LeaderHistory } from './leader-history.js';
+import { changeText } from '../text/cluster-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 
 const RECENT = 40;
@@ -116,4 +115,79 @@ function viewOf(node: NodeReport): NodeView {
     heir: heir ?? null,
     replica: node.replica ?? null,
   };
+}
+
+/**
+ * The number of periods that are kept. A cluster that changes its leader more often has greater problems than its
+ * history.
+ */
+const MAX_PERIODS = 64;
+
+/** The history of leaders, as far as it was observed. */
+export class LeaderHistory {
+  readonly #past: LeaderPeriod[] = [];
+
+  get all(): readonly LeaderPeriod[] {
+    return [...this.#past];
+  }
+
+  /** Notes the state from `atMs` on. */
+  take(now: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>, atMs: number): void {
+    const last = this.#past.at(-1);
+    if (last !== undefined) {
+      if (isSame(last, now)) return;
+      // A clock that was set back must not make a period end before it began.
+      this.#past.splice(-1, 1, { ...last, untilMs: Math.max(last.sinceMs, atMs) });
+    }
+    this.#past.push({ ...now, sinceMs: atMs, untilMs: null });
+    this.#past.splice(0, this.#past.length - MAX_PERIODS);
+  }
+}
+
+function isSame(
+  one: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>,
+  other: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>,
+): boolean {
+  if (one.kind !== other.kind) return false;
+  // Without a leader, a new term begins no new period.
+  return one.kind !== 'leader' || (one.leader === other.leader && one.term === other.term);
+}
+
+/**
+ * The least limit while every node answers. A node nearby answers sooner, even if its event loop is a little busy, so
+ * it is not called silent too early.
+ */
+const LEAST_WHILE_ALL_ANSWER_MS = 300;
+/** The least limit while some node is silent. It is shorter, so that the leader's lease is shown before it is over. */
+const LEAST_WHILE_ONE_IS_SILENT_MS = 200;
+const ROUND_TRIPS = 4;
+/** One round in this many takes the full limit, to notice nodes that have become slow. */
+const WHOLE_EVERY = 40;
+
+/**
+ * The time limit of a round, in milliseconds. With a voter that is gone, every round takes the whole limit. The answers
+ * of the others are as old as that when they are shown, and a lease would be over before anybody sees it. So the limit
+ * adapts to the nodes that do answer, with some time to spare.
+ */
+export class RoundLimit {
+  readonly #longestMs: number;
+  #nextMs: number;
+  #rounds = 0;
+
+  constructor(longestMs: number) {
+    this.#longestMs = longestMs;
+    this.#nextMs = longestMs;
+  }
+
+  get ms(): number {
+    return this.#rounds % WHOLE_EVERY === 0 ? this.#longestMs : this.#nextMs;
+  }
+
+  learn({ nodes, missingCount }: Pick<ClusterStatus, 'nodes' | 'missingCount'>): void {
+    this.#rounds++;
+    const leastMs = missingCount === 0 ? LEAST_WHILE_ALL_ANSWER_MS : LEAST_WHILE_ONE_IS_SILENT_MS;
+    const slowestMs = Math.max(...nodes.map(({ roundTripMs }) => roundTripMs));
+    const neededMs = nodes.length === 0 ? this.#longestMs : Math.max(leastMs, ROUND_TRIPS * slowestMs);
+    this.#nextMs = Math.min(this.#longestMs, neededMs);
+  }
 }

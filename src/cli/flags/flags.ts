@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { causeText } from '../../base/cause.js';
-import { UsageError } from '../failure.js';
+import { UsageError } from '../exit.js';
+import { durationText } from '../text/time-text.js';
 
 /** An option of a command. */
 export interface Flag {
@@ -147,4 +148,42 @@ export function flagsHelp(flags: Flags): string {
       left.length > width ? `${left}\n${''.padEnd(width)}  ${right}` : `${left.padEnd(width)}  ${right}`,
     )
     .join('\n');
+}
+
+export interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/**
+ * Reads an address: `PORT`, `HOST:PORT` or `[IPV6]:PORT`. Port 0 is any free port, and the default host is 127.0.0.1.
+ * @throws UsageError with the name of `flag`.
+ */
+export function parseListenAddress(text: string, flag = 'listen'): ListenAddress {
+  const [, bracketed, plain, port] = /^(?:(?:\[([\da-f:.]+)\]|([\w.-]+)):)?(\d{1,5})$/i.exec(text) ?? [];
+  if (port === undefined || Number(port) > 65_535) {
+    throw new UsageError(`--${flag} is ${JSON.stringify(text)}: give PORT, HOST:PORT or [IPV6]:PORT`);
+  }
+  return { host: bracketed ?? plain ?? '127.0.0.1', port: Number(port) };
+}
+
+const DEFAULT_INTERVAL_MS = 250;
+/** The shortest interval. Nobody sees more changes than that, and each question is work for the nodes. */
+const MIN_INTERVAL_MS = 50;
+
+/** The option for the time between two rounds of questions. */
+export const INTERVAL_FLAG = {
+  value: 'TIME',
+  help: `how often it asks, ${durationText(MIN_INTERVAL_MS)} at least`,
+  default: durationText(DEFAULT_INTERVAL_MS),
+} as const satisfies Flag;
+
+/**
+ * Returns the interval in milliseconds.
+ * @throws UsageError when it is too short.
+ */
+export function readIntervalFlag(given: FlagValues): number {
+  const intervalMs = given.durationMs('interval') ?? DEFAULT_INTERVAL_MS;
+  if (intervalMs >= MIN_INTERVAL_MS) return intervalMs;
+  throw new UsageError(`--interval is too short: give ${durationText(MIN_INTERVAL_MS)} at least`);
 }

@@ -1,6 +1,6 @@
 import { access, constants, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { UsageError } from '../failure.js';
+import { UsageError } from '../exit.js';
 
 export interface ProgramCall {
   readonly command: string;

@@ -37,14 +37,14 @@ type Started = Pick<NodeJS.Process, 'pid' | 'execPath' | 'execArgv' | 'argv' | '
 export function staysFirstProcess(self: Started = process): boolean {
   if (self.pid !== 1) return false;
   const execve: unknown = Reflect.get(self, 'execve');
-  if (typeof execve !== 'function' || !isProgram(SHELL)) return true;
+  if (typeof execve !== 'function' || !isExecutableSync(SHELL)) return true;
   const words = ['sh', '-c', INIT_SCRIPT, 'graft', self.execPath, ...self.execArgv, ...self.argv.slice(1)];
   // Does not return if it succeeds.
   Reflect.apply(execve, self, [SHELL, words, self.env]);
   return true;
 }
 
-function isProgram(file: string): boolean {
+function isExecutableSync(file: string): boolean {
   try {
     accessSync(file, constants.X_OK);
     return true;

@@ -1,8 +1,8 @@
 import { leaseDurationMs } from '../../core/election/leader/lease.js';
 import { DEFAULT_TIMINGS, isTimingsName, RELAXED_TIMINGS, type Timings } from '../../core/election/options.js';
-import { UsageError } from '../failure.js';
+import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
-import type { Margins } from './guard/program-deadline.js';
+import type { Margins } from './guard/watchdog.js';
 import { ON_EXIT, type OnExit } from './supervisor.js';
 
 export const NODE_FLAGS = {

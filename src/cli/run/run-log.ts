@@ -1,5 +1,5 @@
 import type { Terminal } from '../output/terminal.js';
-import { withBlockAdvice } from '../text/block-advice.js';
+import { withBlockAdvice } from '../output/terminal-logger.js';
 import { clockTime } from '../text/time-text.js';
 
 /**

@@ -1,18 +1,87 @@
 import { constants } from 'node:os';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
 import { pause } from '../../runtime/timeouts.js';
-import type { RetryOptions } from '../../runtime/work/lead-options.js';
+import type { LeadOptions, RetryOptions } from '../../runtime/work/lead-options.js';
 import { BackOff, type BackOffOptions } from '../../runtime/work/lead-options.js';
 import type { Leadership } from '../../runtime/work/leader-task.js';
-import { FailedRuns, isFailure, WELL_MS } from './failed-runs.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
 import type { GuardProcess } from './guard/guard-process.js';
-import { GuardedProgram } from './guard/guarded-program.js';
-import { leaseEndFrom } from './guard/program-lease-end.js';
-import { Ticker } from './guard/ticker.js';
-import type { ProgramElection } from './participant.js';
+import { GuardedProgram } from './guard/guard-process.js';
+import type { Margins } from './guard/watchdog.js';
+import { leaseEndFrom, Ticker } from './guard/watchdog.js';
 import type { RunLog } from './run-log.js';
+
+/** A run that lasted this many milliseconds counts as a success, however it ended. */
+export const WELL_MS = 10_000;
+/** After this many failures in a row, another node should try. */
+const MOST_IN_A_ROW = 5;
+/** After this many failures in a row, the program counts as failing. A single failure can happen to any program. */
+const FAILING_FROM = 2;
+
+/** Counts failed runs of the program in a row, over all leaderships of this node. */
+export class FailedRuns {
+  #inARow = 0;
+
+  get inARow(): number {
+    return this.#inARow;
+  }
+
+  /** Notes the end of a run that nobody asked to end. */
+  note(ending: ProgramEnd, ranMs: number): void {
+    this.#inARow = isFailure(ending) && ranMs < WELL_MS ? this.#inARow + 1 : 0;
+  }
+
+  /** True if people should know that the program does not run. */
+  get isFailing(): boolean {
+    return this.#inARow >= FAILING_FROM;
+  }
+
+  /** True if this node has tried often enough. */
+  get areTooMany(): boolean {
+    return this.#inARow >= MOST_IN_A_ROW;
+  }
+
+  reset(): void {
+    this.#inARow = 0;
+  }
+}
+
+export function isFailure(ending: ProgramEnd): boolean {
+  return ending.how !== 'exit' || ending.code !== 0;
+}
+
+/** One leadership that `graft run` runs a program for. */
+export interface ProgramLeadership extends Leadership {
+  /** The number of the shard, if there are any. */
+  readonly shard?: number;
+}
+
+/** The election of one program, as its supervisor sees it. */
+export interface ProgramElection {
+  /** The environment variables for the program, besides `GRAFT_TERM`. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Returns how long before the end of the lease the program has to end. Called at each start of the program. */
+  readonly margins: () => Margins;
+  /** Returns the rest of the lease, in milliseconds; 0 if this one does not lead. */
+  readonly leaseLeftMs: () => number;
+  /** Calls `callback` when leadership is over, before anybody else can know. */
+  readonly onDeposed: (callback: () => void) => void;
+  /** Waits until the work has ended, and lets another one lead. */
+  readonly stepDown: () => Promise<unknown>;
+}
+
+/** The node, or the member of a pool, that `graft run` runs programs for. */
+export interface Participant {
+  /**
+   * Returns the election in which a program works.
+   * @param shard the number of the shard; `undefined` if there are no shards.
+   */
+  readonly electionOf: (shard: number | undefined) => ProgramElection;
+  readonly lead: (work: (leadership: ProgramLeadership) => Promise<void>, options: LeadOptions) => Promise<void>;
+  /** Hands over, and leaves. Never rejects; safe to call twice. */
+  readonly close: () => Promise<void>;
+}
 
 /**
  * Milliseconds between two messages to the guard about the lease. By default, the answers to heartbeats prolong it

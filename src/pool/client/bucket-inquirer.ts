@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import type { CommandCall } from '../../cli/command.js';
-import { jetstreamApiPrefix, natsSource } from '../../cli/flags/nats/nats-flags.js';
+import { jetstreamApiPrefix, natsSource } from '../../cli/flags/nats-flags.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import { pause } from '../../runtime/timeouts.js';
 import { JetstreamBucketDriver, type ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';

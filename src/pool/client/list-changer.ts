@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import type { CommandCall } from '../../cli/command.js';
-import { natsSource } from '../../cli/flags/nats/nats-flags.js';
+import { natsSource } from '../../cli/flags/nats-flags.js';
 import type { VoterList } from '../../core/pool/messages.js';
 import { ListChange, type ListChangeStart } from '../../core/pool/reconfiguration/list-change.js';
 import { pause } from '../../runtime/timeouts.js';

@@ -1,8 +1,7 @@
 // The history that graft dashboard collects: leaders, changes, missing nodes.
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { RoundLimit } from '../../../src/cli/dashboard/guards/round-limit.js';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
+import { Observation, RoundLimit } from '../../../src/cli/dashboard/observation.js';
 import { following, leading, statusOf } from './reports.js';
 
 const ALL = statusOf(1_000, leading('a', 1, { heir: 'b' }), following('b', 'a', 1), following('c', 'a', 1));

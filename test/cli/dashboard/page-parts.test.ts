@@ -1,17 +1,10 @@
 // The parts of the dashboard's page that turn a snapshot into text and numbers, before anything is drawn.
 import { describe, expect, test } from 'vitest';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { headlineOf, sinceNobodyLeads } from '../../../src/cli/dashboard/page/headline.js';
-import { leadingNode, membersOf } from '../../../src/cli/dashboard/page/members.js';
-import {
-  between,
-  frameOf,
-  isNamedAbove,
-  nodeRadius,
-  placesOnRing,
-} from '../../../src/cli/dashboard/page/ring-geometry.js';
-import { lanesOf, spansWithin } from '../../../src/cli/dashboard/page/timeline-spans.js';
-import { linkText, listed, roleText } from '../../../src/cli/dashboard/page/words.js';
+import { leadingNode, linkText, listed, membersOf, roleText } from '../../../src/cli/dashboard/page/members.js';
+import { between, frameOf, isNamedAbove, nodeRadius, placesOnRing } from '../../../src/cli/dashboard/page/ring.js';
+import { headlineOf, sinceNobodyLeads } from '../../../src/cli/dashboard/page/summary.js';
+import { lanesOf, spansWithin } from '../../../src/cli/dashboard/page/timeline.js';
 import type { LeaderPeriod } from '../../../src/cli/dashboard/page-protocol.js';
 import { following, leading, type Report, statusOf } from './reports.js';
 

@@ -1,7 +1,7 @@
 // What the page of a pool is told, from one look to the next.
 import { expect, test } from 'vitest';
-import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/squares.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool/pool-observation.js';
+import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/cards.js';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';
 import { seenSpread, voterReport } from '../pool-reports.js';
 

@@ -1,9 +1,9 @@
 // The states of docs/health.md for pools. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool/pool-observation.js';
-import { exitCodeOf } from '../../../src/cli/failure.js';
-import { poolExitCodeFor } from '../../../src/cli/pool/status.js';
+import { poolExitCodeFor } from '../../../src/cli/commands/status.js';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
+import { exitCodeOf } from '../../../src/cli/exit.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
 import { QuestionAnswerer } from '../../../src/pool/voter/question-answerer.js';

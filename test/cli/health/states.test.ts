@@ -1,7 +1,7 @@
 // docs/health.md, row by row: the exit code of `graft status` and the colour of the dashboard.
 import { describe, expect, test } from 'vitest';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { hasAnswers } from '../../../src/cli/dashboard/page/headline.js';
+import { hasAnswers } from '../../../src/cli/dashboard/page/summary.js';
 import { mayBeStalled, STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
 import { following, leading, statusOf } from '../dashboard/reports.js';
 import { ROWS, STATES } from './table.js';

@@ -10,11 +10,10 @@ import { PassThrough } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
-import { KV_STATUS } from '../../../src/cli/kv/kv-refusal.js';
-import { KV_LIMITS, KvServer } from '../../../src/cli/kv/kv-server.js';
-import { KvStream } from '../../../src/cli/kv/kv-stream.js';
+import { KV_STATUS } from '../../../src/cli/kv/kv-request.js';
+import { KvStream } from '../../../src/cli/kv/kv-routes.js';
+import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { graftHere } from '../graft-here.js';
 
 const LONGEST = 128 * 1_024;

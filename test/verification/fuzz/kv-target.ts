@@ -1,7 +1,6 @@
 import { deepStrictEqual, match } from 'node:assert/strict';
-import { KvAccess } from '../../../src/cli/kv/kv-access.js';
 import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
-import { KV_LIMITS, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';

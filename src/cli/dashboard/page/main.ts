@@ -1,15 +1,10 @@
 // The page of graft dashboard. Each snapshot contains everything, so the page is complete even if it missed some.
 import type { Snapshot } from '../page-protocol.js';
-import { ChangeList } from './change-list.js';
-import { connect } from './connection.js';
+import { connect, Freshness, ServerClock } from './connection.js';
 import { byId, setText } from './elements.js';
-import { Freshness } from './freshness.js';
-import { hasAnswers } from './headline.js';
-import { type HandOverChoice, NodeTable } from './node-table.js';
+import { type HandOverChoice, NodeTable, StepDown } from './node-table.js';
 import { Ring } from './ring.js';
-import { ServerClock } from './server-clock.js';
-import { StepDown } from './step-down.js';
-import { Summary } from './summary.js';
+import { ChangeList, hasAnswers, Summary } from './summary.js';
 import { Timeline } from './timeline.js';
 
 /**

@@ -1,9 +1,6 @@
 import type { Snapshot } from '../page-protocol.js';
-import { svg } from './elements.js';
-import { LeaseArc } from './lease-arc.js';
-import { type ClusterMember, leadingNode, membersOf } from './members.js';
-import { between, frameOf, hasNames, isNamedAbove, nodeRadius, type Point, placesOnRing } from './ring-geometry.js';
-import { listed, roleText } from './words.js';
+import { setText, svg } from './elements.js';
+import { type ClusterMember, leadingNode, listed, membersOf, roleText } from './members.js';
 
 const MAX_NAME = 16;
 const LEASE_GAP = 9;
@@ -88,4 +85,104 @@ function summaryOf(members: readonly ClusterMember[]): string {
   const said = new Map<string, string[]>();
   for (const member of members) said.set(roleText(member), [...(said.get(roleText(member)) ?? []), member.id]);
   return [...said].map(([text, ids]) => `${listed(ids)}: ${text}`).join('; ');
+}
+
+/** The lease of the leader: a ring around it that shrinks until the lease is prolonged. */
+export class LeaseArc {
+  readonly element = svg('g', { class: 'lease' });
+  readonly #arc = svg('circle', { class: 'lease-arc', pathLength: 100, transform: 'rotate(-90)' });
+  readonly #track = svg('circle', { class: 'lease-track' });
+  readonly #text: Element;
+  #leftMs = 0;
+  #longestMs = 0;
+
+  /** @param text the element that shows the same as a number. */
+  constructor(text: Element) {
+    this.#text = text;
+    this.element.append(this.#track, this.#arc);
+  }
+
+  /** Places the ring around the circle of `radius` at `(x, y)`. */
+  surround({ x, y }: { readonly x: number; readonly y: number }, radius: number): void {
+    this.element.setAttribute('transform', `translate(${x} ${y})`);
+    for (const circle of [this.#track, this.#arc]) circle.setAttribute('r', String(radius));
+  }
+
+  take(snapshot: Snapshot): void {
+    const { ageMs, longestLeaseMs } = snapshot;
+    const leaseLeftMs = leadingNode(snapshot)?.leaseLeftMs ?? 0;
+    // The age counts from the question, and the node answered later. So the result is never longer than the real lease.
+    this.#leftMs = Math.max(0, leaseLeftMs - ageMs);
+    this.#longestMs = longestLeaseMs;
+  }
+
+  /** Draws the lease as it is `sinceMs` milliseconds after the snapshot. */
+  draw(sinceMs: number): void {
+    const leftMs = Math.max(0, this.#leftMs - sinceMs);
+    const share = this.#longestMs === 0 ? 0 : Math.min(1, leftMs / this.#longestMs);
+    this.element.toggleAttribute('hidden', this.#longestMs === 0);
+    this.#arc.setAttribute('stroke-dasharray', `${(100 * share).toFixed(1)} 100`);
+    // The number changes in steps of 10 ms, since nobody can read faster ones. At 0, show a dash: no new snapshot has
+    // come, so the real lease is unknown.
+    const text = leftMs === 0 ? 'lease –' : `lease ${10 * Math.ceil(leftMs / 10)} ms`;
+    setText(this.#text, this.#longestMs === 0 ? '' : text);
+  }
+}
+
+/** A point of the ring, in units of the drawing. The middle is (0, 0). */
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+const RING_RADIUS = 128;
+const LARGEST_NODE = 34;
+const SMALLEST_NODE = 3;
+const ROOM_FOR_NAMES = 56;
+/** The greatest number of nodes whose names fit beside each other on the ring. */
+const MAX_NAMED = 12;
+
+/** Returns evenly spread points: the first at the top, the others clockwise. */
+export function placesOnRing(count: number): readonly Point[] {
+  return Array.from({ length: count }, (_, index) => {
+    const angle = (2 * Math.PI * index) / count;
+    return { x: RING_RADIUS * Math.sin(angle), y: -RING_RADIUS * Math.cos(angle) };
+  });
+}
+
+/**
+ * Tells whether a name stands above its node. It does in the upper half of the ring, and below in the lower half, so
+ * that names are never on the links.
+ */
+export function isNamedAbove({ y }: Point): boolean {
+  return y < -RING_RADIUS / 4;
+}
+
+/** Returns the visible part of the drawing, with room for names: left, top, width and height. */
+export function frameOf(places: readonly Point[], radius: number): readonly [number, number, number, number] {
+  const room = radius + ROOM_FOR_NAMES;
+  const [top, bottom] = [Math.min(-RING_RADIUS, ...places.map(({ y }) => y)), Math.max(0, ...places.map(({ y }) => y))];
+  const half = RING_RADIUS + radius + ROOM_FOR_NAMES / 2;
+  return [-half, top - room, 2 * half, bottom - top + 2 * room];
+}
+
+/** Returns the radius of a node, so that there is room between neighbours. */
+export function nodeRadius(count: number): number {
+  const share = (2 * Math.PI * RING_RADIUS) / Math.max(1, count);
+  return Math.max(SMALLEST_NODE, Math.min(LARGEST_NODE, 0.3 * share));
+}
+
+export function hasNames(count: number): boolean {
+  return count <= MAX_NAMED;
+}
+
+/** Returns the ends of a line between two circles of `radius`, from edge to edge. */
+export function between(from: Point, to: Point, radius: number): readonly [Point, Point] {
+  const length = Math.hypot(to.x - from.x, to.y - from.y);
+  const step = length === 0 ? 0 : radius / length;
+  const [dx, dy] = [(to.x - from.x) * step, (to.y - from.y) * step];
+  return [
+    { x: from.x + dx, y: from.y + dy },
+    { x: to.x - dx, y: to.y - dy },
+  ];
 }

@@ -1,6 +1,6 @@
-import type { Snapshot } from '../page-protocol.js';
-import { byId, html, setText } from './elements.js';
-import { headlineOf, sinceNobodyLeads, toneOf, voterCountsOf } from './headline.js';
+import { clockTime, elapsed } from '../../text/time-text.js';
+import type { PastChange, Snapshot, StateView } from '../page-protocol.js';
+import { byId, html, KeyedRows, scrollingList, setText } from './elements.js';
 
 /** The top of the page: the leader, the number of answers, and all problems. */
 export class Summary {
@@ -36,4 +36,74 @@ export class Summary {
     this.#shownTroubles = shown;
     this.#troubles.replaceChildren(...troubles.map((text) => html('li', { class: 'trouble' }, text)));
   }
+}
+
+/**
+ * Returns the headline. Screen readers read it aloud at every change, so it contains no duration that keeps growing.
+ */
+export function headlineOf({ leader, nodes, obstacle }: Snapshot): string {
+  if (obstacle !== null) return 'Out of sight';
+  if (leader !== null) return `${leader} leads`;
+  return nodes.length === 0 ? 'Nobody answers' : 'Nobody leads';
+}
+
+/** Returns the colour of the headline. It is `good` only if `graft status` would exit with 0, and there is a spare voter. */
+export function toneOf(snapshot: Snapshot): StateView['tone'] {
+  const { leader, obstacle, troubles } = snapshot;
+  if (obstacle !== null) return 'unseen';
+  if (leader === null) return 'bad';
+  const { answering, all } = voterCountsOf(snapshot);
+  return answering < all || all === 1 || troubles.length > 0 ? 'warn' : 'good';
+}
+
+/** Tells whether the last round brought any answer. If not, the page must not call itself live. */
+export function hasAnswers({ nodes, obstacle }: Snapshot): boolean {
+  return obstacle === null && nodes.length > 0;
+}
+
+export function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'answering' | 'all', number> {
+  const answering = new Set(nodes.filter(({ observer }) => !observer).map(({ id }) => id)).size;
+  return { answering, all: answering + missing.length + unnamedMissing };
+}
+
+/** Returns how long the cluster has had no leader, for the line below the headline. */
+export function sinceNobodyLeads({ obstacle, periods, atMs }: Snapshot): readonly string[] {
+  const last = periods.at(-1);
+  if (obstacle !== null || last?.kind !== 'nobody' || atMs - last.sinceMs < 1_000) return [];
+  return [`nobody leads for ${elapsed(atMs - last.sinceMs)}`];
+}
+
+/**
+ * The changes that screen readers announce. A change of leader is missing here, since the headline is read aloud
+ * anyway.
+ */
+const ANNOUNCED: ReadonlySet<PastChange['kind']> = new Set([
+  ...(['silent', 'appeared', 'restarted', 'trouble', 'troubleOver', 'obstacle'] as const),
+]);
+
+/** The list of changes, the newest first. */
+export class ChangeList {
+  readonly #rows = new KeyedRows<{ readonly element: Element }>(scrollingList('changes'));
+  readonly #announcer = byId('announcer');
+  #heardMs: number | undefined;
+
+  show({ changes, sinceMs }: Pick<Snapshot, 'changes' | 'sinceMs'>): void {
+    // Several changes may have the same millisecond. Two with the same text count as one.
+    const keyed = new Map(changes.map((change) => [`${change.atMs} ${change.text}`, change]));
+    this.#rows.show([...keyed.keys()].reverse(), (key) => ({ element: lineOf(keyed.get(key)) }));
+    this.#announce(changes, sinceMs);
+  }
+
+  #announce(changes: readonly PastChange[], sinceMs: number): void {
+    const heardMs = this.#heardMs ?? changes.at(-1)?.atMs ?? sinceMs;
+    const news = changes.filter(({ kind, atMs }) => atMs > heardMs && ANNOUNCED.has(kind));
+    this.#heardMs = changes.at(-1)?.atMs ?? heardMs;
+    if (news.length > 0) setText(this.#announcer, news.map(({ text }) => text).join('. '));
+  }
+}
+
+function lineOf(change: PastChange | undefined): Element {
+  const { kind = 'state', text = '', atMs = 0 } = change ?? {};
+  const time = html('time', { datetime: new Date(atMs).toISOString() }, clockTime(atMs));
+  return html('li', { class: `change change-${kind}` }, time, html('span', {}, text));
 }

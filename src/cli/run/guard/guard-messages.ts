@@ -1,5 +1,4 @@
-import type { Margins } from './program-deadline.js';
-import type { ProgramLeaseEnd } from './program-lease-end.js';
+import type { Margins, ProgramLeaseEnd } from './watchdog.js';
 
 /** The program to run, and the limits for its time. */
 export interface RunOrder {

@@ -1,12 +1,9 @@
 // The page of graft dashboard --pool. Each snapshot contains everything, so the page is complete even if it missed some.
 import type { PoolSnapshot } from '../../page-protocol.js';
-import { ChangeList } from '../change-list.js';
-import { connect } from '../connection.js';
-import { byId, html, setText } from '../elements.js';
-import { Freshness } from '../freshness.js';
-import { KeyedRows } from '../keyed-rows.js';
-import { SpreadCard } from './spread-card.js';
-import { StateList, showState } from './state-list.js';
+import { connect, Freshness } from '../connection.js';
+import { byId, html, KeyedRows, setText } from '../elements.js';
+import { ChangeList } from '../summary.js';
+import { SpreadCard, StateList, showState } from './cards.js';
 
 /** Milliseconds between two looks at the age of the last snapshot. */
 const LOOK_EVERY_MS = 250;

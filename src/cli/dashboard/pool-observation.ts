@@ -1,0 +1,235 @@
+import { quorumSize } from '../../base/quorum.js';
+import { isDegraded } from '../../pool/client/pool-health.js';
+import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import { spreadText } from '../text/pool-text.js';
+import { elapsed } from '../text/time-text.js';
+import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
+
+/** The most changes that are remembered. */
+const MOST_CHANGES = 100;
+const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle' } as const;
+
+/** Everything that has been seen of a pool: the last look, and the changes before it. */
+export class PoolObservation {
+  readonly #sinceMs: number;
+  #overview: PoolOverview;
+  #seenMs: number;
+  #moves: ReadonlyMap<string, ShardMoves> = new Map();
+  #changes: readonly PastChange[] = [];
+  /** The reason why nobody can be asked now. */
+  #obstacle: string | undefined;
+
+  constructor(first: PoolOverview, atMs: number) {
+    this.#sinceMs = atMs;
+    this.#seenMs = atMs;
+    this.#overview = first;
+    this.take(first, atMs);
+  }
+
+  get snapshot(): PoolSnapshot {
+    const overview = this.#overview;
+    const spreads = [...this.#moves.values()].map((moves) => moves.view(this.#seenMs));
+    const isSeen = this.#obstacle === undefined;
+    return {
+      sinceMs: this.#sinceMs,
+      headline: isSeen ? poolHeadline(overview, spreads) : { tone: 'unseen', text: 'Out of sight' },
+      counts: isSeen ? poolCounts(overview) : '',
+      troubles: isSeen ? overview.troubles : [`Nobody can be asked, so this is what was known last: ${this.#obstacle}`],
+      spreads,
+      isOnJetstream: overview.servers !== undefined,
+      keepers: keeperRows(overview),
+      elections: electionRows(overview),
+      changes: this.#changes,
+    };
+  }
+
+  take(overview: PoolOverview, atMs: number): void {
+    if (overview.isUnreachable === true) {
+      this.lose('neither JetStream nor a member answers', atMs);
+      return;
+    }
+    if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'in sight again' }]);
+    for (const rowsOf of [keeperRows, electionRows]) this.#note(newsIn(rowsOf(this.#overview), rowsOf(overview), atMs));
+    const all = new Map<string, ShardMoves>();
+    for (const spread of overview.spreads) {
+      const moves = this.#moves.get(spread.group) ?? new ShardMoves(spread);
+      this.#note(moves.take(spread, atMs));
+      all.set(spread.group, moves);
+    }
+    this.#moves = all;
+    this.#overview = overview;
+    this.#seenMs = atMs;
+    this.#obstacle = undefined;
+  }
+
+  /** Notes that nobody could be asked. */
+  lose(obstacle: string, atMs: number): void {
+    if (this.#obstacle === undefined) this.#note([{ atMs, kind: 'obstacle', text: 'out of sight' }]);
+    this.#obstacle = obstacle;
+  }
+
+  #note(changes: readonly PastChange[]): void {
+    this.#changes = [...this.#changes, ...changes].slice(-MOST_CHANGES);
+  }
+}
+
+function newsIn(before: readonly PoolRow[], after: readonly PoolRow[], atMs: number): readonly PastChange[] {
+  const known = new Map(before.map(({ name, text }) => [name, text]));
+  return after
+    .filter(({ name, text }) => known.get(name) !== text)
+    .map(({ name, tone, text }) => ({ atMs, kind: KINDS[tone], text: `${name} ${text}` }));
+}
+
+const SILENT = { tone: 'bad', text: 'does not answer', detail: '' } as const;
+const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
+  meeting: 'waits for the others',
+  joining: 'takes its seat',
+  listed: 'does not vote yet',
+  replaced: 'was replaced or removed',
+};
+
+/** Returns the worst that can be said of the pool. It has no number that keeps changing, since it is read aloud. */
+export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
+  const tones = spreads.map(({ state }) => state.tone);
+  if (overview.memberCount === 0) return { tone: 'bad', text: 'No member is there' };
+  if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
+  if (electionRows(overview).some(({ tone }) => tone === 'bad'))
+    return { tone: 'bad', text: 'An election has no leader' };
+  const { voters, missing, servers } = overview;
+  const voterCount = voters.filter(({ membership }) => membership !== 'replaced').length + missing.length;
+  if (servers === undefined && voters.filter(({ votes }) => votes).length < quorumSize(voterCount)) {
+    return { tone: 'bad', text: 'The voters have no quorum' };
+  }
+  if (tones.includes('warn')) return { tone: 'warn', text: 'Shards are moving' };
+  if (isDegraded(overview)) return { tone: 'warn', text: 'The pool is degraded' };
+  if (servers === undefined && voterCount === 1) return { tone: 'warn', text: 'The pool depends on a single voter' };
+  return { tone: 'good', text: spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led' };
+}
+
+/** Returns the line below the headline. */
+export function poolCounts(overview: PoolOverview): string {
+  const { memberCount, electionCount, servers } = overview;
+  const keepers = keeperRows(overview);
+  const inStep = keepers.filter(({ tone }) => tone === 'good').length;
+  const ofKeepers = `${inStep} of ${counted(keepers.length, servers === undefined ? 'voter' : 'server')} in step`;
+  return [
+    counted(memberCount, 'member'),
+    counted(electionCount, 'election'),
+    ...(keepers.length > 0 ? [ofKeepers] : []),
+  ].join(' · ');
+}
+
+/** Returns a row for each voter, or for each server that keeps the bucket. */
+export function keeperRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
+  if (servers !== undefined) {
+    return servers.map(({ server: name, answers, leads }) => {
+      return answers
+        ? { name, tone: 'good', text: leads ? 'takes the writes' : 'follows', detail: '' }
+        : { name, ...SILENT };
+    });
+  }
+  const answering = voters.map(({ voter: name, votes, membership, inStepMs, version }): PoolRow => {
+    if (!votes) return { name, tone: 'warn', text: NOT_VOTING[membership], detail: `version ${version}` };
+    const lag = notInStep.find(({ voter }) => voter === name);
+    if (lag !== undefined) return { name, tone: 'warn', text: 'is not in step', detail: lag.reason };
+    return { name, tone: 'good', text: 'is in step', detail: `for ${elapsed(inStepMs)}, version ${version}` };
+  });
+  return [...answering, ...missing.map((name) => ({ name, ...SILENT }))].sort((one, other) =>
+    one.name < other.name ? -1 : 1,
+  );
+}
+
+/** Returns a row for each election that is no shard. Those without a leader come first. */
+export function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] {
+  return elections
+    .filter(({ election }) => !isShardOf(spreads, election))
+    .sort((one, other) => Number(one.leader !== undefined) - Number(other.leader !== undefined))
+    .map(({ election: name, leader, term }) => {
+      if (leader === undefined) return { name, tone: 'bad', text: 'has no leader', detail: '' };
+      return { name, tone: 'good', text: `is led by ${leader}`, detail: `term ${term}` };
+    });
+}
+
+export function counted(count: number, what: string): string {
+  return `${count.toLocaleString('en')} ${what}${count === 1 ? '' : 's'}`;
+}
+
+/** The time for which gains and losses stay in the picture after a move has ended, in milliseconds. */
+const SHOWN_FOR_MS = 10_000;
+/** Shards have no leader for a moment while they are handed over. That is an alarm only after this many milliseconds. */
+const ALARM_AFTER_MS = 1_000;
+
+/**
+ * Follows the moves in one shard group. A move lasts from one even spread to the next. Voters report only how many shards
+ * each member leads, so two members that swap shards are not noticed.
+ */
+export class ShardMoves {
+  #spread: SpreadOverview;
+  /** The spread before the present or the last move. */
+  #before: SpreadOverview;
+  /** The end of the last move; `Infinity` during a move. */
+  #endedMs: number;
+  /** The time of the last look at which every shard had a leader. */
+  #allLedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(spread: SpreadOverview) {
+    this.#spread = spread;
+    this.#before = spread;
+    this.#endedMs = isEven(spread) ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+  }
+
+  /** Takes the next look, and returns what has changed. */
+  take(spread: SpreadOverview, atMs: number): readonly PastChange[] {
+    const last = this.#spread;
+    this.#spread = spread;
+    if (spread.leaderless === 0) this.#allLedMs = atMs;
+    const change = (kind: PastChange['kind'], text: string): PastChange => ({
+      atMs,
+      kind,
+      text: `${spread.group}: ${text}`,
+    });
+    const changes = [
+      ...onlyIn(spread, last).map((member) => change('appeared', `${member} has joined`)),
+      ...onlyIn(last, spread).map((member) => change('silent', `${member} is gone`)),
+    ];
+    // A whole move may lie between two looks.
+    if (isEven(last) && (!isEven(spread) || gains(last, spread) > 0)) {
+      this.#before = last;
+      this.#endedMs = Number.POSITIVE_INFINITY;
+      if (!isEven(spread)) changes.push(change('trouble', spreadText(spread)));
+    }
+    if (this.#endedMs === Number.POSITIVE_INFINITY && isEven(spread)) {
+      this.#endedMs = atMs;
+      const moved = gains(this.#before, spread);
+      changes.push(change('leader', `${moved > 0 ? `${counted(moved, 'shard')} moved, ` : ''}${spreadText(spread)}`));
+    }
+    return changes;
+  }
+
+  view(atMs: number): SpreadView {
+    const spread = this.#spread;
+    const { group, shards, leaderless } = spread;
+    const before = atMs < this.#endedMs + SHOWN_FOR_MS ? this.#before : spread;
+    const holders = spread.holders.map((holder) => ({ ...holder, gained: holder.led - ledIn(before, holder.session) }));
+    const tone = isEven(spread) ? 'good' : atMs >= this.#allLedMs + ALARM_AFTER_MS ? 'bad' : 'warn';
+    return { group, shards, leaderless, holders, state: { tone, text: spreadText(spread) } };
+  }
+}
+
+function isEven({ leaderless, toMove }: SpreadOverview): boolean {
+  return leaderless + toMove === 0;
+}
+
+function ledIn({ holders }: SpreadOverview, session: number): number {
+  return holders.find((holder) => holder.session === session)?.led ?? 0;
+}
+
+function gains(before: SpreadOverview, after: SpreadOverview): number {
+  return after.holders.reduce((sum, { session, led }) => sum + Math.max(0, led - ledIn(before, session)), 0);
+}
+
+function onlyIn(one: SpreadOverview, other: SpreadOverview): readonly string[] {
+  const known = new Set(other.holders.map(({ session }) => session));
+  return one.holders.filter(({ session }) => !known.has(session)).map(({ member }) => member);
+}

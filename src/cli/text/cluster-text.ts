@@ -1,0 +1,100 @@
+import type { ClusterChange } from '../../client/changes.js';
+import type { ClusterStatus } from '../../client/cluster-status.js';
+import type { NodeReport } from '../../transport/control/node-report.js';
+import type { Terminal } from '../output/terminal.js';
+import { table } from '../output/terminal.js';
+import { brief, elapsed } from './time-text.js';
+
+const HEADINGS: readonly string[] = [
+  '',
+  'id',
+  'state',
+  'term',
+  'leader',
+  'work',
+  'lease left',
+  'heir',
+  'priority',
+  'version',
+  'up',
+  'round trip',
+];
+
+const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied'];
+
+/** The status of a cluster, in lines for people. */
+export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
+  const { cluster, leader, term, nodes, missing, missingCount, troubles } = status;
+  const head =
+    leader === undefined ? terminal.paint('red', 'nobody leads') : terminal.paint('green', `${leader} leads`);
+  const headings = nodes.some(({ replica }) => replica !== undefined) ? [...HEADINGS, ...REPLICA_HEADINGS] : HEADINGS;
+  const unnamed = missingCount - missing.length;
+  return [
+    `${terminal.paint('bold', cluster)}: ${head}, term ${term}`,
+    '',
+    ...table([
+      headings.map((heading) => terminal.paint('dim', heading)),
+      ...nodes.map((node) => row(node, terminal)),
+      ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
+    ]),
+    ...(unnamed > 0
+      ? ['', terminal.paint('red', `${unnamed} of the voters did not answer; their ids are not known`)]
+      : []),
+    ...(troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : []),
+  ];
+}
+
+function row(node: NodeReport, terminal: Terminal): readonly string[] {
+  const { isLeader, observer, work, leaseLeftMs, heir, priority, version, uptimeMs, roundTripMs } = node;
+  return [
+    isLeader ? terminal.paint('green', '●') : observer ? '◌' : '○',
+    node.id,
+    isLeader ? terminal.paint('green', node.state) : observer ? 'OBSERVER' : node.state,
+    String(node.term),
+    node.leader ?? terminal.paint('yellow', 'nobody'),
+    work === 'failed' || work === 'failing' ? terminal.paint('red', work) : (work ?? ''),
+    isLeader ? brief(leaseLeftMs) : '',
+    heir ?? '',
+    observer ? '' : String(priority),
+    version,
+    elapsed(uptimeMs),
+    brief(roundTripMs),
+    ...replicaCells(node, terminal),
+  ];
+}
+
+function replicaCells({ replica }: NodeReport, terminal: Terminal): readonly string[] {
+  if (replica === undefined) return [];
+  const { counts, commitIndex, appliedIndex } = replica;
+  return [counts ? 'yes' : terminal.paint('red', 'no'), String(commitIndex), String(appliedIndex)];
+}
+
+/** Describes a change in words. `now` is the status after it. */
+export function changeText(change: ClusterChange, now: ClusterStatus, terminal: Pick<Terminal, 'paint'>): string {
+  switch (change.kind) {
+    case 'leader':
+      if (change.to === undefined) return terminal.paint('red', 'nobody leads');
+      return terminal.paint('green', `${change.to} leads term ${change.term}`);
+    case 'state':
+      return `${change.id}: ${change.from} -> ${change.to} in term ${change.term}`;
+    case 'appeared':
+      return `${change.id} answers`;
+    case 'silent':
+      return terminal.paint('red', `${change.id} does not answer`);
+    case 'restarted':
+      return `${change.id} was started anew`;
+    case 'trouble':
+      return terminal.paint('yellow', `! ${change.text}`);
+    case 'troubleOver':
+      return endingText(change.text, now);
+  }
+}
+
+/** Says what holds after a warning has ended. */
+function endingText(warning: string, { nodes }: ClusterStatus): string {
+  const [, id, verb] = /^(\S+) does not (count|stand) /.exec(warning) ?? [];
+  if (id === undefined) return `the warning "${warning.split(': ')[0]}" has ended`;
+  const news = verb === 'count' ? `${id} counts now` : `${id} stands for election again`;
+  // A warning also ends when its node dies. Good news would then invite the restart of the next node.
+  return nodes.some((node) => node.id === id) ? news : `it is unknown whether ${news}`;
+}

@@ -1,0 +1,151 @@
+import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import type { Terminal } from '../output/terminal.js';
+import { table } from '../output/terminal.js';
+import { brief, elapsed } from './time-text.js';
+
+const MOST_LEADERLESS = 10;
+
+/** Texts for voters that do not vote. */
+const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
+  meeting: 'not yet',
+  joining: 'takes its seat',
+  listed: 'not yet',
+  replaced: 'was replaced',
+};
+
+/** The state of a pool, in lines for people. */
+export function overviewLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
+  const { pool, memberCount, electionCount, elections, spreads, voters, servers } = overview;
+  // Shards are counted, not listed. The first few without a leader are named, to begin a search with.
+  const named = elections.filter(({ election }) => !isShardOf(spreads, election));
+  const leaderless = elections.filter(({ election, leader }) => leader === undefined && isShardOf(spreads, election));
+  const listed = [...named, ...leaderless.slice(0, MOST_LEADERLESS)];
+  const counted = spreads.reduce((sum, { shards }) => sum + shards, 0);
+  const unnamed = Math.max(0, electionCount - named.length - counted);
+  return [
+    `${terminal.paint('bold', pool)}: ${count(memberCount, 'member')}, ${count(electionCount, 'election')}`,
+    ...spreads.flatMap((spread) => ['', ...spreadLines(spread, terminal)]),
+    '',
+    ...(listed.length === 0
+      ? []
+      : table([
+          ['election', 'leader', 'term', ...(servers === undefined ? ['promise left', 'voters'] : ['lease left'])].map(
+            (heading) => terminal.paint('dim', heading),
+          ),
+          ...listed.map(({ election, leader, term, promiseLeftMs, standingBy }) => [
+            election,
+            leader === undefined ? terminal.paint('red', 'nobody') : terminal.paint('green', leader),
+            leader === undefined && servers !== undefined ? '' : String(term),
+            leader === undefined ? '' : brief(promiseLeftMs),
+            leader === undefined || servers !== undefined
+              ? ''
+              : `${standingBy} of ${voters.length + overview.missing.length}`,
+          ]),
+        ])),
+    ...(unnamed > 0 ? [`and ${count(unnamed, 'election')} more`] : []),
+    ...(listed.length + unnamed > 0 ? [''] : []),
+    ...(servers === undefined ? voterLines(overview, terminal) : serverLines({ ...overview, servers }, terminal)),
+  ];
+}
+
+/** The voters and their problems, in lines for people. */
+export function voterLines(
+  { voters, notInStep, missing, troubles }: Pick<PoolOverview, 'voters' | 'notInStep' | 'missing' | 'troubles'>,
+  terminal: Terminal,
+): readonly string[] {
+  const lagging = new Set(notInStep.map(({ voter }) => voter));
+  return [
+    ...table([
+      ['', 'voter', 'votes', 'in step for', 'version'].map((heading) => terminal.paint('dim', heading)),
+      ...voters.map(({ voter, votes, membership, inStepMs, version }) => [
+        votes ? terminal.paint('green', '●') : '○',
+        voter,
+        votes ? 'yes' : terminal.paint('yellow', NOT_VOTING[membership]),
+        votes && !lagging.has(voter) ? elapsed(inStepMs) : '',
+        version,
+      ]),
+      ...missing.map((voter) => ['✗', voter, terminal.paint('red', 'no answer')]),
+    ]),
+    ...troubleLines(
+      [...troubles, ...notInStep.map(({ voter, reason }) => `${voter} is not in step: it ${reason}`)],
+      terminal,
+    ),
+  ];
+}
+
+/** The servers that keep the bucket of a pool on JetStream, and the problems, in lines for people. */
+function serverLines(
+  { servers, troubles }: Required<Pick<PoolOverview, 'servers' | 'troubles'>>,
+  terminal: Terminal,
+): readonly string[] {
+  const rows = servers.map(({ server, leads, answers }) => [
+    answers ? terminal.paint('green', leads ? '●' : '○') : '✗',
+    server,
+    answers ? (leads ? 'takes the writes' : 'follows') : terminal.paint('red', 'no answer'),
+  ]);
+  const headings = ['', 'server', 'bucket'].map((heading) => terminal.paint('dim', heading));
+  return [...(rows.length > 0 ? table([headings, ...rows]) : []), ...troubleLines(troubles, terminal)];
+}
+
+function troubleLines(troubles: readonly string[], terminal: Terminal): readonly string[] {
+  return troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : [];
+}
+
+function count(number: number, what: string): string {
+  return `${number} ${what}${number === 1 ? '' : 's'}`;
+}
+
+/** The length of the bar of a member that leads its fair share. */
+const SHARE_LENGTH = 24;
+/** The greatest length of a bar, in shares. */
+const MOST_SHARES = 2;
+/** The most members with a bar of their own. */
+const MOST_BARS = 40;
+
+/**
+ * Shows the shards of a group over its members: a bar for each, and a line where the fair share ends. So a look is enough
+ * to see whether the spread is even.
+ */
+export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonly string[] {
+  const { group, shards, holders } = spread;
+  const share = shards / Math.max(1, holders.length);
+  const shown = holders.slice(0, MOST_BARS);
+  const rows = shown.map(({ member, led }) => [`  ${member}`, String(led).padStart(6), bar(led / share, terminal)]);
+  const more = holders.length - shown.length;
+  return [
+    `${terminal.paint('bold', group)}: ${grouped(shards)} shards over ${grouped(holders.length)} members, ${state(spread, terminal)}`,
+    ...table(rows),
+    ...(more > 0 ? [`  and ${grouped(more)} members more`] : []),
+  ];
+}
+
+function state(spread: SpreadOverview, terminal: Terminal): string {
+  const colour = spread.leaderless > 0 ? 'red' : spread.toMove > 0 ? 'yellow' : 'green';
+  return terminal.paint(colour, spreadText(spread));
+}
+
+/** Says in a few words how far the spread is from an even one. */
+export function spreadText({ shards, holders, leaderless, toMove }: SpreadOverview): string {
+  const open = [
+    ...(leaderless > 0 ? [`${grouped(leaderless)} without a leader`] : []),
+    ...(toMove > 0 ? [`${grouped(toMove)} still to move`] : []),
+  ];
+  if (open.length > 0) return open.join(', ');
+  const least = Math.floor(shards / holders.length);
+  const each = shards % holders.length === 0 ? grouped(least) : `${grouped(least)} or ${grouped(least + 1)}`;
+  return `evenly spread: ${each} each`;
+}
+
+/** @param shares the number of fair shares that a member leads. */
+function bar(shares: number, terminal: Terminal): string {
+  const length = Math.round(Math.min(shares, MOST_SHARES) * SHARE_LENGTH);
+  const within = Math.min(length, SHARE_LENGTH);
+  const missing = '·'.repeat(SHARE_LENGTH - within);
+  const surplus = '█'.repeat(length - within);
+  return `${terminal.paint('green', '█'.repeat(within))}${terminal.paint('dim', missing)}│${terminal.paint('yellow', surplus)}`;
+}
+
+function grouped(count: number): string {
+  return count.toLocaleString('en');
+}
