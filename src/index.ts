@@ -4,15 +4,13 @@
  */
 
 export { GraftError, type GraftErrorCode } from './base/errors.js';
-export type { Incarnation, Term } from './base/messages.js';
+export type { Incarnation, Refusal, Term, VoteRefusal } from './base/messages.js';
 export type { NodeId } from './base/names.js';
 export type { Rng } from './base/random.js';
-export type { ReplicaStatus } from './base/replica-status.js';
-export type { ChangeReason, State } from './base/roles.js';
-export type { Refusal, VoteRefusal } from './base/vote-refusal.js';
-export type { WorkState } from './base/work-state.js';
-export type { Cluster, ElectionOptions, Timings, TimingsName } from './core/election/options.js';
-export { DEFAULT_TIMINGS, RELAXED_TIMINGS } from './core/election/options.js';
+export type { ChangeReason, ReplicaStatus, State, WorkState } from './base/states.js';
+export type { Timings, TimingsName } from './base/timings.js';
+export { DEFAULT_TIMINGS, RELAXED_TIMINGS } from './base/timings.js';
+export type { Cluster, ElectionOptions } from './core/election/options.js';
 export {
   adviseTimings,
   type RecommendedTimings,

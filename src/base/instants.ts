@@ -14,4 +14,4 @@ export function isPast(instantMs: number | undefined, nowMs: number): boolean {
 }
 
 /** The longest time that a timer of Node.js can wait, 24.8 days: a longer one ends at once. */
-export const LONGEST_TIMER_MS: number = 2 ** 31 - 1;
+export const MAX_TIMER_MS: number = 2 ** 31 - 1;

@@ -53,6 +53,25 @@ export function parseClusterName(text: unknown, what = 'cluster.name'): ClusterN
   );
 }
 
+/**
+ * @param what how the list is written, for errors.
+ * @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`.
+ */
+export function parseVoters(voters: readonly string[], what: string): NodeId[] {
+  if (!Array.isArray(voters)) {
+    throw new GraftError('INVALID_CLUSTER', `${what} is ${describe(voters)}, not a list: give ['a', 'b', 'c']`);
+  }
+  if (voters.length === 0) throw new GraftError('INVALID_CLUSTER', `${what} is empty: list at least one id`);
+  // Not map, which skips the holes of a sparse list.
+  const ids = Array.from(voters, (voter, index) => {
+    if (typeof voter !== 'string' || !voter.includes(',')) return parseNodeId(voter, `${what}[${index}]`);
+    throw new GraftError('INVALID_ID', `${what}[${index}] is several ids in one text, ${describe(voter)}: part them`);
+  });
+  const twice = ids.find((voter, index) => ids.indexOf(voter) !== index);
+  if (twice === undefined) return ids;
+  throw new GraftError('INVALID_CLUSTER', `${what} names ${describe(twice)} twice: each voter has one vote`);
+}
+
 /** Characters that JSON leaves as they are, and that a terminal obeys, hides, or takes for the end of a line. */
 const UNSEEN = /[\u007f-\u009f\u2028\u2029\p{Cf}]/gu;
 

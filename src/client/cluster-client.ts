@@ -1,9 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { LONGEST_TIMER_MS } from '../base/instants.js';
-import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
+import { MAX_TIMER_MS } from '../base/instants.js';
+import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId, parseVoters } from '../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
-import { parseVoters } from '../core/election/options.js';
 import { pause, TimeLimit } from '../runtime/timeouts.js';
 import { warnIgnored } from '../runtime/warnings.js';
 import type { RefusalReason } from '../transport/control/answer.js';
@@ -255,6 +254,6 @@ const CODES = {
 
 function checkLimit(limitMs: unknown): asserts limitMs is number {
   // Timers take no longer delay. A longer one would end at once.
-  if (typeof limitMs === 'number' && limitMs >= 1 && limitMs <= LONGEST_TIMER_MS) return;
+  if (typeof limitMs === 'number' && limitMs >= 1 && limitMs <= MAX_TIMER_MS) return;
   throw new GraftError('INVALID_OPTION', `limitMs is ${describe(limitMs)}: give milliseconds from 1 to 2^31 - 1`);
 }

@@ -1,4 +1,4 @@
-import type { Timings } from '../core/election/options.js';
+import type { Timings } from '../base/timings.js';
 import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../core/tuning/advise-timings.js';
 import { type Measured, NOTHING_MEASURED, type Spread, worstOf } from '../core/tuning/measured.js';
 import type { NodeReport } from '../transport/control/node-report.js';

@@ -3,9 +3,8 @@
  * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
  */
 
-export type { ReplicaStatus } from '../base/replica-status.js';
-export type { State } from '../base/roles.js';
-export type { Timings } from '../core/election/options.js';
+export type { ReplicaStatus, State } from '../base/states.js';
+export type { Timings } from '../base/timings.js';
 export type {
   RecommendedTimings,
   TimingsAdvice,

@@ -1,5 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import type { VoteRefusal } from '../base/vote-refusal.js';
+import type { VoteRefusal } from '../base/messages.js';
 import type { TraceEvents, TraceMessage } from '../node/events/trace-events.js';
 import type { NodeStatus } from '../node/health/status.js';
 import { ALTERNATIVES, errorsOf, READINGS } from './readings.js';

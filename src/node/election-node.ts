@@ -2,7 +2,7 @@
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { OptionNames } from '../base/options.js';
-import type { State } from '../base/roles.js';
+import type { State } from '../base/states.js';
 import type { Listener, NodeEvents } from '../runtime/events.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';

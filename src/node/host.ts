@@ -1,6 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
-import type { ReplicaStatus } from '../base/replica-status.js';
+import type { ReplicaStatus } from '../base/states.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Settings } from '../core/election/options.js';
 import type { Seats } from '../core/membership/seats.js';

@@ -1,11 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import { type NodeId, parseNodeId } from '../base/names.js';
-import type { ReplicaStatus } from '../base/replica-status.js';
-import type { State } from '../base/roles.js';
+import type { ReplicaStatus, State } from '../base/states.js';
 import type { Effect } from '../core/election/effects.js';
 import { Elector } from '../core/election/elector.js';
 import { type Settings, settle } from '../core/election/options.js';

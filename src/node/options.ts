@@ -1,16 +1,15 @@
 import { GraftError } from '../base/errors.js';
-import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import type { Rng } from '../base/random.js';
+import { parseTimings, TIMINGS_GROUP } from '../base/timings.js';
 import {
   CLUSTER_GROUP,
   ELECTION_OPTIONS,
   type ElectionOptions,
   parseCluster,
-  parseTimings,
   settle,
-  TIMINGS_GROUP,
 } from '../core/election/options.js';
 import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
 import { SharedClock } from '../runtime/host.js';
@@ -136,10 +135,10 @@ export function parseCommonOptions(
   if (id !== undefined) settle(id, options);
   checkHandler(handler);
   checkSignal(options.signal);
-  if (typeof drainTimeoutMs !== 'number' || !(drainTimeoutMs >= 0 && drainTimeoutMs <= LONGEST_TIMER_MS)) {
+  if (typeof drainTimeoutMs !== 'number' || !(drainTimeoutMs >= 0 && drainTimeoutMs <= MAX_TIMER_MS)) {
     throw new GraftError(
       'INVALID_OPTION',
-      `drainTimeoutMs is ${describe(drainTimeoutMs)}: milliseconds, from 0 to ${LONGEST_TIMER_MS}`,
+      `drainTimeoutMs is ${describe(drainTimeoutMs)}: milliseconds, from 0 to ${MAX_TIMER_MS}`,
     );
   }
   return {

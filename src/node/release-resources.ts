@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { within } from '../runtime/timeouts.js';
 import type { TermLog } from '../storage/vote-file/term-log.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';

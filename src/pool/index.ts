@@ -6,7 +6,7 @@
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { Term } from '../base/messages.js';
 export type { NodeId } from '../base/names.js';
-export type { WorkState } from '../base/work-state.js';
+export type { WorkState } from '../base/states.js';
 export type { ElectionName, PoolName, Session } from '../core/pool/ids.js';
 export type { LossReason } from '../core/pool/member/member-io.js';
 export type { Seat, VoterList } from '../core/pool/messages.js';

@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import type { LogPorts, LogStorage, StoredLog } from '../storage/segments/log-storage.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../base/names.js';
-import type { Timings } from '../core/election/options.js';
+import type { Timings } from '../base/timings.js';
 import type { Timers } from '../runtime/clock.js';
 import { within } from '../runtime/timeouts.js';
 

@@ -10,8 +10,8 @@
 
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
-export type { ReplicaStatus } from '../base/replica-status.js';
-export type { Timings, TimingsName } from '../core/election/options.js';
+export type { ReplicaStatus } from '../base/states.js';
+export type { Timings, TimingsName } from '../base/timings.js';
 export type { ReplicaSeat, SeatList, StorageId } from '../core/membership/seats.js';
 export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode } from '../node/election-node.js';

@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import { warn } from '../runtime/warnings.js';
 import { isThenable, tagOf } from './returned-values.js';

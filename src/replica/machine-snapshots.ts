@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { describeRefused, isThenable, tagOf, toBytes } from './returned-values.js';
 import type { StateMachine } from './state-machine.js';
 

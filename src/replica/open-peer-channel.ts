@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
 import type { ReplicaMessage } from '../core/replication/messages.js';
 import type { PeerChannel } from '../transport/peer-channel-driver.js';

@@ -1,9 +1,10 @@
 import { GraftError } from '../base/errors.js';
-import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { MAX_TIMER_MS } from '../base/instants.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import type { Rng } from '../base/random.js';
-import { parseCluster, TIMINGS_GROUP, type Timings, type TimingsName } from '../core/election/options.js';
+import { TIMINGS_GROUP, type Timings, type TimingsName } from '../base/timings.js';
+import { parseCluster } from '../core/election/options.js';
 import type { Handler } from '../node/events/handlers/handler.js';
 import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
 import type { LoggerLike } from '../runtime/logger.js';
@@ -148,8 +149,8 @@ export function parseReplicaOptions<Command, Result>(
   if (priority !== null && !(Number.isInteger(priority) && priority >= 1 && priority <= 255)) {
     throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 1 to 255`);
   }
-  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 1 && timeoutMs <= LONGEST_TIMER_MS)) {
-    const text = `timeoutMs is ${describe(timeoutMs)}: milliseconds, from 1 to ${LONGEST_TIMER_MS}`;
+  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 1 && timeoutMs <= MAX_TIMER_MS)) {
+    const text = `timeoutMs is ${describe(timeoutMs)}: milliseconds, from 1 to ${MAX_TIMER_MS}`;
     throw new GraftError('INVALID_OPTION', text);
   }
   if (typeof snapshotAfterBytes !== 'number' || !(snapshotAfterBytes >= 1)) {

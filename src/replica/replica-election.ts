@@ -1,6 +1,6 @@
 import type { GraftError } from '../base/errors.js';
 import { isNodeId } from '../base/names.js';
-import type { ReplicaStatus } from '../base/replica-status.js';
+import type { ReplicaStatus } from '../base/states.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { ElectionFacts } from '../core/replication/inputs.js';
 import { decodeCandidate, encodeCandidate } from '../core/replication/position.js';

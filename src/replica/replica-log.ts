@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
+import type { WriteNumber } from '../base/messages.js';
 import { isNodeId, type NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
-import type { WriteNumber } from '../base/write-number.js';
 import type { SeatList, StorageId } from '../core/membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import type { LogViewStart } from '../core/replication/log-view.js';

@@ -1,7 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { causeText } from '../base/cause.js';
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { isNodeId, type NodeId } from '../base/names.js';
 import type { ReplicaMessage } from '../core/replication/messages.js';
 import type { ElectionNode } from '../node/election-node.js';

@@ -1,6 +1,5 @@
 import { Console } from 'node:console';
-import { isError } from '../base/cause.js';
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { GraftError, type GraftErrorCode, isError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 
 /** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */

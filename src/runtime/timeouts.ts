@@ -1,5 +1,5 @@
 import { GraftError } from '../base/errors.js';
-import { LONGEST_TIMER_MS } from '../base/instants.js';
+import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe } from '../base/names.js';
 import { checkOptions, type OnIgnored, type OptionGroup, type OptionNames, throwIgnored } from '../base/options.js';
 import type { Timers } from './clock.js';
@@ -22,7 +22,7 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return;
   let stopListening = (): void => undefined;
   await new Promise<void>((resolve) => {
-    const limit = new TimeLimit(Math.min(ms, LONGEST_TIMER_MS), resolve);
+    const limit = new TimeLimit(Math.min(ms, MAX_TIMER_MS), resolve);
     stopListening = onAbort(signal, () => {
       limit.end();
       resolve();

@@ -1,5 +1,4 @@
-import { causeText } from '../base/cause.js';
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
 
 /**
  * Makes the error that a log or a journal throws after `error`. An error of this library stays as it is. One of the

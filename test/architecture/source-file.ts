@@ -1,7 +1,7 @@
 import { type Token, tokenize } from './tokens.js';
 
 export interface SourceFile {
-  /** From the project's folder: `src/core/election/leader/lease.ts`. */
+  /** From the project's folder: `src/base/lease.ts`. */
   readonly path: string;
   readonly tokens: readonly Token[];
   /** The text of each comment, from its first word on. */
@@ -10,7 +10,7 @@ export interface SourceFile {
 }
 
 export interface Import {
-  /** As a path from the project's folder where it is relative, with `.js`: `src/core/election/leader/lease.js`; else as written. */
+  /** As a path from the project's folder where it is relative, with `.js`: `src/base/lease.js`; else as written. */
   readonly target: string;
   /** The names taken, before any `as`; empty for `import 'x'`, `import('x')` and `* as x`. */
   readonly names: readonly string[];

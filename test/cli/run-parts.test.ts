@@ -2,6 +2,7 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../src/base/timings.js';
 import { parseFlags } from '../../src/cli/flags/flags.js';
 import { table } from '../../src/cli/output/terminal.js';
 import { isProgram } from '../../src/cli/run/find-program.js';
@@ -16,7 +17,6 @@ import {
 } from '../../src/cli/run/run-flags.js';
 import { FailedRuns, RESTART_PAUSES } from '../../src/cli/run/supervisor.js';
 import { brief, durationText, elapsed } from '../../src/cli/text/time-text.js';
-import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../src/core/election/options.js';
 import { BackOff } from '../../src/runtime/work/lead-options.js';
 
 const given = (...args: readonly string[]) =>

@@ -1,6 +1,7 @@
 // A program does not outlive its lease: the decision, and its timing (docs/reference/cli.md, what it promises).
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { leaseLeftMs } from '../../src/base/lease.js';
 import {
   type BothClocks,
   dueActionOf,
@@ -8,7 +9,6 @@ import {
   type ProgramLeaseEnd,
   Watchdog,
 } from '../../src/cli/run/guard/watchdog.js';
-import { leaseLeftMs } from '../../src/core/election/leader/lease.js';
 import { machineClocks, SteplessWallTime } from '../../src/runtime/machine-clocks.js';
 
 const margins = { warnMs: 180, killMs: 90 };

@@ -7,7 +7,6 @@ import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';
 import { Round } from '../../src/client/cluster-status.js';
 import { adviseCluster } from '../../src/client/cluster-timings.js';
-import { parseTimings } from '../../src/core/election/options.js';
 import type { NodeReport } from '../../src/transport/control/node-report.js';
 import { FAST, steady, toldReport } from './told-voters.js';
 

@@ -1,7 +1,7 @@
 // docs/operations/monitoring.md: its programs run and print what stands below them, and its tables say what the code says.
 import * as prom from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { WORK_STATES } from '../../src/base/work-state.js';
+import { WORK_STATES } from '../../src/base/states.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../src/metrics/pool-metrics.js';
 import { asFiles, codeBlocks } from './code-blocks.js';
@@ -61,7 +61,7 @@ describe('the tables', () => {
     );
     expect(channels.length).toBeGreaterThan(5);
     expect([...namesUnder('Tracing')].sort()).toEqual([...channels].sort());
-    const refusals = await membersOf('base/vote-refusal.ts', /^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);
+    const refusals = await membersOf('base/messages.ts', /^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);
     expect(refusals.length).toBeGreaterThan(4);
     expect([...namesUnder('Why votes are refused')].sort()).toEqual([...refusals].sort());
   });

@@ -1,8 +1,8 @@
 // The tables of the documentation say what the code says: error codes, options, defaults.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../src/core/election/leader/lease.js';
-import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/core/election/options.js';
+import { leaseDurationMs } from '../../src/base/lease.js';
+import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/base/timings.js';
 import { readPage, readPages } from './pages.js';
 import { membersOf } from './source-types.js';
 
@@ -40,7 +40,7 @@ describe('docs/reference/options.md', () => {
       ...(await membersOf('core/election/options.ts', /^export interface ElectionOptions/m, field)),
       ...(await membersOf('node/options.ts', /^export interface NodeOptions/m, field)),
     ];
-    const timings = await membersOf('core/election/options.ts', /^export interface Timings/m, field);
+    const timings = await membersOf('base/timings.ts', /^export interface Timings/m, field);
     expect(options.length).toBeGreaterThan(10);
     expect(timings).toHaveLength(5);
     const ofReplicas = [

@@ -1,7 +1,7 @@
 /** A ChanHandler never blocks the node, never grows without bound, and never leaves a reader with an outdated state. */
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
-import type { State } from '../../src/base/roles.js';
+import type { State } from '../../src/base/states.js';
 import { ChanHandler, type ObservedChange } from '../../src/node/events/handlers/chan-handler.js';
 import { processWarnings, Sim } from './sim.js';
 

@@ -3,7 +3,7 @@
  * that.
  */
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../src/core/election/leader/lease.js';
+import { leaseDurationMs } from '../../src/base/lease.js';
 import { type Member, Sim } from './sim.js';
 
 const LEASE_MS = leaseDurationMs(500, 0.05);

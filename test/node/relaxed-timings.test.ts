@@ -1,6 +1,6 @@
 /** Timings by name: what a service that blocks its event loop for a while should have. */
 import { expect, test } from 'vitest';
-import type { TimingsName } from '../../src/core/election/options.js';
+import type { TimingsName } from '../../src/base/timings.js';
 import { Sim } from './sim.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Warnings about timings are rare, and come only if the reason lasts. */
 import { describe, expect, test } from 'vitest';
-import { parseTimings, type Timings } from '../../src/core/election/options.js';
+import { parseTimings, type Timings } from '../../src/base/timings.js';
 import { type Measured, NOTHING_MEASURED } from '../../src/core/tuning/measured.js';
 import { TimingsWatch } from '../../src/node/health/timings-watch.js';
 

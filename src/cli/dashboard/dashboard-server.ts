@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { decodeQuestion, MAX_QUESTION_BYTES } from '../../transport/control/question.js';
 import { answerJson } from '../../transport/http/receiving/answer.js';

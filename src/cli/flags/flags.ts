@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { causeText } from '../../base/cause.js';
+import { causeText } from '../../base/errors.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';
 

@@ -1,4 +1,4 @@
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
@@ -30,12 +30,12 @@ export const POOL_TRANSPORT_FLAGS = [
  * @param name the name of the connection on the server.
  */
 export async function createPoolDriver({ given, env }: CommandCall, name: string): Promise<NatsRpcDriver> {
-  return new NatsRpcDriver(await natsSource(given, env, name), { initTimeoutMs: LONGEST_TIMER_MS });
+  return new NatsRpcDriver(await natsSource(given, env, name), { initTimeoutMs: MAX_TIMER_MS });
 }
 
 /** Does the same as {@link createPoolDriver}, for a pool on JetStream. */
 export async function createBucketDriver({ given, env }: CommandCall, name: string): Promise<JetstreamBucketDriver> {
-  const limits = { openTimeoutMs: LONGEST_TIMER_MS, closeTimeoutMs: 1_000 };
+  const limits = { openTimeoutMs: MAX_TIMER_MS, closeTimeoutMs: 1_000 };
   return new JetstreamBucketDriver(await natsSource(given, env, name), limits, await jetstreamApiPrefix(given, env));
 }
 

@@ -1,5 +1,5 @@
 import { createServer, type Server, type ServerResponse } from 'node:http';
-import { causeText } from '../../base/cause.js';
+import { causeText } from '../../base/errors.js';
 import type { PromClientLike, RegistryLike } from '../../metrics/registry-metrics.js';
 import { UsageError } from '../exit.js';
 import type { FlagValues } from '../flags/flags.js';

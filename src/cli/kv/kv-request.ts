@@ -1,7 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { readBody } from '../../transport/http/receiving/read-body.js';
 import type { KvCommand } from './kv-machine.js';

@@ -1,5 +1,5 @@
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
-import { GREATEST_FIRST_TERM } from '../../core/election/options.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
+import { MAX_FIRST_TERM } from '../../core/election/options.js';
 import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
 import { Node } from '../../node/node.js';
 import { HttpRpcDriver } from '../../transport/http/http-rpc-driver.js';
@@ -98,7 +98,7 @@ async function joinCluster(call: CommandCall, { log, margins, metrics, ...how }:
     log: given.required('log'),
     timings: readTimingFlags(given),
     priority: given.count('priority', { min: 0, max: 255 }),
-    firstTerm: given.count('first-term', { min: 1, max: GREATEST_FIRST_TERM }),
+    firstTerm: given.count('first-term', { min: 1, max: MAX_FIRST_TERM }),
     rpc: await createDriver(call, 'run'),
     handler: { asyncError: ({ code, message }) => log.note({ what: 'error', code, message }) },
   });
@@ -142,5 +142,5 @@ export async function createDriver(
   if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP: give --peers too');
   const source = await natsSource(given, env, `graft ${command} ${given.required('id')}`);
   // Waits for a first connection without an end, as it does for a lost one.
-  return new NatsRpcDriver(source, { allowStepDown, initTimeoutMs: LONGEST_TIMER_MS });
+  return new NatsRpcDriver(source, { allowStepDown, initTimeoutMs: MAX_TIMER_MS });
 }

@@ -1,5 +1,5 @@
-import { leaseDurationMs } from '../../core/election/leader/lease.js';
-import { DEFAULT_TIMINGS, isTimingsName, RELAXED_TIMINGS, type Timings } from '../../core/election/options.js';
+import { leaseDurationMs } from '../../base/lease.js';
+import { DEFAULT_TIMINGS, isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import type { Margins } from './guard/watchdog.js';

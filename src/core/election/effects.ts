@@ -1,8 +1,7 @@
 import type { GraftErrorCode } from '../../base/errors.js';
-import type { Message, Term } from '../../base/messages.js';
+import type { Message, Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { ChangeReason, State } from '../../base/roles.js';
-import type { WriteNumber } from '../../base/write-number.js';
+import type { ChangeReason, State } from '../../base/states.js';
 
 /** The state that a node shows has changed. */
 export interface StateChangeEffect {

@@ -2,7 +2,7 @@ import type { Instant } from '../../base/instants.js';
 import type { Incarnation, ProcessLocation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import type { ChangeReason, Role } from '../../base/roles.js';
+import type { ChangeReason, Role } from '../../base/states.js';
 import type { Electorate } from '../membership/electorate.js';
 import type { Seats } from '../membership/seats.js';
 import { CampaignDelay } from './candidate/campaign-delay.js';

@@ -1,15 +1,16 @@
 import type { Instant } from '../../base/instants.js';
+import { ENDLESS_LEASE, type LeaseEnd, leaseLeftMs } from '../../base/lease.js';
 import type {
   HeartbeatResponse,
   Incarnation,
   Message,
   PreVoteRequest,
   Term,
+  VoteRefusal,
   VoteRequest,
 } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { type State, shownAs } from '../../base/roles.js';
-import type { VoteRefusal } from '../../base/vote-refusal.js';
+import { type State, shownAs } from '../../base/states.js';
 import { isSeatTaken, type Seats } from '../membership/seats.js';
 import { CandidateDuties } from './candidate/candidate-duties.js';
 import { DUE } from './deadlines.js';
@@ -18,7 +19,6 @@ import { ELECTION_MEMORY, type ElectionMemory, ElectionState, type ElectorStart 
 import { FollowerDuties } from './follower-duties.js';
 import type { Input, InputContext } from './inputs.js';
 import { LeaderDuties } from './leader/leader-duties.js';
-import { FOR_EVER, type LeaseEnd, leaseLeftMs } from './leader/lease.js';
 import type { Settings } from './options.js';
 import { SenderCheck } from './sender-check.js';
 import { VoterDuties } from './voter/voter-duties.js';
@@ -133,7 +133,7 @@ export class Elector {
   get lease(): LeaseEnd | undefined {
     const { leaderState, leading, settings } = this.#election;
     if (!leading || leaderState === undefined) return undefined;
-    if (settings.interop) return FOR_EVER;
+    if (settings.interop) return ENDLESS_LEASE;
     return { endMs: leaderState.leaseEndMs, endWallMs: leaderState.leaseEndWallMs };
   }
 

@@ -1,7 +1,6 @@
 import type { Instant } from '../../base/instants.js';
-import type { Message } from '../../base/messages.js';
+import type { Message, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { WriteNumber } from '../../base/write-number.js';
 import type { Seats } from '../membership/seats.js';
 import type { Elector } from './elector.js';
 

@@ -1,7 +1,6 @@
 import type { GraftErrorCode } from '../../base/errors.js';
-import type { Message, Term } from '../../base/messages.js';
+import type { Message, Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { WriteNumber } from '../../base/write-number.js';
 import type { Effect, Persist, Sending, StateChangeEffect } from './effects.js';
 
 /** The visible changes that one input has caused. */

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
 
-export type { WriteNumber } from '../../base/write-number.js';
+export type { WriteNumber } from '../../base/messages.js';
 
 /** The name of a pool, checked: 1 to 128 letters, digits, `_` and `-`, so that it is one token of a subject. */
 export type PoolName = string & { readonly [poolNameBrand]: true };

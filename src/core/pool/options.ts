@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import { LONGEST_MS } from '../election/options.js';
+import { MAX_TIMING_MS } from '../../base/timings.js';
 
 /** The options of a voter. Members need no timings: they learn them from every answer of the voters. */
 export interface VoterOptions {
@@ -92,7 +92,7 @@ export function settleVoter(options: VoterOptions): VoterSettings {
     voters: Object.freeze(voters),
     replace: flag('replace', options.replace),
     add: flag('add', options.add),
-    promiseMs: within('promiseMs', options.promiseMs ?? promiseMs, 50, LONGEST_MS),
+    promiseMs: within('promiseMs', options.promiseMs ?? promiseMs, 50, MAX_TIMING_MS),
     maxSessions: within('maxSessions', options.maxSessions ?? maxSessions, 1, 1_000_000),
     maxElections: within('maxElections', options.maxElections ?? maxElections, 1, 10_000_000),
     forgetAfterMs: within('forgetAfterMs', options.forgetAfterMs ?? forgetAfterMs, 1, Number.MAX_SAFE_INTEGER),

@@ -1,5 +1,5 @@
+import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { WriteNumber } from '../../base/write-number.js';
 import type { LogIndex, LogRecord } from './log.js';
 import type { LogMessage } from './messages.js';
 

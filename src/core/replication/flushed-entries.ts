@@ -1,4 +1,4 @@
-import type { WriteNumber } from '../../base/write-number.js';
+import type { WriteNumber } from '../../base/messages.js';
 import type { LogIndex } from './log.js';
 
 /** A write that is under way. */

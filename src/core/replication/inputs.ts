@@ -1,6 +1,5 @@
-import type { Term } from '../../base/messages.js';
+import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { WriteNumber } from '../../base/write-number.js';
 import type { SeatList } from '../membership/seats.js';
 import type { LogEntry, LogIndex } from './log.js';
 import type { LogMessage } from './messages.js';

@@ -1,5 +1,5 @@
-import { leaseDurationMs } from '../election/leader/lease.js';
-import { DEFAULT_TIMINGS, LONGEST_MS, type Timings } from '../election/options.js';
+import { leaseDurationMs } from '../../base/lease.js';
+import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../base/timings.js';
 import type { Measured } from './measured.js';
 
 /** The verdict on timings, by what was measured under them. */
@@ -214,7 +214,7 @@ function recommend(
     [SHORTEST_TIMEOUT_MS, () => 'the shortest that is called conservative, whatever the network (Raft paper, 9.3)'],
   ];
   const [leastMs, why] = grounds.reduce((greatest, each) => (each[0] > greatest[0] ? each : greatest));
-  const electionTimeoutMinMs = roundedUp(Math.min(leastMs, LONGEST_MS / SPREAD));
+  const electionTimeoutMinMs = roundedUp(Math.min(leastMs, MAX_TIMING_MS / SPREAD));
   const electionTimeoutMaxMs = SPREAD * electionTimeoutMinMs;
   const leaseMs = electionTimeoutMinMs * leasePerTimeout;
   const heartbeatIntervalMs = roundedDown(leaseMs / HEARTBEATS_PER_LEASE);

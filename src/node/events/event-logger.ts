@@ -1,5 +1,5 @@
 import type { GraftError, GraftErrorCode } from '../../base/errors.js';
-import type { ChangeReason } from '../../base/roles.js';
+import type { ChangeReason } from '../../base/states.js';
 import type { LogLevel, WriteLine } from '../../runtime/logger.js';
 import type { StateChange } from './handlers/handler.js';
 import type { Origin, TraceEvents } from './trace-events.js';

@@ -1,7 +1,7 @@
 import type { GraftError, GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { OnIgnored } from '../../base/options.js';
-import type { State } from '../../base/roles.js';
+import type { State } from '../../base/states.js';
 import type { Clock } from '../../runtime/clock.js';
 import { GuardedEvents, NODE_EVENTS } from '../../runtime/events.js';
 import { ErrorReports } from '../../runtime/reporter.js';

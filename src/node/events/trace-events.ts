@@ -1,7 +1,6 @@
 import type { GraftErrorCode } from '../../base/errors.js';
-import type { Incarnation, Term } from '../../base/messages.js';
+import type { Incarnation, Term, VoteRefusal } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { VoteRefusal } from '../../base/vote-refusal.js';
 import type { StateChange } from './handlers/handler.js';
 
 /** The node that an event is about. */

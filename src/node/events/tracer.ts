@@ -1,7 +1,13 @@
 import type { GraftError } from '../../base/errors.js';
-import type { HeartbeatResponse, Message, PreVoteRequest, Term, VoteRequest } from '../../base/messages.js';
+import type {
+  HeartbeatResponse,
+  Message,
+  PreVoteRequest,
+  Term,
+  VoteRefusal,
+  VoteRequest,
+} from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { VoteRefusal } from '../../base/vote-refusal.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { Input } from '../../core/election/inputs.js';
 import type { StateChange } from './handlers/handler.js';

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { WorkState } from '../../base/work-state.js';
+import type { WorkState } from '../../base/states.js';
 import type { Settings } from '../../core/election/options.js';
 import type { Timers } from '../../runtime/clock.js';
 

@@ -1,9 +1,9 @@
 import type { Instant } from '../../base/instants.js';
+import { leaseLeftMs } from '../../base/lease.js';
 import type { ProcessLocation } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { State } from '../../base/roles.js';
+import type { State } from '../../base/states.js';
 import type { Elector } from '../../core/election/elector.js';
-import { leaseLeftMs } from '../../core/election/leader/lease.js';
 import { judgeTimings } from '../../core/tuning/advise-timings.js';
 import type { Measured } from '../../core/tuning/measured.js';
 import { VERSION } from '../../version.js';

@@ -1,10 +1,8 @@
 import type { GraftErrorCode } from '../../base/errors.js';
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { ReplicaStatus } from '../../base/replica-status.js';
-import type { State } from '../../base/roles.js';
-import type { WorkState } from '../../base/work-state.js';
-import type { Timings } from '../../core/election/options.js';
+import type { ReplicaStatus, State, WorkState } from '../../base/states.js';
+import type { Timings } from '../../base/timings.js';
 import type { TimingsAdvice } from '../../core/tuning/advise-timings.js';
 import type { Measured } from '../../core/tuning/measured.js';
 

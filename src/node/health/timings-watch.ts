@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { Timings } from '../../core/election/options.js';
+import type { Timings } from '../../base/timings.js';
 import {
   adviseTimings,
   type TimingsAdvice,

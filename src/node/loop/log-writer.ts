@@ -1,6 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { Message } from '../../base/messages.js';
-import type { WriteNumber } from '../../base/write-number.js';
+import type { Message, WriteNumber } from '../../base/messages.js';
 import { type Persist, receiverOf, type Sending } from '../../core/election/effects.js';
 import type { Timers } from '../../runtime/clock.js';
 

@@ -1,5 +1,4 @@
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';

@@ -1,7 +1,8 @@
 import type { Message, Term } from '../../base/messages.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
+import type { Timings } from '../../base/timings.js';
 import { Elector } from '../../core/election/elector.js';
-import { settle, type Timings } from '../../core/election/options.js';
+import { settle } from '../../core/election/options.js';
 import { SteppedClock } from '../../runtime/warm-up.js';
 import { Loop } from '../loop/loop.js';
 

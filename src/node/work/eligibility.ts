@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/names.js';
-import type { WorkState } from '../../base/work-state.js';
+import type { WorkState } from '../../base/states.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { Timer } from '../../runtime/clock.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';

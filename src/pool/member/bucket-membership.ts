@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
-import { leaseDurationMs } from '../../core/election/leader/lease.js';
+import { leaseDurationMs } from '../../base/lease.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type {
   BucketMemberEffect,

@@ -1,6 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { WorkState } from '../../base/work-state.js';
+import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';

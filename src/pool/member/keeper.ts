@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, parseNodeId } from '../../base/names.js';
-import { LONGEST_MS } from '../../core/election/options.js';
+import { MAX_TIMING_MS } from '../../base/timings.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
@@ -105,8 +105,8 @@ export function parseKeeper(options: KeeperOptions): KeeperSettings {
 }
 
 function parsePromise(promiseMs: number): number {
-  if (typeof promiseMs === 'number' && promiseMs >= SHORTEST_PROMISE_MS && promiseMs <= LONGEST_MS) return promiseMs;
-  const range = `${SHORTEST_PROMISE_MS} to ${LONGEST_MS}`;
+  if (typeof promiseMs === 'number' && promiseMs >= SHORTEST_PROMISE_MS && promiseMs <= MAX_TIMING_MS) return promiseMs;
+  const range = `${SHORTEST_PROMISE_MS} to ${MAX_TIMING_MS}`;
   throw new GraftError('INVALID_OPTION', `promiseMs is ${describe(promiseMs)}: it is a number from ${range}`);
 }
 
@@ -120,7 +120,7 @@ function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: Keeper
   const nestedTimeoutMs = readNestedOptions(source);
   const { initTimeoutMs = nestedTimeoutMs ?? DEFAULT_INIT_TIMEOUT_MS } = options;
   const openTimeoutMs =
-    initTimeoutMs === Number.POSITIVE_INFINITY ? LONGEST_TIMER_MS : checkLimit('initTimeoutMs', initTimeoutMs);
+    initTimeoutMs === Number.POSITIVE_INFINITY ? MAX_TIMER_MS : checkLimit('initTimeoutMs', initTimeoutMs);
   const apiPrefix = parseApiPrefix(
     { name: 'jetstreamDomain', value: options.jetstreamDomain },
     { name: 'jetstreamApiPrefix', value: options.jetstreamApiPrefix },
@@ -141,7 +141,7 @@ function readNestedOptions(source: NatsSource): number | undefined {
     ignore(`jetstream.${name} is not an option of a NATS connection: give ${meant} to Pool.join`);
   }
   const timeoutMs: unknown = Reflect.get(source, 'initTimeoutMs');
-  if (typeof timeoutMs === 'number' && timeoutMs >= 1) return Math.min(timeoutMs, LONGEST_TIMER_MS);
+  if (typeof timeoutMs === 'number' && timeoutMs >= 1) return Math.min(timeoutMs, MAX_TIMER_MS);
   if (timeoutMs !== undefined) ignore(`jetstream.initTimeoutMs is ${describe(timeoutMs)}: give milliseconds, from 1`);
   return undefined;
 }

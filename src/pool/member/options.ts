@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
@@ -87,7 +87,7 @@ export function parsePoolOptions(options: PoolOptions): PoolSettings {
     pool: parsePoolName(options.name),
     member: { name, maxClockDrift: within('maxClockDrift', maxClockDrift, 0.25) },
     keeper: parseKeeper(options),
-    drainTimeoutMs: within('drainTimeoutMs', drainTimeoutMs, LONGEST_TIMER_MS),
+    drainTimeoutMs: within('drainTimeoutMs', drainTimeoutMs, MAX_TIMER_MS),
     writeLine: logger === undefined ? undefined : lineWriter(logger),
     signal: options.signal,
     clock: options.clock ?? steplessClock(systemClock),

@@ -1,5 +1,5 @@
 import type { GraftErrorCode } from '../../base/errors.js';
-import type { WorkState } from '../../base/work-state.js';
+import type { WorkState } from '../../base/states.js';
 import type { PoolName } from '../../core/pool/ids.js';
 import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
-import { leaseDurationMs } from '../../core/election/leader/lease.js';
+import { leaseDurationMs } from '../../base/lease.js';
 import type { ElectionName, FrameNumber } from '../../core/pool/ids.js';
 import type { MemberEffect, MemberInput } from '../../core/pool/member/member-io.js';
 import { MemberRules } from '../../core/pool/member/member-rules.js';

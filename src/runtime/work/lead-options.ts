@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, type OnIgnored, type OptionGroup, type OptionNames, throwIgnored } from '../../base/options.js';
 import type { Settings } from '../../core/election/options.js';
@@ -92,10 +92,10 @@ function parseRetry(retry: LeadOptions['retry']): BackOff | undefined {
 }
 
 function parsePause(name: keyof RetryOptions, value: number, leastMs: number): number {
-  if (typeof value === 'number' && value >= leastMs && value <= LONGEST_TIMER_MS) return value;
+  if (typeof value === 'number' && value >= leastMs && value <= MAX_TIMER_MS) return value;
   throw new GraftError(
     'INVALID_OPTION',
-    `retry.${name} is ${describe(value)}: milliseconds, from ${leastMs} to ${LONGEST_TIMER_MS}`,
+    `retry.${name} is ${describe(value)}: milliseconds, from ${leastMs} to ${MAX_TIMER_MS}`,
   );
 }
 

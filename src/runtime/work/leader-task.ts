@@ -1,7 +1,6 @@
-import { causeText, isError } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { WorkState } from '../../base/work-state.js';
+import type { WorkState } from '../../base/states.js';
 import type { Timers } from '../clock.js';
 import { within } from '../timeouts.js';
 import type { BackOff } from './lead-options.js';

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { WORK_STATES, type WorkState } from '../../base/work-state.js';
+import { WORK_STATES, type WorkState } from '../../base/states.js';
 import { onAbort, within } from '../timeouts.js';
 import type { LeadSettings } from './lead-options.js';
 import { LeaderTask, type LeaderTaskPorts, type Work } from './leader-task.js';

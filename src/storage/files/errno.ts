@@ -1,4 +1,4 @@
-import { isError } from '../../base/cause.js';
+import { isError } from '../../base/errors.js';
 
 /** The system's name of an error, such as `ENOENT`; undefined for any other error. */
 export function errnoOf(error: unknown): string | undefined {

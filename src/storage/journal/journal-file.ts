@@ -1,6 +1,5 @@
 import { dirname } from 'node:path';
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { LogFileHandle, LogFileSystem } from '../files/log-file-system.js';
 import { readIfThere } from '../files/read-if-there.js';

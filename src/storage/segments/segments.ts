@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { LogRecord } from '../../core/replication/log.js';
 import type { SegmentFileSystem } from '../files/log-file-system.js';
 import { readIfThere } from '../files/read-if-there.js';

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { LogSnapshot } from '../../core/replication/log.js';
 import { readInteger, readTerm, refuse } from '../../wire/fields.js';
 import { WireReader } from '../../wire/reader.js';

@@ -1,6 +1,6 @@
 import type { GraftErrorCode } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
-import type { State } from '../../base/roles.js';
+import type { State } from '../../base/states.js';
 import type { DurableState } from '../../storage/vote-file/term-log.js';
 import type { Fault, Plan } from './plan/plan.js';
 import type { HearerOf, InvariantOf } from './watch/watch.js';

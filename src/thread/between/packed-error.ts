@@ -1,5 +1,4 @@
-import { causeText, isError } from '../../base/cause.js';
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.js';
 
 /** An error on its way from one thread to the other. Without packing it would lose its class and its `code`. */
 export interface PackedError {

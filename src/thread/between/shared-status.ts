@@ -1,8 +1,8 @@
 import type { Instant } from '../../base/instants.js';
+import type { LeaseEnd } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
-import type { State } from '../../base/roles.js';
+import type { State } from '../../base/states.js';
 import type { Elector } from '../../core/election/elector.js';
-import type { LeaseEnd } from '../../core/election/leader/lease.js';
 import {
   type ClockComparison,
   compareClocks,

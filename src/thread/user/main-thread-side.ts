@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
+import { leaseLeftMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { leaseLeftMs } from '../../core/election/leader/lease.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
 import { Notifier } from '../../node/events/notifier.js';
 import type { NodeStatus } from '../../node/health/status.js';

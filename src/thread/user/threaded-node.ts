@@ -4,7 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
-import type { State } from '../../base/roles.js';
+import type { State } from '../../base/states.js';
 import type { ElectionNode, TransferOptions } from '../../node/election-node.js';
 import { TRANSFER_GROUPS } from '../../node/election-node.js';
 import type { NodeStatus } from '../../node/health/status.js';

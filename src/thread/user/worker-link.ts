@@ -1,6 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { causeText, isError } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { FromWorker, NodeCall, ToWorker, WorkerStart } from '../between/messages.js';
 import { unpackError } from '../between/packed-error.js';

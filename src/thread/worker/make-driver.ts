@@ -1,5 +1,4 @@
-import { causeText } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import type { RpcDriver } from '../../transport/rpc-driver.js';
 import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';

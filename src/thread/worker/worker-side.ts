@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { parseTimings } from '../../core/election/options.js';
+import { parseTimings } from '../../base/timings.js';
 import type { Handler } from '../../node/events/handlers/handler.js';
 import type { HostedNode } from '../../node/host.js';
 import { Node } from '../../node/node.js';
@@ -138,7 +138,7 @@ export class WorkerSide {
         clock,
         // The main thread keeps to drainTimeoutMs itself. It may be blocked meanwhile, for as long as it may show no
         // life.
-        drainTimeoutMs: Math.min(drainTimeoutMs + mainThreadTimeoutMs, LONGEST_TIMER_MS),
+        drainTimeoutMs: Math.min(drainTimeoutMs + mainThreadTimeoutMs, MAX_TIMER_MS),
         signal: this.#startAborted.signal,
       },
     );

@@ -1,8 +1,7 @@
 import { type ClusterName, isNodeId, type NodeId } from '../../base/names.js';
-import type { ReplicaStatus } from '../../base/replica-status.js';
-import type { State } from '../../base/roles.js';
-import { WORK_STATES, type WorkState } from '../../base/work-state.js';
-import type { Timings } from '../../core/election/options.js';
+import type { ReplicaStatus, State } from '../../base/states.js';
+import { WORK_STATES, type WorkState } from '../../base/states.js';
+import type { Timings } from '../../base/timings.js';
 import type { Measured } from '../../core/tuning/measured.js';
 import { CONTROL_VERSION, type ControlRefusal, type RefusalReason } from './answer.js';
 import type { Arrival } from './inquirer.js';

@@ -1,4 +1,4 @@
-import type { Timings } from '../../core/election/options.js';
+import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
 
 /** Tells whether `value` can be a node's timings. A newer version may send more fields. */

@@ -1,7 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { causeText, isError } from '../../base/cause.js';
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError, isError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';

@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import {
@@ -206,6 +206,6 @@ function withoutCredentials(what: string): GraftError {
 
 function checkMs(name: 'requestTimeoutMs' | 'connectTimeoutMs' | 'bodyTimeoutMs', value: number): number {
   // Timers take no longer delay. A longer one would end at once.
-  if (Number.isFinite(value) && value >= 1 && value <= LONGEST_TIMER_MS) return value;
+  if (Number.isFinite(value) && value >= 1 && value <= MAX_TIMER_MS) return value;
   throw invalid(`${name} is ${describe(value)}`, 'give milliseconds from 1 to 2^31 - 1');
 }

@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe } from '../../base/names.js';
 import { type OnIgnored, throwIgnored } from '../../base/options.js';
 import { isNatsConnection, type NatsConnectionLike, type NatsConnectOptions } from './connection/connection-like.js';
@@ -63,6 +63,6 @@ export function withoutMistakenNames(options: NatsConnectOptions, onIgnored: OnI
  */
 export function checkLimit(name: string, value: number): number {
   // Timers take no longer delay. A longer one would end at once.
-  if (Number.isFinite(value) && value >= 1 && value <= LONGEST_TIMER_MS) return value;
+  if (Number.isFinite(value) && value >= 1 && value <= MAX_TIMER_MS) return value;
   throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: give milliseconds from 1 to 2^31 - 1`);
 }

@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../base/instants.js';
+import { MAX_TIMER_MS } from '../../base/instants.js';
 import { SharedParts } from '../../runtime/host.js';
 import { Attempt } from '../../runtime/timeouts.js';
 import { checkSource, type NatsSource } from './check-options.js';
@@ -107,7 +107,7 @@ export class NatsLink {
 
   /** Connects for as long as anybody waits. Each user has its own limit. */
   async #connect(source: NatsConnectSource): Promise<NatsConnectionLike> {
-    const dial = new Attempt({ limitMs: LONGEST_TIMER_MS, expired: () => this.expired(LONGEST_TIMER_MS) });
+    const dial = new Attempt({ limitMs: MAX_TIMER_MS, expired: () => this.expired(MAX_TIMER_MS) });
     this.#dial = dial;
     try {
       const connection = await OwnConnection.open({ source, attempt: dial, failed: this.#absent.failed });

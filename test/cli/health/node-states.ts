@@ -1,13 +1,13 @@
 // The states of docs/health.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
 import { GraftError } from '../../../src/base/errors.js';
+import { parseTimings } from '../../../src/base/timings.js';
 import { exitCodeFor } from '../../../src/cli/commands/status.js';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { toneOf } from '../../../src/cli/dashboard/page/summary.js';
 import { exitCodeOf } from '../../../src/cli/exit.js';
 import { Round } from '../../../src/client/cluster-status.js';
 import { STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
-import { parseTimings } from '../../../src/core/election/options.js';
 import { NOTHING_MEASURED } from '../../../src/core/tuning/measured.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
 import { readArrival } from '../../../src/transport/control/node-report.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nkeys } from 'nats';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { DEFAULT_TIMINGS } from '../../../src/core/election/options.js';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
 import type { NodeOptions } from '../../../src/index.js';
 import { VERSION } from '../../../src/version.js';
 import { AskedCluster, STEADY, VOTERS } from '../../client/inquirers.js';

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import type { GraftErrorCode } from '../../../src/base/errors.js';
 import type { Instant } from '../../../src/base/instants.js';
+import { leaseDurationMs } from '../../../src/base/lease.js';
 import type {
   Heartbeat,
   HeartbeatResponse,
@@ -14,11 +15,10 @@ import type {
 } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { Rng } from '../../../src/base/random.js';
-import type { ChangeReason, State } from '../../../src/base/roles.js';
+import type { ChangeReason, State } from '../../../src/base/states.js';
 import type { Effect, Outcome } from '../../../src/core/election/effects.js';
 import { Elector, type ElectorStart } from '../../../src/core/election/elector.js';
 import type { Input, InputContext } from '../../../src/core/election/inputs.js';
-import { leaseDurationMs } from '../../../src/core/election/leader/lease.js';
 import { type Cluster, type ElectionOptions, settle } from '../../../src/core/election/options.js';
 
 /** The lease of the default timings: a little more than 452 ms. */

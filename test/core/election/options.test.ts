@@ -2,14 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import {
-  type Cluster,
-  type ElectionOptions,
-  parseCluster,
-  RELAXED_TIMINGS,
-  settle,
-  type Timings,
-} from '../../../src/core/election/options.js';
+import { RELAXED_TIMINGS, type Timings } from '../../../src/base/timings.js';
+import { type Cluster, type ElectionOptions, parseCluster, settle } from '../../../src/core/election/options.js';
 
 const A = parseNodeId('a');
 const CLUSTER: Cluster = { name: 'test', voters: ['a', 'b', 'c'] };

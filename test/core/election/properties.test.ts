@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
-import type { State } from '../../../src/base/roles.js';
+import type { State } from '../../../src/base/states.js';
 import type { Effect } from '../../../src/core/election/effects.js';
 import type { ElectionState } from '../../../src/core/election/election-state.js';
 import { ELECTOR_PARTS, Elector, type ElectorStart } from '../../../src/core/election/elector.js';

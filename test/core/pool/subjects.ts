@@ -1,6 +1,6 @@
 import type { Instant } from '../../../src/base/instants.js';
+import { leaseDurationMs } from '../../../src/base/lease.js';
 import { parseNodeId } from '../../../src/base/names.js';
-import { leaseDurationMs } from '../../../src/core/election/leader/lease.js';
 import {
   type ElectionName,
   type PoolName,

@@ -1,8 +1,8 @@
 /** Which timings suit what was measured: rule 8's lease, and the order of magnitude of diss. 3.9. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../../src/core/election/leader/lease.js';
-import { DEFAULT_TIMINGS, parseTimings, type Timings } from '../../../src/core/election/options.js';
+import { leaseDurationMs } from '../../../src/base/lease.js';
+import { DEFAULT_TIMINGS, parseTimings, type Timings } from '../../../src/base/timings.js';
 import {
   adviseTimings,
   ENOUGH_ROUND_TRIPS,

@@ -9,7 +9,6 @@ import { parseFlags } from '../../../src/cli/flags/flags.js';
 import { NATS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
 import { runCommand } from '../../../src/cli/run/command.js';
 import { STEP_DOWN_LIMIT_MS } from '../../../src/client/cluster-client.js';
-import { DEFAULT_TIMINGS } from '../../../src/core/election/options.js';
 import { command, environment, settings, unit } from './unit.js';
 
 const execute = promisify(execFile);

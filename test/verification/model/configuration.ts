@@ -1,4 +1,4 @@
-import type { Timings } from '../../../src/core/election/options.js';
+import type { Timings } from '../../../src/base/timings.js';
 
 /** One bounded world that is explored to the end. Every number is part of the claim that comes out. */
 export interface Configuration {

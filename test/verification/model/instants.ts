@@ -1,4 +1,4 @@
-import { SentRounds } from '../../../src/core/election/leader/lease.js';
+import { SentRounds } from '../../../src/base/lease.js';
 import { type Fields, type IsShared, visitGraph } from './object-graph.js';
 
 /**

@@ -1,7 +1,6 @@
 import type { Instant } from '../../../src/base/instants.js';
-import type { Message, Term } from '../../../src/base/messages.js';
-import type { State } from '../../../src/base/roles.js';
-import type { WriteNumber } from '../../../src/base/write-number.js';
+import type { Message, Term, WriteNumber } from '../../../src/base/messages.js';
+import type { State } from '../../../src/base/states.js';
 import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/core/election/effects.js';
 import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';

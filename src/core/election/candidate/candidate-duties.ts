@@ -1,6 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
 import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../../base/messages.js';
-import type { ChangeReason } from '../../../base/roles.js';
+import type { ChangeReason } from '../../../base/states.js';
 import { DUE } from '../deadlines.js';
 import type { ElectionState } from '../election-state.js';
 import type { InputContext } from '../inputs.js';

@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
 import type { HeartbeatResponse } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
-import type { ChangeReason } from '../../../base/roles.js';
+import type { ChangeReason } from '../../../base/states.js';
 import { DUE } from '../deadlines.js';
 import { type ElectionState, UNKNOWN_LOCATION } from '../election-state.js';
 import { TransferRequest } from './transfer-request.js';

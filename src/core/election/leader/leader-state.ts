@@ -1,11 +1,11 @@
 import type { Instant } from '../../../base/instants.js';
+import { SentRounds } from '../../../base/lease.js';
 import type { HeartbeatResponse } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
 import type { Electorate } from '../../membership/electorate.js';
 import type { Candidacy } from '../candidate/candidacy.js';
 import type { Settings } from '../options.js';
 import { type AnswerFinding, FollowerProgress } from './follower-progress.js';
-import { SentRounds } from './lease.js';
 
 /** Everything that a leader of one term knows: its heartbeats, the answers to them, its lease and its heir. */
 export class LeaderState {

@@ -1,6 +1,5 @@
 import type { Instant } from '../../../base/instants.js';
-import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../../base/messages.js';
-import type { VoteRefusal } from '../../../base/vote-refusal.js';
+import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../../base/messages.js';
 import type { ElectionState } from '../election-state.js';
 import type { LeaderDuties } from '../leader/leader-duties.js';
 

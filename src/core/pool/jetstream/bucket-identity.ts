@@ -1,6 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
+import { leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
-import { leaseDurationMs, leaseLeftMs } from '../../election/leader/lease.js';
 import type { MemberParts } from './holders.js';
 import { drawId, renewEveryMs, retryAfterMs } from './own-session.js';
 import type { ElectionRecord, KnownBucket, ReadValue } from './records.js';

@@ -1,6 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
+import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
-import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../election/leader/lease.js';
 import type { Session } from '../ids.js';
 import type { OpenRequest } from './bucket-requests.js';
 import type { MemberParts } from './holders.js';

@@ -1,6 +1,6 @@
 import type { Instant } from '../../../base/instants.js';
+import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
-import { type LeaseEnd, leaseLeftMs } from '../../election/leader/lease.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
 import { type Answer, type ClaimKind, type Invitation, MAX_CLAIMS } from '../messages.js';
 import type { MemberSettings } from '../options.js';

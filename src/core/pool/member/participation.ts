@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
+import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Term } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
-import { type LeaseEnd, leaseLeftMs } from '../../election/leader/lease.js';
 import type { ElectionName, FrameNumber } from '../ids.js';
 import type { Claim, ClaimKind, Stance } from '../messages.js';
 import type { MemberElectionStatus } from '../status.js';

@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
+import { type LeaseEnd, leaseDurationMs, SentRounds } from '../../../base/lease.js';
 import type { NodeId } from '../../../base/names.js';
 import { quorumSize } from '../../../base/quorum.js';
-import { type LeaseEnd, leaseDurationMs, SentRounds } from '../../election/leader/lease.js';
 import type { Epoch, FrameNumber, JournalId } from '../ids.js';
 import type { Answer, VoterEpoch, VoterList } from '../messages.js';
 import { DEFAULT_VOTER_OPTIONS, type Rhythm, rhythmOf } from '../options.js';

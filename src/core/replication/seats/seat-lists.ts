@@ -1,5 +1,5 @@
+import type { WriteNumber } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
-import type { WriteNumber } from '../../../base/write-number.js';
 import type { ReplicaSeat, SeatList, StorageId } from '../../membership/seats.js';
 import type { LogIndex } from '../log.js';
 

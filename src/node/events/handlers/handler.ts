@@ -1,6 +1,6 @@
 import type { GraftError } from '../../../base/errors.js';
 import type { Term } from '../../../base/messages.js';
-import type { ChangeReason, State } from '../../../base/roles.js';
+import type { ChangeReason, State } from '../../../base/states.js';
 
 /** A change of a node's state. A change to `LEADER` is always followed by a change from it, before another to it. */
 export interface StateChange {

@@ -1,4 +1,4 @@
-import type { State } from '../../../base/roles.js';
+import type { State } from '../../../base/states.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { instant } from './ground-rules.js';
 

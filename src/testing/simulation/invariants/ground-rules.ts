@@ -1,5 +1,5 @@
-import { leaseDurationMs } from '../../../core/election/leader/lease.js';
-import type { Timings } from '../../../core/election/options.js';
+import { leaseDurationMs } from '../../../base/lease.js';
+import type { Timings } from '../../../base/timings.js';
 import type { MachinePlan, Plan } from '../plan/plan.js';
 
 /** Facts about a world that its invariants need from the beginning. */

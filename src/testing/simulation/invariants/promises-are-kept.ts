@@ -1,5 +1,5 @@
 import type { Message, VoteResponse } from '../../../base/messages.js';
-import type { Timings } from '../../../core/election/options.js';
+import type { Timings } from '../../../base/timings.js';
 import type { Invariant, WorldEvent, WorldView } from '../invariant.js';
 import { CampaignTimes } from './campaign-times.js';
 import { type GroundRules, instant, ROUNDING_MS } from './ground-rules.js';

@@ -1,5 +1,5 @@
 import { parseNodeId } from '../../../base/names.js';
-import type { State } from '../../../base/roles.js';
+import type { State } from '../../../base/states.js';
 import { checkHandler } from '../../../node/events/handlers/check-handler.js';
 import type { Handler } from '../../../node/events/handlers/handler.js';
 import { Node } from '../../../node/node.js';

@@ -1,5 +1,4 @@
-import { causeText } from '../../../base/cause.js';
-import { GraftError, type GraftErrorCode } from '../../../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode } from '../../../base/errors.js';
 import type { Rng } from '../../../base/random.js';
 import type { Clock } from '../../../runtime/clock.js';
 import { NodeClock } from '../../clock/node-clock.js';

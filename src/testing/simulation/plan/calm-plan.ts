@@ -1,11 +1,8 @@
+import { parseVoters } from '../../../base/names.js';
 import type { OptionNames } from '../../../base/options.js';
-import {
-  type Cluster,
-  parseTimings,
-  parseVoters,
-  type Timings,
-  type TimingsName,
-} from '../../../core/election/options.js';
+import type { Timings, TimingsName } from '../../../base/timings.js';
+import { parseTimings } from '../../../base/timings.js';
+import type { Cluster } from '../../../core/election/options.js';
 import type { MachinePlan, NetworkPlan, Plan } from './plan.js';
 
 /** Options of a plan without faults. */

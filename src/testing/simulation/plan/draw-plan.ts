@@ -1,4 +1,4 @@
-import { parseTimings, type Timings } from '../../../core/election/options.js';
+import { parseTimings, type Timings } from '../../../base/timings.js';
 import { derivedRng } from './derived-rng.js';
 import { drawSchedule, SLOWEST } from './draw-schedule.js';
 import type { DiskPlan, Harm, MachinePlan, NetworkPlan, Plan } from './plan.js';

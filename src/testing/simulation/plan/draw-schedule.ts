@@ -1,5 +1,5 @@
 import type { Rng } from '../../../base/random.js';
-import type { Timings } from '../../../core/election/options.js';
+import type { Timings } from '../../../base/timings.js';
 import { CommonFaultDraw } from './draw-common-fault.js';
 import type { Fault, Harm, MachinePlan, ScheduleItem, Shape, Whom } from './plan.js';
 import { PlanRandom } from './plan-random.js';

@@ -1,4 +1,5 @@
-import type { Cluster, Timings } from '../../../core/election/options.js';
+import type { Timings } from '../../../base/timings.js';
+import type { Cluster } from '../../../core/election/options.js';
 
 /**
  * Everything that a seed decides about a world before anything happens in it. It is plain data, which can be printed

@@ -1,4 +1,4 @@
-import { causeText, isError } from '../../../base/cause.js';
+import { causeText, isError } from '../../../base/errors.js';
 import type { Breach } from './watch.js';
 import { InvariantViolation } from './watched-time.js';
 

@@ -1,5 +1,4 @@
-import { causeText } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError } from '../../../base/errors.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { Credentials } from './credentials.js';
 

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { causeText } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError } from '../../../base/errors.js';
 import { type CredentialOptions, isSecret, NO_SECRET, SECRET_ADVICE, TLS_PARTS, type TlsPart } from './options.js';
 
 /** The credentials that are sent and accepted at this moment. */

@@ -1,8 +1,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { causeText, isError } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError, isError } from '../../../base/errors.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
 import type { PresentedTls } from '../credentials/credentials.js';
 import type { HttpSettings } from '../options.js';

@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { causeText } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError } from '../../../base/errors.js';
 import type { Message, MessageKind } from '../../../base/messages.js';
 import { describe, isNodeId } from '../../../base/names.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../../wire/election/codec.js';

@@ -1,5 +1,4 @@
-import { causeText } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError } from '../../../base/errors.js';
 import type { NodeId } from '../../../base/names.js';
 
 /** An outage that lasts for this many milliseconds is reported. A restart or a lost packet is over sooner. */

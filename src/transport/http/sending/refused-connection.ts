@@ -1,4 +1,4 @@
-import { isError } from '../../../base/cause.js';
+import { isError } from '../../../base/errors.js';
 
 /**
  * Tells whether a request failed because nothing listens at the peer's address: the machine answers, and no process

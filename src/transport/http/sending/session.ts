@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { GraftError } from '../../../base/errors.js';
-import { LONGEST_TIMER_MS } from '../../../base/instants.js';
+import { MAX_TIMER_MS } from '../../../base/instants.js';
 import type { Message } from '../../../base/messages.js';
 import { describe, type NodeId } from '../../../base/names.js';
 import { TimeLimit } from '../../../runtime/timeouts.js';
@@ -97,7 +97,7 @@ export class HttpSession {
     const { peers, connectTimeoutMs, bodyTimeoutMs } = this.#settings;
     const address = peers.get(to);
     if (address === undefined) return undefined;
-    const limitMs = Math.min(LONGEST_TIMER_MS, connectTimeoutMs + bodyTimeoutMs);
+    const limitMs = Math.min(MAX_TIMER_MS, connectTimeoutMs + bodyTimeoutMs);
     const shortLimitMs = Math.min(limitMs, this.#start.requestTimeoutMs * LIMITS_UNTIL_GIVEN_UP);
     const link = new ChannelLink({ ...this.#wayTo(to, address, 1), limitMs, shortLimitMs });
     this.#channelLinks.set(to, link);

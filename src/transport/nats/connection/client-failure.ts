@@ -1,4 +1,4 @@
-import { isError } from '../../../base/cause.js';
+import { isError } from '../../../base/errors.js';
 
 /** The reason why a client has no connection, in the same form for both client packages. */
 export interface ClientFailure {

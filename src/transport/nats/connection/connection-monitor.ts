@@ -1,4 +1,4 @@
-import { isError } from '../../../base/cause.js';
+import { isError } from '../../../base/errors.js';
 import { type ClientFailure, readClientFailure } from './client-failure.js';
 import type { NatsConnectionLike, NatsPermissionLike, NatsStatusLike } from './connection-like.js';
 

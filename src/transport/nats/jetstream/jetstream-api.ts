@@ -1,4 +1,4 @@
-import { causeText } from '../../../base/cause.js';
+import { causeText } from '../../../base/errors.js';
 import { DEFAULT_API_PREFIX } from './api-prefix.js';
 
 /** The numbers of those errors of JetStream that are handled here. */

@@ -1,5 +1,4 @@
-import { causeText, isError } from '../../../base/cause.js';
-import { GraftError } from '../../../base/errors.js';
+import { causeText, GraftError, isError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 
 /** The client packages that can be used. The first that is installed is taken. */

@@ -1,4 +1,5 @@
 import type { Instant } from '../../../../src/base/instants.js';
+import type { LeaseEnd } from '../../../../src/base/lease.js';
 import type {
   HeartbeatResponse,
   PreVoteRequest,
@@ -7,7 +8,7 @@ import type {
   VoteResponse,
 } from '../../../../src/base/messages.js';
 import type { NodeId } from '../../../../src/base/names.js';
-import type { ChangeReason } from '../../../../src/base/roles.js';
+import type { ChangeReason } from '../../../../src/base/states.js';
 import type { Candidacy } from '../../../../src/core/election/candidate/candidacy.js';
 import { CandidateDuties } from '../../../../src/core/election/candidate/candidate-duties.js';
 import { VoteTally } from '../../../../src/core/election/candidate/vote-tally.js';
@@ -19,7 +20,6 @@ import type { Input } from '../../../../src/core/election/inputs.js';
 import type { AnswerFinding } from '../../../../src/core/election/leader/follower-progress.js';
 import { LeaderDuties } from '../../../../src/core/election/leader/leader-duties.js';
 import { LeaderState } from '../../../../src/core/election/leader/leader-state.js';
-import type { LeaseEnd } from '../../../../src/core/election/leader/lease.js';
 import type { Settings } from '../../../../src/core/election/options.js';
 import { SenderCheck } from '../../../../src/core/election/sender-check.js';
 import { DuplicateId } from '../../../../src/core/election/voter/duplicate-id.js';

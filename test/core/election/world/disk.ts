@@ -1,6 +1,5 @@
 import type { Instant } from '../../../../src/base/instants.js';
-import type { Term } from '../../../../src/base/messages.js';
-import type { WriteNumber } from '../../../../src/base/write-number.js';
+import type { Term, WriteNumber } from '../../../../src/base/messages.js';
 import type { Persist, Sending } from '../../../../src/core/election/effects.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
 import type { Timeline } from './timeline.js';

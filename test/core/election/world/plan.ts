@@ -1,4 +1,5 @@
-import type { Cluster, Timings } from '../../../../src/core/election/options.js';
+import type { Timings } from '../../../../src/base/timings.js';
+import type { Cluster } from '../../../../src/core/election/options.js';
 
 /** One machine of a world, as it is set up for good. */
 export interface MachinePlan {

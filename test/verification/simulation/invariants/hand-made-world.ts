@@ -1,6 +1,6 @@
 import type { Message } from '../../../../src/base/messages.js';
-import type { State } from '../../../../src/base/roles.js';
-import { parseTimings } from '../../../../src/core/election/options.js';
+import type { State } from '../../../../src/base/states.js';
+import { parseTimings } from '../../../../src/base/timings.js';
 import type { Invariant, MemberView, WorldEvent, WorldView } from '../../../../src/testing/simulation/invariant.js';
 import type { Plan } from '../../../../src/testing/simulation/plan/plan.js';
 import {

@@ -1,4 +1,4 @@
-import type { Instant } from '../../../base/instants.js';
+import type { Instant } from './instants.js';
 
 /**
  * The length of a lease, counted from the time at which the answered heartbeat was *sent* (rule 8, lease; diss. 6.4.1).
@@ -18,7 +18,7 @@ export interface LeaseEnd {
 }
 
 /** The lease in interop mode: no clock ends the leadership of plain graft (rule 15, interop mode). */
-export const FOR_EVER: LeaseEnd = Object.freeze({
+export const ENDLESS_LEASE: LeaseEnd = Object.freeze({
   endMs: Number.POSITIVE_INFINITY,
   endWallMs: Number.POSITIVE_INFINITY,
 });

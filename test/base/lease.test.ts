@@ -1,11 +1,11 @@
 // Rule 8; diss. 6.4.1.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { LeaderState } from '../../../../src/core/election/leader/leader-state.js';
-import { leaseDurationMs, SentRounds } from '../../../../src/core/election/leader/lease.js';
-import { settle } from '../../../../src/core/election/options.js';
-import { heartbeatResponse } from '../electors.js';
+import { leaseDurationMs, SentRounds } from '../../src/base/lease.js';
+import { parseNodeId } from '../../src/base/names.js';
+import { LeaderState } from '../../src/core/election/leader/leader-state.js';
+import { settle } from '../../src/core/election/options.js';
+import { heartbeatResponse } from '../core/election/electors.js';
 
 describe('leaseDurationMs', () => {
   test('by default is a little over 452 ms', () => {

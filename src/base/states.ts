@@ -54,3 +54,37 @@ export function shownAs(role: Role, leading: boolean): State {
       return role satisfies never;
   }
 }
+
+/** The state of a replica's log. An index is the place of an entry in the log, from 1. */
+export interface ReplicaStatus {
+  /**
+   * True if this replica votes, and its copy counts for a majority. False until all have met at the first start, after a
+   * lost disk until it has caught up (rule 22, lost disk), and while its log is closed after a failed write.
+   */
+  readonly counts: boolean;
+  /** The last entry that it has. While its log is closed, the last one that it has applied. */
+  readonly lastIndex: number;
+  /** The last entry that it knows to be committed. While its log is closed, the last one that it has applied. */
+  readonly commitIndex: number;
+  /** The last entry that its state machine has worked on. */
+  readonly appliedIndex: number;
+}
+
+/** The states of the work under `lead()`. Of several calls of `lead()`, the state that stands first here is shown. */
+export const WORK_STATES = [
+  /** It threw. The node leaves leadership to healthy ones until `lead()` is called again. */
+  'failed',
+  /** Its `signal` has aborted, and it has not returned. Until it has, the node leaves leadership to healthy ones. */
+  'stopping',
+  /** It runs and says that it gets nothing done; see `Leadership.setFailing`. */
+  'failing',
+  'running',
+  /** It has returned by itself, and so is done for this term. The node leads on. */
+  'done',
+  /** It will run when this node leads. */
+  'waiting',
+  /** No `lead()` is pending, so a leader does only what its listeners do. */
+  'none',
+] as const;
+
+export type WorkState = (typeof WORK_STATES)[number];
