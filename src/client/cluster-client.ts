@@ -5,11 +5,11 @@ import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId,
 import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
 import { pause, TimeLimit } from '../runtime/timeouts.js';
 import { warnIgnored } from '../runtime/warnings.js';
-import type { RefusalReason } from '../transport/control/answer.js';
 import type { Arrival, AskFailure, Inquirer } from '../transport/control/inquirer.js';
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
+import type { RefusalReason } from '../transport/control/protocol.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
-import { StallWatch } from './stall-watch.js';
+import { StallWatch } from './problems.js';
 
 export interface ClusterClientOptions {
   /** The cluster's name. */

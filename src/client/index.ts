@@ -13,7 +13,6 @@ export type {
 } from '../core/tuning/advise-timings.js';
 export type { Measured, Spread } from '../core/tuning/measured.js';
 export type { NodeReport } from '../transport/control/node-report.js';
-export { type ClusterChange, changesBetween } from './changes.js';
 export {
   type CallLimit,
   ClusterClient,
@@ -24,4 +23,5 @@ export {
   type SteppedDown,
 } from './cluster-client.js';
 export type { ClusterStatus } from './cluster-status.js';
+export { type ClusterChange, changesBetween } from './cluster-status.js';
 export { adviseCluster, type ClusterTimings } from './cluster-timings.js';

@@ -29,7 +29,7 @@ const PACKAGES = ['eventemitter3', 'protobufjs/minimal.js'];
 /** Which files import a client package that may be installed: by its own name, since bundlers follow nothing else. */
 const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
-  ['src/transport/http/sending/import-undici.ts', ['undici']],
+  ['src/transport/http/import-undici.ts', ['undici']],
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
@@ -468,7 +468,7 @@ export const WALLS: readonly Wall[] = [
     ],
     twins: [
       { path: 'src/node/node.ts', text: 'setTimeout(tick, 100);' },
-      { path: 'src/transport/nats/session.ts', text: 'const timer = setInterval(() => tick(), 100);' },
+      { path: 'src/transport/nats/nats-rpc-driver.ts', text: 'const timer = setInterval(() => tick(), 100);' },
       { path: 'src/node/node.ts', text: 'await once(node, event, { signal: AbortSignal.timeout(100) });' },
       { path: 'src/node/node.ts', text: "import { setTimeout as sleep } from 'node:timers/promises';" },
     ],

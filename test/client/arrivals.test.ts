@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import { Round } from '../../src/client/cluster-status.js';
 import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../src/transport/control/node-report.js';
-import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../src/transport/control/question.js';
+import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../src/transport/control/protocol.js';
 
 const jobs = parseClusterName('jobs');
 

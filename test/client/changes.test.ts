@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../src/base/names.js';
-import { changesBetween } from '../../src/client/changes.js';
-import { Round } from '../../src/client/cluster-status.js';
+import { changesBetween, Round } from '../../src/client/cluster-status.js';
 import type { NodeReport } from '../../src/transport/control/node-report.js';
 
 const jobs = parseClusterName('jobs');

@@ -4,7 +4,7 @@ import { ClusterClient } from '../../src/client/index.js';
 import { ChanHandler } from '../../src/index.js';
 import { MemoryNetwork, MockRpcDriver, World } from '../../src/testing/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { tolerantOptions } from '../../src/transport/nats/tolerant-options.js';
+import { tolerantOptions } from '../../src/transport/nats/options.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Sim } from './sim.js';
 

@@ -1,6 +1,6 @@
 import { type CallLimit, type ClusterClient, STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
-import { mayBeStalled, STALL_MS } from '../../client/stall-watch.js';
+import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { isDegraded, lacksLeader } from '../../pool/client/pool-health.js';

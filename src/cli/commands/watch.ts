@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
-import { changesBetween } from '../../client/changes.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
+import { changesBetween } from '../../client/cluster-status.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';

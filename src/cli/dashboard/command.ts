@@ -3,7 +3,7 @@ import type { ClusterClient } from '../../client/cluster-client.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { pause } from '../../runtime/timeouts.js';
-import { isLoopback } from '../../transport/http/loopback.js';
+import { isLoopback } from '../../transport/peers/addresses.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';

@@ -1,5 +1,5 @@
-import { changesBetween } from '../../client/changes.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
+import { changesBetween } from '../../client/cluster-status.js';
 import type { NodeReport } from '../../transport/control/node-report.js';
 import { changeText } from '../text/cluster-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';

@@ -1,8 +1,8 @@
 import { access, constants } from 'node:fs/promises';
 import { ClusterClient } from '../../client/cluster-client.js';
-import type { HttpTlsOptions } from '../../transport/http/credentials/options.js';
 import { HttpInquirer } from '../../transport/http/http-inquirer.js';
 import { NatsInquirer } from '../../transport/nats/nats-inquirer.js';
+import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';

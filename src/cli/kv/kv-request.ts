@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { readBody } from '../../transport/http/receiving/read-body.js';
+import { readBody } from '../../transport/http/server.js';
 import type { KvCommand } from './kv-machine.js';
 
 const LONGEST_KEY_BYTES = 1_024;

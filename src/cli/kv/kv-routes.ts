@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import type { Writable } from 'node:stream';
 import { describe } from '../../base/names.js';
 import { pause } from '../../runtime/timeouts.js';
-import { answerJson } from '../../transport/http/receiving/answer.js';
+import { answerJson } from '../../transport/http/server.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
 import type { KvRequest, KvStreamRequest } from './kv-request.js';
 import { KvRefusal } from './kv-request.js';

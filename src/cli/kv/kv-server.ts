@@ -1,10 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import { CredentialWatch } from '../../transport/http/credentials/credential-watch.js';
-import { Credentials } from '../../transport/http/credentials/credentials.js';
-import { isLoopback } from '../../transport/http/loopback.js';
-import { answerJson } from '../../transport/http/receiving/answer.js';
-import { PeerAuthentication } from '../../transport/http/receiving/peer-authentication.js';
+import { PeerAuthentication } from '../../transport/http/peer-authentication.js';
+import { answerJson } from '../../transport/http/server.js';
+import { isLoopback } from '../../transport/peers/addresses.js';
+import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
 import type { KvMachine, KvReplica } from './kv-machine.js';

@@ -1,5 +1,4 @@
-import type { ClusterChange } from '../../client/changes.js';
-import type { ClusterStatus } from '../../client/cluster-status.js';
+import type { ClusterChange, ClusterStatus } from '../../client/cluster-status.js';
 import type { NodeReport } from '../../transport/control/node-report.js';
 import type { Terminal } from '../output/terminal.js';
 import { table } from '../output/terminal.js';

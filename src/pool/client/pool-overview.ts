@@ -1,6 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/bucket-servers.js';
+import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
 import type { ElectionReport, Report } from '../../wire/pool/control.js';
 import { bucketTroubleOf, conflictsOf } from './conflicts.js';

@@ -5,10 +5,10 @@ import { MAX_TIMING_MS } from '../../base/timings.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/check-options.js';
-import { isNatsConnection } from '../../transport/nats/connection/connection-like.js';
-import { parseApiPrefix } from '../../transport/nats/jetstream/api-prefix.js';
+import { isNatsConnection } from '../../transport/nats/connection-like.js';
+import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
 import { parseDriver } from '../transport/parse-driver.js';
 
 /** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */

@@ -1,5 +1,5 @@
 import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/options.js';
-import type { NatsConnectOptions } from '../../transport/nats/connection/connection-like.js';
+import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
 import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
 
 /**

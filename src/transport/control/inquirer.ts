@@ -1,5 +1,5 @@
 import type { ClusterName, NodeId } from '../../base/names.js';
-import type { QuestionBody, QuestionKind } from './question.js';
+import type { QuestionBody, QuestionKind } from './protocol.js';
 
 export interface Question {
   readonly cluster: ClusterName;

@@ -1,11 +1,9 @@
 import { type ClusterName, isNodeId, type NodeId } from '../../base/names.js';
-import type { ReplicaStatus, State } from '../../base/states.js';
-import { WORK_STATES, type WorkState } from '../../base/states.js';
+import { type ReplicaStatus, type State, WORK_STATES, type WorkState } from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
-import type { Measured } from '../../core/tuning/measured.js';
-import { CONTROL_VERSION, type ControlRefusal, type RefusalReason } from './answer.js';
+import type { Measured, Spread } from '../../core/tuning/measured.js';
 import type { Arrival } from './inquirer.js';
-import { isMeasured, isTimings } from './read-measured.js';
+import { CONTROL_VERSION, type ControlRefusal, type RefusalReason } from './protocol.js';
 
 /** The status of one node in its own words, checked. Times are milliseconds, by the node's own clock. */
 export interface NodeReport {
@@ -194,4 +192,31 @@ function isAmount(value: unknown): value is number {
 /** Replaces control characters, which could move the cursor of a terminal. */
 function printable(text: string): string {
   return text.slice(0, 1_024).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
+}
+
+/** Tells whether `value` can be a node's timings. A newer version may send more fields. */
+export function isTimings(value: unknown): value is Timings {
+  if (!isRecord(value)) return false;
+  const { maxClockDrift } = value;
+  const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs, requestIntervalMs } = value;
+  const times = [electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs, requestIntervalMs];
+  return times.every((ms) => isFiniteAmount(ms) && ms > 0) && isFiniteAmount(maxClockDrift) && maxClockDrift < 1;
+}
+
+export function isMeasured(value: unknown): value is Measured {
+  return isRecord(value) && [value['roundTrip'], value['eventLoopDelay'], value['persist']].every(isSpread);
+}
+
+function isSpread(value: unknown): value is Spread {
+  if (!isRecord(value)) return false;
+  const { count, p50Ms, p99Ms, recurringMs, longestMs } = value;
+  return [count, p50Ms, p99Ms, recurringMs, longestMs].every(isFiniteAmount);
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}
+
+function isFiniteAmount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isFinite(value) && value >= 0;
 }

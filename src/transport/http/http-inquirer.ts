@@ -5,11 +5,16 @@ import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
-import { encodeQuestion } from '../control/question.js';
-import { toPeerNamed } from './credentials/certificate-names.js';
-import { authorization, Credentials } from './credentials/credentials.js';
-import { type CredentialOptions, certificateNameOf, checkCredentialOptions } from './credentials/options.js';
-import { CLUSTER_HEADER, JSON_TYPE } from './headers.js';
+import { encodeQuestion } from '../control/protocol.js';
+import {
+  authorization,
+  type CredentialOptions,
+  Credentials,
+  certificateNameOf,
+  checkCredentialOptions,
+  toPeerNamed,
+} from '../peers/credentials.js';
+import { CLUSTER_HEADER, JSON_TYPE } from './protocol.js';
 
 export interface HttpInquirerOptions extends CredentialOptions {
   /** The addresses of the nodes to ask, by id, as `HttpRpcDriver` takes them. */

@@ -2,14 +2,14 @@ import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { isLoopback } from '../peers/addresses.js';
 import {
   type CredentialOptions,
   checkCredentialOptions,
   type HttpTlsOptions,
   TLS_GROUP,
-} from './credentials/options.js';
-import { isLoopback } from './loopback.js';
-import type { UndiciLike } from './sending/client-like.js';
+} from '../peers/credentials.js';
+import type { UndiciLike } from './import-undici.js';
 
 /** The address at which the driver's own server listens. */
 export interface HttpListenOptions {

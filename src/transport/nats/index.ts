@@ -7,9 +7,9 @@ export type {
   NatsStatusLike,
   NatsSubscribeOptions,
   NatsSubscriptionLike,
-} from './connection/connection-like.js';
-export { OWN_CONNECTION_DEFAULTS, RECOMMENDED_CONNECT_OPTIONS } from './connection/recommended-options.js';
+} from './connection-like.js';
+export { OWN_CONNECTION_DEFAULTS, RECOMMENDED_CONNECT_OPTIONS } from './connection-like.js';
 export { NatsInquirer } from './nats-inquirer.js';
 export { NatsLink } from './nats-link.js';
 export { type NatsDriverOptions, NatsRpcDriver } from './nats-rpc-driver.js';
-export type { NatsConnectSource } from './own-connection/dialler.js';
+export type { NatsConnectSource } from './own-connection/dialer.js';

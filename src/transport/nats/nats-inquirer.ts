@@ -3,14 +3,12 @@ import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { Attempt } from '../../runtime/timeouts.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
-import { encodeQuestion } from '../control/question.js';
-import { checkLimit, checkSource, type NatsSource } from './check-options.js';
-import { readClientFailure } from './connection/client-failure.js';
-import { isNatsConnection, type NatsConnectionLike } from './connection/connection-like.js';
-import { ConnectionMonitor } from './connection/connection-monitor.js';
+import { encodeQuestion } from '../control/protocol.js';
+import { isNatsConnection, type NatsConnectionLike } from './connection-like.js';
+import { ConnectionMonitor, readClientFailure } from './connection-monitor.js';
+import { checkLimit, checkSource, type NatsSource, tolerantSource } from './options.js';
 import { OwnConnection } from './own-connection/own-connection.js';
 import { ClusterSubjects } from './subjects.js';
-import { tolerantSource } from './tolerant-options.js';
 
 interface Opened {
   readonly connection: NatsConnectionLike;

@@ -2,11 +2,10 @@ import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { SharedParts } from '../../runtime/host.js';
 import { Attempt } from '../../runtime/timeouts.js';
-import { checkSource, type NatsSource } from './check-options.js';
-import { isNatsConnection, type NatsConnectionLike } from './connection/connection-like.js';
-import { ConnectionMonitor } from './connection/connection-monitor.js';
-import { AbsentServer } from './own-connection/absent-server.js';
-import type { NatsConnectSource } from './own-connection/dialler.js';
+import { isNatsConnection, type NatsConnectionLike } from './connection-like.js';
+import { ConnectionMonitor } from './connection-monitor.js';
+import { checkSource, type NatsSource } from './options.js';
+import type { NatsConnectSource } from './own-connection/dialer.js';
 import { OwnConnection } from './own-connection/own-connection.js';
 
 /** An open connection, and what follows its state. */
@@ -117,4 +116,47 @@ export class NatsLink {
       dial.end();
     }
   }
+}
+
+/** Hears of an error. Must not throw. */
+type Report = (error: GraftError) => void;
+
+/**
+ * Tells callers that wait for a first connection why there is none yet. Each reason is told once, however often a dial
+ * fails.
+ */
+export class AbsentServer {
+  readonly #waiting = new Set<Report>();
+  #why: string | undefined;
+
+  /**
+   * Calls `report` with the present reason, and whenever the reason changes.
+   * @returns a function that ends this.
+   */
+  tell(report: Report): () => void {
+    this.#waiting.add(report);
+    if (this.#why !== undefined) report(disconnected(this.#why));
+    return () => this.#waiting.delete(report);
+  }
+
+  /** Takes the reason for which a round of dials found no server. Others are tried after it. */
+  readonly failed = ({ message }: GraftError): void => {
+    if (message === this.#why) return;
+    this.#why = message;
+    for (const report of this.#waiting) report(disconnected(message));
+  };
+
+  /** Forgets the reason, since a server has accepted. A delay from now on has another cause. */
+  found(): void {
+    this.#why = undefined;
+  }
+
+  /** Makes the error for callers that have waited for `limitMs` milliseconds. */
+  expired(limitMs: number): GraftError {
+    return new GraftError('DRIVER_FAILED', this.#why ?? `the NATS server did not answer within ${limitMs} ms`);
+  }
+}
+
+function disconnected(why: string): GraftError {
+  return new GraftError('DRIVER_DISCONNECTED', `${why}; it is tried again`);
 }

@@ -1,6 +1,6 @@
 import type { Message, MessageKind } from '../../base/messages.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
-import type { QuestionKind } from '../control/question.js';
+import type { QuestionKind } from '../control/protocol.js';
 
 /**
  * The last tokens of the subjects that every node listens to. `heartbeat` and `vote_request` are nats-io/graft's own.

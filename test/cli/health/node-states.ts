@@ -7,7 +7,7 @@ import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { toneOf } from '../../../src/cli/dashboard/page/summary.js';
 import { exitCodeOf } from '../../../src/cli/exit.js';
 import { Round } from '../../../src/client/cluster-status.js';
-import { STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
+import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
 import { NOTHING_MEASURED } from '../../../src/core/tuning/measured.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
 import { readArrival } from '../../../src/transport/control/node-report.js';

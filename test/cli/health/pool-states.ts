@@ -7,7 +7,7 @@ import { exitCodeOf } from '../../../src/cli/exit.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
 import { QuestionAnswerer } from '../../../src/pool/voter/question-answerer.js';
-import { readBucketServers } from '../../../src/transport/nats/jetstream/bucket-servers.js';
+import { readBucketServers } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import type { HealthState } from './table.js';
 
 const THREE = ['v1', 'v2', 'v3'];

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { hasAnswers } from '../../../src/cli/dashboard/page/summary.js';
-import { mayBeStalled, STALL_MS, StallWatch } from '../../../src/client/stall-watch.js';
+import { mayBeStalled, STALL_MS, StallWatch } from '../../../src/client/problems.js';
 import { following, leading, statusOf } from '../dashboard/reports.js';
 import { ROWS, STATES } from './table.js';
 

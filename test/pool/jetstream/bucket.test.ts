@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { BucketReply, OpenBucket } from '../../../src/transport/bucket-driver.js';
-import type { NatsSource } from '../../../src/transport/nats/check-options.js';
 import { JetstreamBucketDriver } from '../../../src/transport/nats/jetstream/jetstream-bucket-driver.js';
+import type { NatsSource } from '../../../src/transport/nats/options.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { CLIENTS } from '../../transport/nats/clients.js';
 

@@ -1,7 +1,7 @@
 // The settings of a bucket's stream, and the options that say where the bucket is.
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Pool } from '../../../src/pool/index.js';
-import { BucketCreation } from '../../../src/transport/nats/jetstream/bucket-creation.js';
+import { BucketCreation } from '../../../src/transport/nats/jetstream/bucket-setup.js';
 import { BucketSubjects } from '../../../src/transport/nats/jetstream/jetstream-api.js';
 import { bucketSettings, findMisfit, isInCluster } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import { graftHere } from '../../cli/graft-here.js';

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { createServer } from 'node:net';
 import { connect, createServer as createTlsServer } from 'node:tls';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { HandshakeBackoff, MAX_BACKOFF_MS } from '../../../src/transport/http/sending/handshake-backoff.js';
+import { HandshakeBackoff, MAX_BACKOFF_MS } from '../../../src/transport/peers/handshake-backoff.js';
 import { heartbeat } from '../nats/recorder.js';
 import { Authority, type Identity } from './certificates.js';
 import { HttpCluster } from './http-cluster.js';

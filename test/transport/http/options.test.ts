@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { importUndici } from '../../../src/transport/http/import-undici.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { importUndici } from '../../../src/transport/http/sending/import-undici.js';
 import type { NodeControls } from '../../../src/transport/rpc-driver.js';
 import { recorder } from '../nats/recorder.js';
 import { HttpCluster } from './http-cluster.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { expect, test, vi } from 'vitest';
-import { isRefusedConnection } from '../../../src/transport/http/sending/refused-connection.js';
+import { isRefusedConnection } from '../../../src/transport/peers/peer-health.js';
 import { HttpCluster } from './http-cluster.js';
 
 const LONG = { timeout: 20_000, interval: 2 };

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseServers } from '../../../src/transport/nats/own-connection/server-address.js';
-import { ServerPool } from '../../../src/transport/nats/own-connection/server-pool.js';
+import { parseServers, ServerPool } from '../../../src/transport/nats/own-connection/server-address.js';
 
 const options = { servers: ['nats://u:p@n1', 'n2'], noRandomize: true };
 const [first] = parseServers(options).addresses;

@@ -3,7 +3,7 @@ import type { Message } from '../../../src/base/messages.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { encodeJson } from '../../../src/transport/http/json-body.js';
-import { REJECTION_STATUS } from '../../../src/transport/http/receiving/rejections.js';
+import { REJECTION_STATUS } from '../../../src/transport/http/protocol.js';
 import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { MESSAGES } from './corpus.js';
 import { mutateBytes } from './mutate-bytes.js';

@@ -1,7 +1,7 @@
 import * as prom from 'prom-client';
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../../src/base/names.js';
-import { troublesOf } from '../../../src/client/troubles.js';
+import { troublesOf } from '../../../src/client/problems.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
 import { isRefusal, readArrival } from '../../../src/transport/control/node-report.js';
 import { SimulatedReplicas } from './simulated-replicas.js';

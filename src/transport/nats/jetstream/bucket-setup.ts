@@ -1,12 +1,15 @@
 import { GraftError } from '../../../base/errors.js';
-import type { Attempt } from '../../../runtime/timeouts.js';
-import { pause } from '../../../runtime/timeouts.js';
+import { type Attempt, onAbort, pause } from '../../../runtime/timeouts.js';
 import type { BucketContext } from '../../bucket-driver.js';
-import type { NatsChannel } from '../channels/nats-channel.js';
-import type { ChannelPreparation } from '../channels/nats-channels.js';
-import { apiPrefixFlag, describeNoJetstream } from './api-prefix.js';
-import { BucketCreation } from './bucket-creation.js';
-import { isRecord, isWithoutJetstream, JETSTREAM_ERROR, type JetstreamAnswer } from './jetstream-api.js';
+import type { ChannelPreparation, NatsChannel } from '../nats-channel.js';
+import {
+  apiPrefixFlag,
+  describeNoJetstream,
+  isRecord,
+  isWithoutJetstream,
+  JETSTREAM_ERROR,
+  type JetstreamAnswer,
+} from './jetstream-api.js';
 import type { JetstreamBucket } from './jetstream-bucket.js';
 import {
   allowsExpiry,
@@ -171,4 +174,81 @@ export class BucketSetup implements ChannelPreparation {
     this.#noteObstacle('takes no writes', answer);
     return false;
   }
+}
+
+/** The sizes that are tried, in order, on an account that requires one. */
+const SIZE = 16 * 2 ** 20;
+const SMALL_SIZE = 2 ** 20;
+/** The number of refusals of three replicas before two are tried. A cluster that is starting lacks peers for a moment. */
+const REFUSALS_OF_THREE = 6;
+
+/** Chooses the replicas and the size of a new bucket from the refusals of the servers. Every choice is safe. */
+export class BucketCreation {
+  replicas = 3;
+  maxBytes: number | undefined;
+  #refusals = 0;
+
+  /**
+   * Takes in the code with which the servers have refused the current choice.
+   * @returns true if there is another choice to try.
+   */
+  adapt(code: number): boolean {
+    const { replicas, maxBytes } = this;
+    switch (code) {
+      case JETSTREAM_ERROR.notClustered:
+      case JETSTREAM_ERROR.noTier:
+        this.replicas = 1;
+        break;
+      case JETSTREAM_ERROR.maxBytesRequired:
+        this.maxBytes ??= SIZE;
+        break;
+      case JETSTREAM_ERROR.maxBytesTooLarge:
+      case JETSTREAM_ERROR.insufficientStorage:
+        if (maxBytes !== undefined) this.maxBytes = SMALL_SIZE;
+        break;
+      case JETSTREAM_ERROR.noSuitablePeers:
+      case JETSTREAM_ERROR.insufficientResources:
+        this.#refusals += 1;
+        if (this.#refusals >= REFUSALS_OF_THREE) this.replicas = Math.min(replicas, 2);
+        break;
+    }
+    return replicas !== this.replicas || maxBytes !== this.maxBytes;
+  }
+}
+
+/** The interval at which the settings of a working bucket are checked. */
+const INSPECT_EVERY_MS = 5_000;
+
+/** The arguments of {@link watchBucket}. */
+export interface BucketWatch {
+  readonly bucket: JetstreamBucket;
+  readonly setup: BucketSetup;
+  readonly report: (error: GraftError) => void;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Inspects an open bucket until `signal` aborts: at intervals, and soon after a request has failed. Creates the bucket
+ * again if it is gone, and suspends all requests while its settings are unsafe. Never rejects.
+ */
+export async function watchBucket({ bucket, setup, report, signal }: BucketWatch): Promise<void> {
+  let wakeUp = new AbortController();
+  let reported: string | undefined;
+  bucket.onFailure = () => wakeUp.abort();
+  const stopListening = onAbort(signal, () => wakeUp.abort());
+  while (!signal.aborted) {
+    await pause(INSPECT_EVERY_MS, wakeUp.signal);
+    if (signal.aborted) break;
+    wakeUp = new AbortController();
+    const found = await setup.inspect();
+    if (signal.aborted) break;
+    if (found !== undefined) {
+      const problem = found.misfit ?? found.growth;
+      bucket.misfit = found.misfit;
+      if (problem !== undefined && problem !== reported) report(new GraftError('BUCKET_UNFIT', problem));
+      reported = problem;
+    }
+    await pause(RETRY_MS, signal);
+  }
+  stopListening();
 }

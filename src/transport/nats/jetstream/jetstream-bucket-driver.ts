@@ -1,12 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { BucketContext, BucketDriver, OpenBucket } from '../../bucket-driver.js';
-import { NatsChannels, type NatsChannelsLimits, type SharedChannel } from '../channels/nats-channels.js';
-import type { NatsSource } from '../check-options.js';
-import { DEFAULT_API_PREFIX } from './api-prefix.js';
-import { type BucketServers, readBucketServers } from './bucket-servers.js';
-import { BucketSetup } from './bucket-setup.js';
-import { watchBucket } from './bucket-watch.js';
+import { NatsChannels, type NatsChannelsLimits, type SharedChannel } from '../nats-channel.js';
+import type { NatsSource } from '../options.js';
+import { BucketSetup, watchBucket } from './bucket-setup.js';
+import { DEFAULT_API_PREFIX } from './jetstream-api.js';
 import { JetstreamBucket } from './jetstream-bucket.js';
+import { type BucketServers, readBucketServers } from './stream-settings.js';
 
 /** A bucket that is only asked about. */
 export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {

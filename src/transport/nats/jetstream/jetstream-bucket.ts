@@ -1,11 +1,12 @@
 import { GraftError } from '../../../base/errors.js';
 import { pause } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketReply, BucketWrite } from '../../bucket-driver.js';
-import { EncodedHeaders } from '../channels/encoded-headers.js';
-import type { NatsChannel, SubjectListener } from '../channels/nats-channel.js';
-import { DEFAULT_API_PREFIX, describeNoJetstream } from './api-prefix.js';
+import type { NatsChannel, SubjectListener } from '../nats-channel.js';
+import { EncodedHeaders } from '../nats-channel.js';
 import {
   BucketSubjects,
+  DEFAULT_API_PREFIX,
+  describeNoJetstream,
   isRecord,
   JETSTREAM_ERROR,
   type JetstreamAnswer,

@@ -9,9 +9,9 @@ import type {
   NatsStatusLike,
   NatsSubscribeOptions,
   NatsSubscriptionLike,
-} from '../connection/connection-like.js';
-import type { Dialled } from './dial.js';
-import { Dialler, type NatsConnectSource } from './dialler.js';
+} from '../connection-like.js';
+import type { Dialled } from './dialer.js';
+import { Dialler, type NatsConnectSource } from './dialer.js';
 import { findNatsClient, type ImportClient } from './import-client.js';
 
 export interface OwnConnectionStart {
