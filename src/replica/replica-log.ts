@@ -7,7 +7,7 @@ import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../c
 import type { LogViewStart } from '../core/replication/log-view.js';
 import { openLog } from '../core/replication/opened-log.js';
 import type { LogPosition } from '../core/replication/position.js';
-import { has, type PlacedSeatList } from '../core/replication/seats/seat-lists.js';
+import { has, type PlacedSeatList } from '../core/membership/configuration.js';
 import type { Timers } from '../runtime/clock.js';
 import type { LogStorage, SnapshotPlace, StoredLog } from '../storage/segments/log-storage.js';
 import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';

@@ -5,7 +5,7 @@ import { FollowerCopy } from './follower-copy.js';
 import type { LogEntry, LogIndex } from './log.js';
 import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
-import { has, storageIdOf } from './seats/seat-lists.js';
+import { has, storageIdOf } from '../membership/configuration.js';
 
 /** The most bytes of payload in one request, unless a single entry has more. */
 const REQUEST_BYTES = 256 * 1024;

@@ -9,7 +9,7 @@ import type { HardState, LogEntry, LogIndex, LogRecord } from './log.js';
 import { LogView, type LogViewStart } from './log-view.js';
 import type { LogMessage } from './messages.js';
 import type { LogPosition } from './position.js';
-import type { PlacedSeatList, SeatLists, SeatListsStart } from './seats/seat-lists.js';
+import type { PlacedSeatList, SeatLists, SeatListsStart } from '../membership/configuration.js';
 
 /** Everything that a {@link Replicator} needs to start. */
 export interface ReplicatorStart {

@@ -9,10 +9,10 @@ import type { ElectionFacts, ReplicatorInput } from './inputs.js';
 import type { LogEntry, LogIndex } from './log.js';
 import type { LogMessage } from './messages.js';
 import { type Candidate, isAtLeast, type LogPosition } from './position.js';
-import type { KnownSeats } from './reads/read-rounds.js';
+import type { KnownSeats } from './read-index.js';
 import { type ReplicationMemory, ReplicationState, type ReplicatorStart } from './replication-state.js';
-import { SeatDuties } from './seats/seat-duties.js';
-import { SeatLists } from './seats/seat-lists.js';
+import { SeatDuties } from './configuration-exchange.js';
+import { SeatLists } from '../membership/configuration.js';
 
 /** The reason for which a proposal is refused. */
 export type ProposalObstacle = 'notLeader' | 'busy';

@@ -1,6 +1,6 @@
 import type { LogIndex } from '../../core/replication/log.js';
 import type { ReadAnswer, ReadRequest, ReadRound, ReadRoundAnswer } from '../../core/replication/messages.js';
-import { answerRound, ReadRounds } from '../../core/replication/reads/read-rounds.js';
+import { answerRound, ReadRounds } from '../../core/replication/read-index.js';
 import type { RequestRouterPorts } from './request-router.js';
 
 type Ports = Pick<RequestRouterPorts, 'id' | 'clock' | 'election' | 'replicator' | 'send'>;

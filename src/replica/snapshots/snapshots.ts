@@ -7,7 +7,7 @@ import { votersIn } from '../../wire/replica/state.js';
 import type { ReplicaLog } from '../replica-log.js';
 import type { ReplicationInput } from '../replication-loop.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
-import { SnapshotSender } from './snapshot-sender.js';
+import { SnapshotSender } from './snapshot-transfer.js';
 import { type CapturedState, SnapshotTaker } from './snapshot-taker.js';
 
 /** The inputs of a replicator that are about snapshots. */

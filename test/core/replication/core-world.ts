@@ -9,7 +9,7 @@ import type { LogMessage } from '../../../src/core/replication/messages.js';
 import { openLog } from '../../../src/core/replication/opened-log.js';
 import { isAtLeast, type LogPosition } from '../../../src/core/replication/position.js';
 import { REPLICATOR_PARTS, Replicator, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
-import { has } from '../../../src/core/replication/seats/seat-lists.js';
+import { has } from '../../../src/core/membership/configuration.js';
 
 /** A message under way, or a disk that reads. */
 interface Flight {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRng } from '../../../src/testing/random.js';
 import { rounds } from '../../support/rounds.js';
 import { CoreWorld, type CoreWorldOptions } from './core-world.js';
-import { DELIBERATE_BUGS } from './deliberate-bugs.js';
+import { DELIBERATE_BUGS } from './mutants.js';
 
 const SEEDS = rounds({ quick: 40, all: 20_000 });
 const STEPS = 400;

@@ -2,7 +2,7 @@ import { EntryReceiver } from '../../../../src/core/replication/entry-receiver.j
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
 import { FlushedEntries } from '../../../../src/core/replication/flushed-entries.js';
 import type { LogEntry } from '../../../../src/core/replication/log.js';
-import { SeatLists } from '../../../../src/core/replication/seats/seat-lists.js';
+import { SeatLists } from '../../../../src/core/membership/configuration.js';
 
 // Parts of a replicator, each with one rule taken away.
 

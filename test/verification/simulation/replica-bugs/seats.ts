@@ -1,4 +1,4 @@
-import { SeatLists } from '../../../../src/core/replication/seats/seat-lists.js';
+import { SeatLists } from '../../../../src/core/membership/configuration.js';
 
 /** Without rule 22 (lost disk): once the cluster has begun, any directory votes and counts under the id of its voter. */
 export class CountsAnEmptyDirectory extends SeatLists {

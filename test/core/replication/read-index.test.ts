@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { ReadRoundAnswer } from '../../../src/core/replication/messages.js';
-import { answerRound, MOST_WAITING_READS, ReadRounds } from '../../../src/core/replication/reads/read-rounds.js';
-import { SeatLists } from '../../../src/core/replication/seats/seat-lists.js';
+import { answerRound, MOST_WAITING_READS, ReadRounds } from '../../../src/core/replication/read-index.js';
+import { SeatLists } from '../../../src/core/membership/configuration.js';
 
 const [a, b] = [parseNodeId('a'), parseNodeId('b')];
 

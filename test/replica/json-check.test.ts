@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
-import { jsonCodec } from '../../../src/replica/json-codec.js';
+import { jsonCodec } from '../../src/replica/json-codec.js';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,8 +1,8 @@
 // Rule 27, applying: each copy applies the committed entries, in order, and nothing else.
 import { expect, test } from 'vitest';
-import type { LogEntry } from '../../../src/core/replication/log.js';
-import { ApplyQueue } from '../../../src/replica/apply-queue.js';
-import { SimulatedClock } from '../../../src/testing/index.js';
+import type { LogEntry } from '../../src/core/replication/log.js';
+import { ApplyQueue } from '../../src/replica/apply-queue.js';
+import { SimulatedClock } from '../../src/testing/index.js';
 
 /** A queue whose entries come from a disk that a test lets answer. */
 class QueueOnSlowDisk {

@@ -1,12 +1,12 @@
 // Rule 28, snapshots, and rule 16, one owner.
 import { expect, test } from 'vitest';
-import { parseClusterName } from '../../../src/base/names.js';
-import { ReplicaLog } from '../../../src/replica/replica-log.js';
-import { SnapshotTaker } from '../../../src/replica/snapshots/snapshot-taker.js';
-import { Snapshots } from '../../../src/replica/snapshots/snapshots.js';
-import { SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
-import { A, B, replicatorOf } from '../../core/replication/one-replicator.js';
+import { parseClusterName } from '../../src/base/names.js';
+import { ReplicaLog } from '../../src/replica/replica-log.js';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshot-taker.js';
+import { Snapshots } from '../../src/replica/snapshots/snapshots.js';
+import { SimulatedClock, seededRng } from '../../src/testing/index.js';
+import { SimulatedLogStorage } from '../../src/testing/log-storage-suite/simulated-log-storage.js';
+import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
 
 const nothing = (): undefined => undefined;
 

@@ -1,10 +1,10 @@
 // Rule 29, bounds: commands that wait are bounded, whatever they wait for.
 import { afterEach, expect, test, vi } from 'vitest';
-import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { RequestRouter } from '../../../src/replica/requests/request-router.js';
-import { UnappliedCommands } from '../../../src/replica/requests/unapplied-commands.js';
-import { SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { A, B, C, replicatorOf } from '../../core/replication/one-replicator.js';
+import type { ReplicaMessage } from '../../src/core/replication/messages.js';
+import { RequestRouter } from '../../src/replica/requests/request-router.js';
+import { UnappliedCommands } from '../../src/replica/requests/unapplied-commands.js';
+import { SimulatedClock, seededRng } from '../../src/testing/index.js';
+import { A, B, C, replicatorOf } from '../core/replication/one-replicator.js';
 
 const MIB = new Uint8Array(1_048_576);
 

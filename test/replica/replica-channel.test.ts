@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { parseClusterName } from '../../../src/base/names.js';
-import type { AppendRequest, ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { ReplicaChannel, type ReplicaChannelStart } from '../../../src/replica/replica-channel.js';
-import { SimulatedClock } from '../../../src/testing/index.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/wire/replica/messages.js';
-import { A, B, C } from '../../core/replication/one-replicator.js';
+import { parseClusterName } from '../../src/base/names.js';
+import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
+import { ReplicaChannel, type ReplicaChannelStart } from '../../src/replica/replica-channel.js';
+import { SimulatedClock } from '../../src/testing/index.js';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/messages.js';
+import { A, B, C } from '../core/replication/one-replicator.js';
 
 const REQUEST: AppendRequest = {
   kind: 'appendRequest',
