@@ -2,7 +2,7 @@ import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import type { LogPorts, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
-import { describeRefused, isThenable, isUint8Array } from './returned-values.js';
+import { describeRefused, isThenable, isUint8Array } from './state-machine.js';
 
 /**
  * Wraps a `LogStorage` of the user's. Its errors get the codes of a disk, so that they are handled like those and not

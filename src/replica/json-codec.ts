@@ -1,7 +1,8 @@
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
-import { JsonCheck } from './json-check.js';
+import { warn } from '../runtime/warnings.js';
 import type { CommandCodec } from './state-machine.js';
+import { isThenable, tagOf } from './state-machine.js';
 
 /**
  * Turns commands into JSON and back.
@@ -21,4 +22,130 @@ export function jsonCodec<Command>(
     decode: (bytes) => JSON.parse(decoder.decode(bytes)),
     readsInPlace: true,
   };
+}
+
+/** A way in which JSON changes a value. */
+interface Change {
+  /** True if the content is lost. Other changes only give a warning, since working programs may rely on them. */
+  readonly isRefused: boolean;
+  readonly effect: string;
+}
+
+const CHANGES = {
+  promise: { isRefused: true, effect: 'JSON would store {}. Await it first' },
+  collection: { isRefused: true, effect: 'JSON would drop its entries. Give an array or a plain object' },
+  opaque: { isRefused: true, effect: 'JSON would store {}. Give a string or a plain object, or add a toJSON() method' },
+  number: { isRefused: false, effect: 'it is stored as null. Give a finite number, or a string' },
+  code: { isRefused: false, effect: 'it is not stored. Give data only' },
+  bytes: { isRefused: false, effect: 'it comes back as a plain object. Give a base64 string' },
+  partial: { isRefused: false, effect: 'only its enumerable properties are stored. Give a plain object' },
+} as const satisfies Record<string, Change>;
+
+/** A part of a value that JSON changes. */
+interface Finding {
+  readonly change: Change;
+  readonly part: unknown;
+  /** The keys that lead to the part, the innermost first. */
+  readonly path: (string | number)[];
+}
+
+/** The most keys of a path that a message shows. */
+const MAX_PATH_KEYS = 8;
+
+/**
+ * Turns values into JSON, and refuses those whose content would be lost without an error. A `Date` becomes its string, an
+ * `undefined` property is dropped and an instance becomes its fields, as everybody expects of JSON.
+ */
+export class JsonCheck {
+  readonly #name: string;
+  readonly #warned = new Set<Change>();
+
+  /** @param name what messages call the value. */
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  /**
+   * Returns what `JSON.stringify` does. Warns once about each kind of change that is accepted. A value that becomes
+   * `undefined` or `null` as a whole is left to the caller.
+   * @throws GraftError `INVALID_VALUE`.
+   */
+  stringify(value: unknown): string | undefined {
+    let text: string | undefined;
+    let finding: Finding | undefined;
+    try {
+      // This comes first because it rejects cycles, which the search would follow for ever.
+      text = JSON.stringify(value);
+      finding = text === undefined || text === 'null' ? undefined : search(value, '');
+    } catch (cause) {
+      throw new GraftError('INVALID_VALUE', `the ${this.#name} cannot be stored as JSON: ${causeText(cause)}`, {
+        cause,
+      });
+    }
+    if (finding === undefined || this.#warned.has(finding.change)) return text;
+    const error = new GraftError('INVALID_VALUE', this.#explain(finding));
+    if (finding.change.isRefused) throw error;
+    this.#warned.add(finding.change);
+    warn(error);
+    return text;
+  }
+
+  #explain({ change, part, path }: Finding): string {
+    const keys = path.reverse().map((key) => (/^[a-z_]\w{0,63}$/i.test(`${key}`) ? `.${key}` : `[${describe(key)}]`));
+    const place = keys.slice(0, MAX_PATH_KEYS).join('') + (keys.length > MAX_PATH_KEYS ? '…' : '');
+    return `${this.#name}${place} is ${describe(part)}: ${change.effect}`;
+  }
+}
+
+function found(change: Change, part: unknown): Finding {
+  return { change, part, path: [] };
+}
+
+/** Returns the first part that is refused, or else the first one that is changed. */
+function search(value: unknown, key: string | number): Finding | undefined {
+  if (typeof value !== 'object' || value === null) return checkPrimitive(value);
+  if (ArrayBuffer.isView(value) && 'length' in value) return found(CHANGES.bytes, value);
+  const stored: unknown = 'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON(`${key}`) : value;
+  if (typeof stored !== 'object' || stored === null) return checkPrimitive(stored);
+  if (Array.isArray(stored)) return searchParts(stored, stored.keys(), undefined);
+  const keys = Object.keys(stored);
+  const change = changeOf(stored, keys.length);
+  if (change?.isRefused) return found(change, stored);
+  return searchParts(stored, keys, change && found(change, stored));
+}
+
+function searchParts(whole: object, keys: Iterable<string | number>, own: Finding | undefined): Finding | undefined {
+  let first = own;
+  for (const key of keys) {
+    const finding = search(Reflect.get(whole, key), key);
+    if (finding === undefined) continue;
+    finding.path.push(key);
+    if (finding.change.isRefused) return finding;
+    first ??= finding;
+  }
+  return first;
+}
+
+function checkPrimitive(value: unknown): Finding | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : found(CHANGES.number, value);
+  return typeof value === 'function' || typeof value === 'symbol' ? found(CHANGES.code, value) : undefined;
+}
+
+/** Judges an object that is no array. */
+function changeOf(value: object, keyCount: number): Change | undefined {
+  if (isThenable(value)) return CHANGES.promise;
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype || prototype === null) return undefined;
+  const tag = tagOf(value);
+  if (/^(?:Weak)?(?:Map|Set)$/.test(tag)) return CHANGES.collection;
+  if (tag === 'String' || tag === 'Number' || tag === 'Boolean') return undefined;
+  if (tag !== 'Object') return keyCount === 0 ? CHANGES.opaque : CHANGES.partial;
+  // The second test finds plain objects of another realm.
+  if (keyCount > 0 || Object.getPrototypeOf(prototype) === null) return undefined;
+  return showsState(value, prototype) ? CHANGES.opaque : CHANGES.partial;
+}
+
+/** Tells whether an instance without enumerable fields evidently has data, usually in private fields. */
+function showsState(value: object, prototype: object): boolean {
+  return Symbol.iterator in value || Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get);
 }

@@ -16,8 +16,8 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
-import { tagOf } from './returned-values.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
+import { tagOf } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */
 export interface ReplicationOptions {

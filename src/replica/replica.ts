@@ -13,8 +13,8 @@ import { ReplicaChannel } from './replica-channel.js';
 import { ReplicaElection } from './replica-election.js';
 import { Replication } from './replication.js';
 import { RequestRouter } from './requests/request-router.js';
-import { describeRefused, toBytes } from './returned-values.js';
 import type { StateMachine } from './state-machine.js';
+import { describeRefused, toBytes } from './state-machine.js';
 
 // A replica is made of these parts:
 //

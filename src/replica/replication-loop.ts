@@ -1,6 +1,9 @@
-import type { ReplicatorEffect } from '../core/replication/effects.js';
-import type { ElectionFacts, ReplicatorInput } from '../core/replication/inputs.js';
-import type { ReplicatorStart } from '../core/replication/replication-state.js';
+import type {
+  ElectionFacts,
+  ReplicatorEffect,
+  ReplicatorInput,
+  ReplicatorStart,
+} from '../core/replication/replication-state.js';
 import { Replicator } from '../core/replication/replicator.js';
 import type { Clock } from '../runtime/clock.js';
 import { DeadlineTimer } from '../runtime/deadline-timer.js';

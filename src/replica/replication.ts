@@ -1,10 +1,9 @@
 import { GraftError } from '../base/errors.js';
 import { isNodeId, type NodeId } from '../base/names.js';
 import { Electorate } from '../core/membership/electorate.js';
-import type { ReplicatorEffect } from '../core/replication/effects.js';
-import type { ElectionFacts } from '../core/replication/inputs.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { LogMessage, ReplicaMessage, SnapshotPart, SnapshotProgress } from '../core/replication/messages.js';
+import type { ElectionFacts, ReplicatorEffect } from '../core/replication/replication-state.js';
 import type { Replicator } from '../core/replication/replicator.js';
 import type { TermLog } from '../storage/vote-file/term-log.js';
 import { votersIn } from '../wire/replica/state.js';
@@ -13,8 +12,8 @@ import type { ReplicaSettings } from './options.js';
 import { type LogContent, ReplicaLog } from './replica-log.js';
 import { type AppliedProposal, ReplicatedState } from './replicated-state.js';
 import { ReplicationLoop } from './replication-loop.js';
-import type { CapturedState } from './snapshots/snapshot-taker.js';
-import { Snapshots } from './snapshots/snapshots.js';
+import type { CapturedState } from './snapshots.js';
+import { Snapshots } from './snapshots.js';
 
 /** The functions that connect a {@link Replication}. None of them may throw. */
 export interface ReplicationPorts<Result> {

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
 import type { SnapshotPart } from '../../src/core/replication/messages.js';
-import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/replica/snapshots/snapshot-transfer.js';
+import { SnapshotReceiver, SnapshotSender } from '../../src/replica/snapshot-transfer.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 test('a snapshot that cannot be saved is not sent again for ten seconds', async () => {

@@ -2,8 +2,7 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
-import { SnapshotTaker } from '../../src/replica/snapshots/snapshot-taker.js';
-import { Snapshots } from '../../src/replica/snapshots/snapshots.js';
+import { Snapshots, SnapshotTaker } from '../../src/replica/snapshots.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { SimulatedLogStorage } from '../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';

@@ -1,7 +1,7 @@
 import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { ReplicaSeat, SeatList, StorageId } from './seats.js';
 import type { LogIndex } from '../replication/log.js';
+import type { ReplicaSeat, SeatList, StorageId } from './seats.js';
 
 /** A list of voters in the log, and the entry that has it. */
 export interface PlacedSeatList {

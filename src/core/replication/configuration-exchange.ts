@@ -1,8 +1,8 @@
 import type { NodeId } from '../../base/names.js';
+import { has } from '../membership/configuration.js';
 import type { ReplicaSeat, SeatList } from '../membership/seats.js';
 import type { SeatNotice } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
-import { has } from '../membership/configuration.js';
 
 /**
  * Finds out whether the directory of this node counts (docs/internals/replication.md, rule 22, lost disk).

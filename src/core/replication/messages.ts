@@ -1,8 +1,7 @@
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
-import type { LogEntry, LogIndex } from './log.js';
-import type { LogPosition } from './position.js';
+import type { LogEntry, LogIndex, LogPosition } from './log.js';
 
 /** Gives a follower the entries that come after `previous`, and tells what is committed (diss. 3.5). */
 export interface AppendRequest {

@@ -1,8 +1,8 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { SeatLists } from '../membership/configuration.js';
 import type { Electorate } from '../membership/electorate.js';
 import type { ReadRound, ReadRoundAnswer } from './messages.js';
-import type { SeatLists } from '../membership/configuration.js';
 
 /** The most reads that wait for a round (rule 29, bounds). Further ones are dropped, and their replicas repeat them. */
 export const MOST_WAITING_READS = 65_536;

@@ -1,15 +1,11 @@
 import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { PlacedSeatList, SeatLists, SeatListsStart } from '../membership/configuration.js';
 import type { Electorate } from '../membership/electorate.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
-import type { ReplicatorEffect } from './effects.js';
-import type { FlushedEntries } from './flushed-entries.js';
-import type { ElectionFacts } from './inputs.js';
-import type { HardState, LogEntry, LogIndex, LogRecord } from './log.js';
+import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord } from './log.js';
 import { LogView, type LogViewStart } from './log-view.js';
 import type { LogMessage } from './messages.js';
-import type { LogPosition } from './position.js';
-import type { PlacedSeatList, SeatLists, SeatListsStart } from '../membership/configuration.js';
 
 /** Everything that a {@link Replicator} needs to start. */
 export interface ReplicatorStart {
@@ -204,3 +200,114 @@ export class ReplicationState {
     return effects;
   }
 }
+
+/** A write that is under way. */
+interface PendingWrite {
+  readonly write: WriteNumber;
+  /** The last entry that is durable once the write is. */
+  readonly last: LogIndex;
+}
+
+/**
+ * Knows which entries are on the disk (docs/internals/replication.md, rule 17, acknowledgement).
+ *
+ * An index can be used twice: entries are removed, and others take their place. A write of the former ones may end after
+ * that. So it is the write that counts, and never the index alone.
+ */
+export class FlushedEntries {
+  #last: LogIndex;
+  #pending: PendingWrite[] = [];
+
+  /** @param last the last entry of the log when it was opened. */
+  constructor(last: LogIndex) {
+    this.#last = last;
+  }
+
+  /** The last entry that is durable, together with all before it. */
+  get last(): LogIndex {
+    return this.#last;
+  }
+
+  /** Notes that a write has begun. `last` is the last entry of the log after it. */
+  begin(write: WriteNumber, last: LogIndex): void {
+    this.#pending.push({ write, last });
+  }
+
+  /** Notes that the entry `from` and all after it are removed. No write that has begun before stands for them. */
+  truncate(from: LogIndex): void {
+    this.#last = Math.min(this.#last, from - 1);
+    this.#pending = this.#pending.map(({ write, last }) => ({ write, last: Math.min(last, from - 1) }));
+  }
+
+  /** Notes that a snapshot from the leader, which is durable, has replaced all entries. `last` is its last one. */
+  restart(last: LogIndex): void {
+    this.#last = last;
+    this.#pending = [];
+  }
+
+  /** Notes that all writes up to this one are durable. */
+  written(upTo: WriteNumber): void {
+    const left = this.#pending.findIndex(({ write }) => write > upTo);
+    for (const { last } of this.#pending.splice(0, left < 0 ? this.#pending.length : left)) {
+      this.#last = Math.max(this.#last, last);
+    }
+  }
+}
+
+/** Something that has to be done after an input, in this order. */
+export type ReplicatorEffect =
+  /** Make these records durable, all or none. The end comes back as the input `written`. */
+  | { readonly kind: 'write'; readonly write: WriteNumber; readonly records: readonly LogRecord[] }
+  /** Send this now. Messages that wait for a write become effects only when it has ended. */
+  | { readonly kind: 'send'; readonly to: NodeId; readonly message: LogMessage }
+  /** Read entries for the follower `to` from the disk. They come back as the input `loaded`. */
+  | { readonly kind: 'load'; readonly to: NodeId; readonly from: LogIndex; readonly maxBytes: number }
+  /**
+   * Send the newest snapshot to the follower `to`: the entries that it lacks were removed. The end comes back as the input
+   * `snapshotSent`. The follower gets nothing else before.
+   */
+  | { readonly kind: 'sendSnapshot'; readonly to: NodeId }
+  /** The entries up to here can be applied: they are committed, and on this node's disk. */
+  | { readonly kind: 'committed'; readonly upTo: LogIndex }
+  /** This directory has acknowledged an entry, and lacks it now. The node has to stop (rule 22, lost disk). */
+  | { readonly kind: 'forgotten'; readonly index: LogIndex }
+  /** A committed entry would have to be replaced, so committed entries were lost. The node has to stop. */
+  | { readonly kind: 'diverged'; readonly index: LogIndex };
+
+/** The answer to one input. */
+export interface ReplicatorOutcome {
+  readonly effects: readonly ReplicatorEffect[];
+  /** The time at which a `look` is due if nothing else happens before; `Infinity` for never. */
+  readonly nextDeadlineMs: number;
+}
+
+/** The things that the election says at the instant of an input (docs/internals/replication.md, section 2). */
+export interface ElectionFacts {
+  readonly term: Term;
+  readonly votedFor: NodeId | undefined;
+  /** This node leads `term`, and its lease holds. Once false in a term, it stays false. */
+  readonly leads: boolean;
+}
+
+/** Everything that can happen to a {@link Replicator}. */
+export type ReplicatorInput = {
+  /** Monotonic time, in milliseconds. */
+  readonly nowMs: number;
+  readonly election: ElectionFacts;
+} & (
+  | { readonly kind: 'message'; readonly message: LogMessage }
+  /** Commands for the log. Ask {@link Replicator.refusalOf} first. */
+  | { readonly kind: 'propose'; readonly payloads: readonly Uint8Array[] }
+  /** All writes up to this one are durable. The state machine has the entries up to `applied`; default 0. */
+  | { readonly kind: 'written'; readonly write: WriteNumber; readonly applied?: LogIndex }
+  /** Entries from the disk, in answer to `load`. There are none if they could not be read. */
+  | { readonly kind: 'loaded'; readonly to: NodeId; readonly entries: readonly LogEntry[] }
+  /** A snapshot from the leader is durable on this node. `last` is its last entry, and `voters` the list that it has. */
+  | { readonly kind: 'installed'; readonly last: LogPosition; readonly voters: SeatList | undefined }
+  /** The follower `to` has installed a snapshot that ends at `index`; undefined if it could not be sent. */
+  | { readonly kind: 'snapshotSent'; readonly to: NodeId; readonly index: LogIndex | undefined }
+  /** The entries up to here may go: a durable snapshot of this node has them. */
+  | { readonly kind: 'compact'; readonly upTo: LogIndex }
+  /** The election has changed, or the deadline has come. Any other time is harmless. */
+  | { readonly kind: 'look' }
+);

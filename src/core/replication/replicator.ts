@@ -1,18 +1,16 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import { SeatLists } from '../membership/configuration.js';
 import type { Electorate } from '../membership/electorate.js';
-import type { ReplicatorOutcome } from './effects.js';
+import { SeatDuties } from './configuration-exchange.js';
 import { EntryReceiver } from './entry-receiver.js';
 import { EntrySender } from './entry-sender.js';
-import { FlushedEntries } from './flushed-entries.js';
-import type { ElectionFacts, ReplicatorInput } from './inputs.js';
 import type { LogEntry, LogIndex } from './log.js';
+import { type Candidate, isAtLeast, type LogPosition } from './log.js';
 import type { LogMessage } from './messages.js';
-import { type Candidate, isAtLeast, type LogPosition } from './position.js';
 import type { KnownSeats } from './read-index.js';
-import { type ReplicationMemory, ReplicationState, type ReplicatorStart } from './replication-state.js';
-import { SeatDuties } from './configuration-exchange.js';
-import { SeatLists } from '../membership/configuration.js';
+import type { ElectionFacts, ReplicatorInput, ReplicatorOutcome } from './replication-state.js';
+import { FlushedEntries, type ReplicationMemory, ReplicationState, type ReplicatorStart } from './replication-state.js';
 
 /** The reason for which a proposal is refused. */
 export type ProposalObstacle = 'notLeader' | 'busy';

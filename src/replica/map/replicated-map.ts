@@ -1,15 +1,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import type { Waiting } from '../../runtime/timeouts.js';
-import { untilAborted } from '../../runtime/timeouts.js';
-import { JsonCheck } from '../json-check.js';
-import { jsonCodec } from '../json-codec.js';
+import { ChangeFeed } from '../../runtime/async-queue.js';
+import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { JsonCheck, jsonCodec } from '../json-codec.js';
 import type { ReplicationOptions } from '../options.js';
 import { Replica } from '../replica.js';
-import { isThenable } from '../returned-values.js';
-import { ChangeFeeds } from './change-feeds.js';
+import { isThenable } from '../state-machine.js';
 import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from './map-machine.js';
 
 /**
@@ -182,4 +179,44 @@ const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
 function checkKey(key: unknown): string {
   if (typeof key === 'string') return key;
   throw new GraftError('INVALID_OPTION', `the key is ${describe(key)}: a key is a text`);
+}
+
+/**
+ * The readers of a state's changes. They hear nothing before the state has caught up: until then, a process that has
+ * started again repeats changes that are old.
+ */
+export class ChangeFeeds<Change> {
+  readonly #feeds = new Set<ChangeFeed<Change>>();
+  #hasBegun = false;
+  #isClosed = false;
+
+  /** True as soon as readers hear of changes. */
+  get hasBegun(): boolean {
+    return this.#hasBegun;
+  }
+
+  /** Lets readers hear of all changes from now on. */
+  begin(): void {
+    this.#hasBegun = true;
+  }
+
+  /** Adds a reader. After {@link close}, its changes end at once. */
+  open(): ChangeFeed<Change> {
+    const feed = new ChangeFeed<Change>(() => this.#feeds.delete(feed));
+    if (this.#isClosed) feed.end(undefined);
+    else this.#feeds.add(feed);
+    return feed;
+  }
+
+  /** Gives a change to all readers. */
+  push(change: Change): void {
+    if (!this.#hasBegun) return;
+    for (const feed of this.#feeds) feed.push(change);
+  }
+
+  /** Ends the changes of all readers, after those that wait. */
+  close(): void {
+    this.#isClosed = true;
+    for (const feed of [...this.#feeds]) feed.end(undefined);
+  }
 }

@@ -1,8 +1,8 @@
 import type { Term } from '../../base/messages.js';
-import type { ElectionFacts } from '../../core/replication/inputs.js';
 import type { LogIndex } from '../../core/replication/log.js';
 import type { CommandBatch, RequestId } from '../../core/replication/messages.js';
-import { ProposalQueue } from '../../core/replication/proposal-queue.js';
+import { ProposalQueue } from '../../core/replication/recent-proposals.js';
+import type { ElectionFacts } from '../../core/replication/replication-state.js';
 import type { Replicator } from '../../core/replication/replicator.js';
 import type { Clock } from '../../runtime/clock.js';
 import { bytesOf, encodeCommandBatches } from '../../wire/replica/messages.js';

@@ -1,7 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import type { ElectionFacts } from '../../core/replication/inputs.js';
 import type { LogIndex } from '../../core/replication/log.js';
 import type {
   Proposal,
@@ -12,6 +11,7 @@ import type {
   ReadRoundAnswer,
   ReplicaMessage,
 } from '../../core/replication/messages.js';
+import type { ElectionFacts } from '../../core/replication/replication-state.js';
 import { drawIncarnation } from '../../runtime/identity.js';
 import { bytesOf } from '../../wire/replica/messages.js';
 import type { AppliedProposal, CommandOutcome, ProposalOutcome } from '../replicated-state.js';

@@ -1,6 +1,5 @@
 import type { Term } from '../../base/messages.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { LogPosition } from '../../core/replication/position.js';
+import type { LogIndex, LogPosition } from '../../core/replication/log.js';
 
 /** The most bytes that may wait to be applied. */
 const MOST_BYTES = 32 * 1_048_576;

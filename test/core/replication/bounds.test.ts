@@ -1,7 +1,7 @@
 // Rule 29, bounds: memory stays bounded with a slow follower, a slow disk, and no quorum. A slow state machine is in
 // ../node/bounds.test.ts.
 import { expect, test } from 'vitest';
-import type { ReplicatorInput } from '../../../src/core/replication/inputs.js';
+import type { ReplicatorInput } from '../../../src/core/replication/replication-state.js';
 import type { Replicator } from '../../../src/core/replication/replicator.js';
 import { A, B, C, replicatorOf } from './one-replicator.js';
 

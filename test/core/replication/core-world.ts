@@ -1,15 +1,18 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
 import type { Rng } from '../../../src/base/random.js';
+import { has } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { SeatList } from '../../../src/core/membership/seats.js';
-import type { ReplicatorEffect } from '../../../src/core/replication/effects.js';
-import type { ElectionFacts, ReplicatorInput } from '../../../src/core/replication/inputs.js';
 import type { HardState, LogEntry, LogRecord } from '../../../src/core/replication/log.js';
+import { isAtLeast, type LogPosition } from '../../../src/core/replication/log.js';
+import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
-import { openLog } from '../../../src/core/replication/opened-log.js';
-import { isAtLeast, type LogPosition } from '../../../src/core/replication/position.js';
+import type {
+  ElectionFacts,
+  ReplicatorEffect,
+  ReplicatorInput,
+} from '../../../src/core/replication/replication-state.js';
 import { REPLICATOR_PARTS, Replicator, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
-import { has } from '../../../src/core/membership/configuration.js';
 
 /** A message under way, or a disk that reads. */
 interface Flight {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { RequestId } from '../../../src/core/replication/messages.js';
-import { ProposalQueue } from '../../../src/core/replication/proposal-queue.js';
+import { ProposalQueue } from '../../../src/core/replication/recent-proposals.js';
 
 test('a queue of commands agrees with a plain list, also about serial numbers beyond 32 bits', () => {
   const serial = fc.tuple(fc.constantFrom(0, 2 ** 32, 2 ** 52), fc.nat(65)).map(([base, more]) => base + more);

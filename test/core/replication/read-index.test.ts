@@ -1,10 +1,10 @@
 // Rule 24, reads: the rounds by which a leader finds out, without a clock, that it has not been replaced.
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
+import { SeatLists } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { ReadRoundAnswer } from '../../../src/core/replication/messages.js';
 import { answerRound, MOST_WAITING_READS, ReadRounds } from '../../../src/core/replication/read-index.js';
-import { SeatLists } from '../../../src/core/membership/configuration.js';
 
 const [a, b] = [parseNodeId('a'), parseNodeId('b')];
 

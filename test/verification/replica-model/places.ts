@@ -1,11 +1,9 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
-import type { ReplicatorEffect } from '../../../src/core/replication/effects.js';
-import type { ReplicatorInput } from '../../../src/core/replication/inputs.js';
-import type { HardState, LogRecord } from '../../../src/core/replication/log.js';
+import type { HardState, LogPosition, LogRecord } from '../../../src/core/replication/log.js';
+import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
-import { openLog } from '../../../src/core/replication/opened-log.js';
-import type { LogPosition } from '../../../src/core/replication/position.js';
+import type { ReplicatorEffect, ReplicatorInput } from '../../../src/core/replication/replication-state.js';
 import { Replicator, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map((id) => parseNodeId(id));

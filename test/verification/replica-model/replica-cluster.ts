@@ -1,4 +1,4 @@
-import type { LogPosition } from '../../../src/core/replication/position.js';
+import type { LogPosition } from '../../../src/core/replication/log.js';
 import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';

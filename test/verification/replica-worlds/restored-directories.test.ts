@@ -1,6 +1,6 @@
 // Rule 22, lost disk: an older copy of a directory has the right storage id, and lacks entries that it has acknowledged.
 import { afterEach, expect, test, vi } from 'vitest';
-import { FollowerCopy } from '../../../src/core/replication/follower-copy.js';
+import { FollowerCopy } from '../../../src/core/replication/entry-sender.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
+import { SeatLists } from '../../../../src/core/membership/configuration.js';
 import { EntryReceiver } from '../../../../src/core/replication/entry-receiver.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
-import { FlushedEntries } from '../../../../src/core/replication/flushed-entries.js';
 import type { LogEntry } from '../../../../src/core/replication/log.js';
-import { SeatLists } from '../../../../src/core/membership/configuration.js';
+import { FlushedEntries } from '../../../../src/core/replication/replication-state.js';
 
 // Parts of a replicator, each with one rule taken away.
 

@@ -6,7 +6,7 @@ import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
 const REPLICATOR: ClassAt = { module: 'src/core/replication/replicator', className: 'Replicator' };
 const SENDER: ClassAt = { module: 'src/core/replication/entry-sender', className: 'EntrySender' };
 const RECEIVER: ClassAt = { module: 'src/core/replication/entry-receiver', className: 'EntryReceiver' };
-const FLUSHED: ClassAt = { module: 'src/core/replication/flushed-entries', className: 'FlushedEntries' };
+const FLUSHED: ClassAt = { module: 'src/core/replication/replication-state', className: 'FlushedEntries' };
 const SEATS: ClassAt = { module: 'src/core/membership/configuration', className: 'SeatLists' };
 const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/replica-log', className: 'ReplicaLog' };

@@ -1,5 +1,8 @@
-import type { ReplicatorOutcome } from '../../../../src/core/replication/effects.js';
-import type { ElectionFacts, ReplicatorInput } from '../../../../src/core/replication/inputs.js';
+import type {
+  ElectionFacts,
+  ReplicatorInput,
+  ReplicatorOutcome,
+} from '../../../../src/core/replication/replication-state.js';
 import { Replicator } from '../../../../src/core/replication/replicator.js';
 
 /** Without rule 16 (one owner): a former leader sees a newer term a moment before it sees that it does not lead it. */

@@ -1,6 +1,6 @@
 import { AssertionError } from 'node:assert';
-import type { AppendRequest, SeatNotice } from '../../../../src/core/replication/messages.js';
 import { has } from '../../../../src/core/membership/configuration.js';
+import type { AppendRequest, SeatNotice } from '../../../../src/core/replication/messages.js';
 import {
   checkRegisters,
   MemoryNetwork,
