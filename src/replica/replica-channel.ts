@@ -1,10 +1,11 @@
-import { causeText, GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { AppendRequest, ReplicaMessage } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-driver.js';
+import { type Codec, TypedChannel } from '../transport/typed-channel.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../wire/replica/messages.js';
 import { roomFor } from '../wire/replica/voters.js';
 
@@ -176,59 +177,36 @@ export interface ReplicaPeers extends PeerChannel {
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
 export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<ReplicaPeers> {
   const { driver, cluster, id, peers, report, ended, signal } = start;
-  let payloadsMayBeKept = false;
-  const take = (from: NodeId | undefined, payload: Uint8Array): void => {
-    try {
-      const message = decodeReplicaMessage(payloadsMayBeKept ? keep(payload) : new Uint8Array(payload));
-      if (from !== undefined) checkSender(message, from);
-      start.receive(message);
-    } catch (cause) {
-      const text = 'a message of another replica could not be handled';
-      report(cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause }));
-    }
+  const codec: Codec<ReplicaMessage> = {
+    encode: encodeReplicaMessage,
+    decode: (payload, mayKeep) => decodeReplicaMessage(mayKeep ? keep(payload) : new Uint8Array(payload)),
   };
-  const carry = guardSending(report);
   if ('openPeerChannel' in driver) {
-    const direct = await driver.openPeerChannel(take);
+    const receive = (message: ReplicaMessage, from: NodeId): void => {
+      checkSender(message, from);
+      start.receive(message);
+    };
+    const direct = await TypedChannel.toPeers(driver, { codec, receive, report });
     return {
       get longestPayload() {
         return direct.longestPayload;
       },
-      send: (to, payload) => carry(() => direct.send(to, payload)),
+      send: (to, payload) => direct.sendEncoded(to, payload),
       close: () => direct.close(),
     };
   }
   const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
   const broadcast = broadcastOf(cluster, id);
   const permissions = 'what replicas need is in docs/reference/nats.md, permissions';
-  const receive = (_subject: string, payload: Uint8Array): void => take(undefined, payload);
-  const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
-  payloadsMayBeKept = channel.payloadsMayBeKept === true;
+  const options = { id, subjects, codec, receive: start.receive, report, ended, permissions };
+  const channel = await TypedChannel.onSubjects(driver, options, signal);
   return {
     get longestPayload() {
       return channel.longestPayload;
     },
-    send: (to, payload) => carry(() => channel.publish(inboxOf(cluster, to), payload)),
-    sendToAll: (payload) => carry(() => channel.publish(broadcast, payload)),
+    send: (to, payload) => channel.sendEncoded(inboxOf(cluster, to), payload),
+    sendToAll: (payload) => channel.sendEncoded(broadcast, payload),
     close: () => channel.close(),
-  };
-}
-
-/**
- * Drivers must not throw while sending. If one does, the message is lost, which every rule allows for. That is reported
- * once, and again after the driver has worked in between.
- */
-function guardSending(report: (error: GraftError) => void): (send: () => void) => void {
-  let isFailing = false;
-  return (send) => {
-    try {
-      send();
-      isFailing = false;
-    } catch (cause) {
-      if (isFailing) return;
-      isFailing = true;
-      report(new GraftError('DRIVER_FAILED', `the driver threw while sending: ${causeText(cause)}`, { cause }));
-    }
   };
 }
 
