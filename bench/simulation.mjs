@@ -11,8 +11,8 @@ export const simulation = {
     'simulated worlds: simulated time over real time, steps a second; a calm world of 5 nodes, and worlds of all kinds',
   async run({ seed, tiny, progress }) {
     const home = compiledSimulation();
-    const { World } = await import(join(home, 'src/testing/simulation/world.js'));
-    const { runWorld } = await import(join(home, 'src/testing/simulation/run-world.js'));
+    const { World } = await import(join(home, 'src/testing/nodes/world.js'));
+    const { runWorld } = await import(join(home, 'src/testing/nodes/scenario.js'));
     const runs = tiny ? 1 : 9;
     const forMs = tiny ? 2_000 : 120_000;
     progress('calm worlds that teach the compiler');

@@ -6,7 +6,7 @@ try {
   ensureDependencies();
   const { compiledSimulation } = await import('./simulate/compile.mjs');
   const home = compiledSimulation();
-  const { main } = await import(join(home, 'test/verification/simulation/world/cli.js'));
+  const { main } = await import(join(home, 'test/verification/simulation/command/cli.js'));
   process.exitCode = await main(process.argv.slice(2), {
     print: (text) => console.log(text),
     home,

@@ -13,9 +13,10 @@ const TWINS = [
 ];
 const PARTS = [
   'src',
-  'test/verification/simulation/world',
+  'test/verification/simulation/command',
   'test/verification/simulation/bugs',
   'test/verification/simulation/replicas',
+  'test/verification/simulation/pools',
   ...TWINS,
 ];
 /** Code that needs the real classes, also in a copy with a bug. */

@@ -1,3 +1,4 @@
+import { GraftError } from '../base/errors.js';
 import type { Rng } from '../base/random.js';
 
 /**
@@ -29,4 +30,68 @@ export function seededRng(seed: number): Rng {
       return (drawn >>> 0) / 0x1_0000_0000;
     },
   };
+}
+
+/**
+ * Makes a random generator for one purpose out of the seed. Drawing more or fewer numbers for one purpose does not
+ * change those of another. So a schedule without one of its faults leaves the rest of the world as it was.
+ */
+export function derivedRng(seed: number, purpose: string): Rng {
+  let hash = 0x811c9dc5 ^ (seed | 0);
+  // A seed that was taken from a commit has more than 32 bits.
+  hash = Math.imul(hash ^ Math.floor(seed / 2 ** 32), 0x01000193);
+  for (let index = 0; index < purpose.length; index++) hash = Math.imul(hash ^ purpose.charCodeAt(index), 0x01000193);
+  return seededRng(hash);
+}
+
+/** Draws the parts of a plan. */
+export class PlanRandom {
+  readonly #rng: Rng;
+
+  constructor(rng: Rng) {
+    this.#rng = rng;
+  }
+
+  /** True with this probability, 0 to 1. */
+  chance(probability: number): boolean {
+    return this.#rng.next() < probability;
+  }
+
+  /** A number from 0 to `limit`, without `limit`. */
+  upTo(limit: number): number {
+    return limit * this.#rng.next();
+  }
+
+  /** A number from `min` to `max`, without `max`. */
+  between(min: number, max: number): number {
+    return min + (max - min) * this.#rng.next();
+  }
+
+  /**
+   * One of the items.
+   * @throws GraftError `INTERNAL` when there are none.
+   */
+  pick<T>(items: readonly T[]): T {
+    const item = items[Math.floor(items.length * this.#rng.next())];
+    if (item === undefined) throw new GraftError('INTERNAL', 'nothing to pick from');
+    return item;
+  }
+
+  /** One of the names, by their weights. */
+  weighted<Name extends string>(weights: Readonly<Record<Name, number>>): Name {
+    const names = Object.keys(weights) as Name[];
+    return this.weightedOf(names.map((name) => [weights[name], name] as const));
+  }
+
+  /** One of the items, by their weights. */
+  weightedOf<T>(items: readonly (readonly [weight: number, item: T])[]): T {
+    let left = items.reduce((sum, [weight]) => sum + weight, 0) * this.#rng.next();
+    const last = items.at(-1);
+    for (const [weight, item] of items) {
+      left -= weight;
+      if (left < 0) return item;
+    }
+    if (last === undefined) throw new GraftError('INTERNAL', 'nothing to pick from');
+    return last[1];
+  }
 }

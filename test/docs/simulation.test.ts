@@ -1,14 +1,14 @@
 // docs/internals/verification.md says what the code says: invariants, what has to happen, deliberate bugs.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { everyPoolInvariant } from '../../src/testing/pools/invariants/index.js';
-import { calmPoolPlan } from '../../src/testing/pools/plan/calm-pool-plan.js';
-import { allPoolSometimes } from '../../src/testing/pools/pool-sometimes.js';
-import { everyInvariant } from '../../src/testing/simulation/invariants/index.js';
-import { drawPlan } from '../../src/testing/simulation/plan/draw-plan.js';
-import { allSometimes } from '../../src/testing/simulation/sometimes/index.js';
+import { allSometimes } from '../../src/testing/nodes/coverage.js';
+import { drawPlan } from '../../src/testing/nodes/draw-plan.js';
+import { everyInvariant } from '../../src/testing/nodes/invariants/index.js';
+import { everyPoolInvariant } from '../../src/testing/pools/invariants.js';
+import { calmPoolPlan } from '../../src/testing/pools/plan.js';
 import { BUGS, type Bug } from '../verification/simulation/bugs/bugs.js';
 import { POOL_BUGS } from '../verification/simulation/bugs/pool-bugs.js';
+import { allPoolSometimes } from '../verification/simulation/pools/coverage.js';
 import { REPLICA_BUGS } from '../verification/simulation/replica-bugs/replica-bugs.js';
 import { REPLICA_INVARIANTS } from '../verification/simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';

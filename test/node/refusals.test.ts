@@ -6,7 +6,7 @@ import { ChanHandler } from '../../src/node/events/handlers/chan-handler.js';
 import { Node } from '../../src/node/node.js';
 import { FileLog } from '../../src/storage/vote-file/file-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { World } from '../../src/testing/simulation/world.js';
+import { World } from '../../src/testing/nodes/world.js';
 import { HttpRpcDriver } from '../../src/transport/http/http-rpc-driver.js';
 import { NatsLink } from '../../src/transport/nats/nats-link.js';
 import { NatsRpcDriver } from '../../src/transport/nats/nats-rpc-driver.js';

@@ -1,11 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
+import { SimulatedLogStorage, type SimulatedLogStorageOptions } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock } from '../../src/testing/index.js';
-import {
-  SimulatedLogStorage,
-  type SimulatedLogStorageOptions,
-} from '../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { seededRng } from '../../src/testing/random.js';
 
 const id = parseNodeId('a');

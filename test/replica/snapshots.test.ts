@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
 import { Snapshots, SnapshotTaker } from '../../src/replica/snapshots.js';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
 
 const nothing = (): undefined => undefined;

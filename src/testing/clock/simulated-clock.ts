@@ -2,7 +2,6 @@ import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { EventQueue } from '../../runtime/event-queue.js';
-import { whenSettled } from './when-settled.js';
 
 /** The most events at one instant. More are taken for an endless loop. */
 const MAX_EVENTS_PER_INSTANT = 1_000_000;
@@ -143,4 +142,30 @@ export class SimulatedClock implements Clock {
 function duration(name: string, ms: number): number {
   if (Number.isFinite(ms) && ms >= 0) return ms;
   throw new GraftError('INVALID_OPTION', `${name} is ${ms}: give milliseconds from 0`);
+}
+
+/**
+ * Calls `callback` once all promises have settled that can settle without the outside world, however long their chain
+ * is.
+ *
+ * Node runs the callbacks of `nextTick` when no microtask is left, so one tick is exact. A number of
+ * `await Promise.resolve()` would be a guess, and a turn of the event loop would take far longer. The callback itself
+ * runs in a microtask again, because a tick that is requested within a tick runs before the microtasks.
+ *
+ * `callback` must not throw.
+ */
+export function whenSettled(callback: () => void): void {
+  process.nextTick(inMicrotask, callback);
+}
+
+/** Does what `queueMicrotask` does, in a third of the time: nobody has to know later which code has asked. */
+function inMicrotask(callback: () => void): void {
+  void SETTLED.then(callback);
+}
+
+const SETTLED = Promise.resolve();
+
+/** Resolves when `ms` milliseconds have passed by `clock`. */
+export function timePassed(clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.setTimer(ms, resolve));
 }

@@ -1,12 +1,10 @@
 import { AssertionError } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Message } from '../../base/messages.js';
-import { parseClusterName, parseNodeId } from '../../base/names.js';
-import type { DriverCapabilities } from './capabilities.js';
-import type { SuiteLimits } from './limits.js';
-import { RecordingPeer } from './recording-peer.js';
-import { route } from './route.js';
-import type { SuiteNetwork } from './suite-network.js';
+import type { GraftError } from '../../base/errors.js';
+import type { Message, MessageKind } from '../../base/messages.js';
+import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
+import type { DriverContext, RpcDriver } from '../../transport/rpc-driver.js';
+import { isSame, roundOf, route } from './samples.js';
 
 /** The time after which a message is sent again, in milliseconds. Only drivers that may lose messages need it. */
 const RESEND_MS = 50;
@@ -129,4 +127,134 @@ function withResolvers(): { readonly promise: Promise<void>; readonly resolve: (
     resolve = settled;
   });
   return { promise, resolve };
+}
+
+/** Takes the place of a node, and records everything that the driver tells it. */
+export class RecordingPeer {
+  readonly driver: RpcDriver;
+  readonly context: DriverContext;
+  readonly received: Message[] = [];
+  readonly reported: GraftError[] = [];
+  readonly #roundsHeard = new Map<MessageKind, Set<number>>();
+
+  constructor(options: {
+    readonly driver: RpcDriver;
+    readonly cluster: ClusterName;
+    readonly id: NodeId;
+    readonly interop: boolean;
+    /** Called after every message and report. */
+    readonly onEvent: () => void;
+  }) {
+    const { driver, cluster, id, interop, onEvent } = options;
+    this.driver = driver;
+    this.context = {
+      cluster,
+      id,
+      interop,
+      receive: (message) => {
+        this.#note(message);
+        onEvent();
+      },
+      report: (error) => {
+        this.reported.push(error);
+        onEvent();
+      },
+    };
+  }
+
+  get id(): NodeId {
+    return this.context.id;
+  }
+
+  hasHeard(message: Message): boolean {
+    return this.received.some((one) => isSame(one, message));
+  }
+
+  /** The rounds of all received messages of this kind. Their number shows whether a long series is complete. */
+  roundsHeard(kind: MessageKind): ReadonlySet<number> {
+    return this.#roundsHeard.get(kind) ?? new Set();
+  }
+
+  #note(message: Message): void {
+    this.received.push(message);
+    const round = roundOf(message);
+    if (round === undefined) return;
+    const rounds = this.#roundsHeard.get(message.kind) ?? new Set();
+    this.#roundsHeard.set(message.kind, rounds.add(round));
+  }
+}
+
+/** The network for one test of the suite. */
+export interface SuiteNetwork {
+  /**
+   * Makes a new driver without starting it. If several drivers can share a connection, let them share it. The suite
+   * then shows that closing one leaves the others working.
+   */
+  createDriver(): RpcDriver | Promise<RpcDriver>;
+  /** Sends bytes that are no message to the driver of the node `to`. Needed for the capability `injectable`. */
+  injectGarbage?(garbage: { readonly cluster: ClusterName; readonly to: NodeId; readonly bytes: Uint8Array }): unknown;
+  /** Frees everything. Called when the drivers have been closed. */
+  close(): Promise<void>;
+}
+
+/**
+ * The promises of a driver beyond `RpcDriver`. They need to hold on a healthy network and at the speed of the suite.
+ * All are false by default.
+ */
+export interface DriverCapabilities {
+  /** Nothing is lost, even if 2,000 messages are sent at once. */
+  readonly reliable: boolean;
+  /** The messages of one node arrive at another one in the order in which they were sent. */
+  readonly ordered: boolean;
+  /** No message arrives twice. */
+  readonly unrepeated: boolean;
+  /**
+   * Two live processes may have the same id, and each receives what is sent to it. Without this, they cannot find out
+   * about each other (rule 4, identity).
+   */
+  readonly sharedIds: boolean;
+  /**
+   * Carries the messages of plain graft (rule 15, interop mode). Any other driver must reject `init` in interop mode.
+   */
+  readonly interop: boolean;
+  /** The network under test has the method `injectGarbage`. */
+  readonly injectable: boolean;
+}
+
+/** The capabilities of a driver that promises only the contract. */
+export const NO_CAPABILITIES: DriverCapabilities = {
+  reliable: false,
+  ordered: false,
+  unrepeated: false,
+  sharedIds: false,
+  interop: false,
+  injectable: false,
+};
+
+/** Limits for the waiting and for the messages of the suite. */
+export interface SuiteLimits {
+  /** The longest time to wait for something that should happen, in milliseconds. Default 5,000. */
+  readonly timeoutMs: number;
+  /**
+   * The time to watch for something that must not happen, in milliseconds. It must be longer than a message needs on
+   * the network under test. Default 50.
+   */
+  readonly quietMs: number;
+  /**
+   * The longest application position that the driver must carry, in bytes (rule 13, application position). Default
+   * 32,768.
+   */
+  readonly largestPositionBytes: number;
+}
+
+export const DEFAULT_LIMITS: SuiteLimits = { timeoutMs: 5_000, quietMs: 50, largestPositionBytes: 32_768 };
+
+/** One test of a driver. */
+export interface DriverCase {
+  /** The claim, and the situation in which it is tested. */
+  readonly title: string;
+  /** Tells whether a driver with these capabilities makes this claim. Default: every driver does. */
+  readonly claimedBy?: (capabilities: DriverCapabilities) => boolean;
+  /** Rejects when the claim is false. */
+  readonly run: (bench: Bench) => Promise<void>;
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../base/messages.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 
@@ -163,3 +164,39 @@ export const PLAIN_SAMPLES = {
   heartbeat: { ...heartbeat(0), incarnation: 0 },
   voteResponse: { ...voteResponse(0), voter: undefined, incarnation: 0 },
 } as const satisfies Partial<Record<MessageKind, Message>>;
+
+/**
+ * The method by which nodes send each kind of message. Questions and heartbeats go to everybody, answers and orders to
+ * one node.
+ */
+const ROUTES = {
+  voteRequest: 'broadcast',
+  preVoteRequest: 'broadcast',
+  heartbeat: 'broadcast',
+  voteResponse: 'send',
+  presence: 'send',
+  heartbeatResponse: 'send',
+  timeoutNow: 'send',
+} as const satisfies Record<MessageKind, 'broadcast' | 'send'>;
+
+export function route(kind: MessageKind): 'broadcast' | 'send' {
+  return ROUTES[kind];
+}
+
+/**
+ * Compares two messages by their content. A position may be any kind of byte array, such as a Buffer. An absent field
+ * may be missing or undefined. An empty position counts as absent, since protobuf does not tell them apart.
+ */
+export function isSame(one: Message, other: Message): boolean {
+  return one.kind === other.kind && isDeepStrictEqual(comparable(one), comparable(other));
+}
+
+function comparable(message: Message): Record<string, unknown> {
+  const entries = Object.entries(message).map(([name, value]) => [name, plain(value)] as const);
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}
+
+function plain(value: unknown): unknown {
+  if (!(value instanceof Uint8Array)) return value;
+  return value.length === 0 ? undefined : Uint8Array.from(value);
+}

@@ -6,11 +6,8 @@ import { type Clock, systemClock } from '../../runtime/clock.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { encodeFrame } from '../../wire/election/codec.js';
 import { seededRng } from '../random.js';
-import { Cuts, type Direction } from './cuts.js';
-import type { DropReason, FrameCounts, FrameEvent } from './frame-event.js';
-import { type Chained, FrameQueue } from './frame-queue.js';
-import { ConditionTable, drawDelay, type LinkConditions } from './link-conditions.js';
-import { SubjectTable } from './subject-table.js';
+import { ConditionTable, Cuts, type Direction, drawDelay, type LinkConditions } from './links.js';
+import { SubjectTable } from './memory-channel.js';
 
 /** Options of a {@link MemoryNetwork}. The {@link LinkConditions} among them hold for every link. */
 export interface MemoryNetworkOptions extends Partial<LinkConditions> {
@@ -344,5 +341,65 @@ export class MemoryNetwork {
     const { cluster, from, to, bytes, message } = frame;
     const event: FrameEvent = { kind, atMs: this.#clock.nowMs(), cluster, from, to, bytes, message };
     for (const tap of this.#taps) tap(event);
+  }
+}
+
+/** The reason for a lost frame: a cut, chance, too many frames on their way, or no process with the id. */
+export type DropReason = 'cut' | 'chance' | 'overflow' | 'noReceiver';
+
+/** An event in the life of a frame, as `MemoryNetwork.tap` reports it. A broadcast is one frame for each id. */
+export type FrameEvent = FrameFacts &
+  (
+    | { readonly kind: 'sent' }
+    | { readonly kind: 'delivered' }
+    | { readonly kind: 'dropped'; readonly reason: DropReason }
+  );
+
+/** The frame of a {@link FrameEvent}. */
+export interface FrameFacts {
+  readonly atMs: number;
+  readonly cluster: ClusterName;
+  /** Undefined for a frame that a test has injected. */
+  readonly from: NodeId | undefined;
+  readonly to: NodeId;
+  /** The encoded message, or any bytes that a test has injected. */
+  readonly bytes: Uint8Array;
+  /** The message in the bytes, if the sender has told it: a `MockRpcDriver` does. So a tap need not decode them. */
+  readonly message?: Message | undefined;
+}
+
+/** The numbers of frames on a network. A broadcast counts once for each id. A repeated frame is delivered twice. */
+export interface FrameCounts {
+  readonly sent: number;
+  readonly delivered: number;
+  readonly dropped: number;
+}
+
+/** An item of a {@link FrameQueue}. */
+export interface Chained<Item> {
+  next: Item | undefined;
+}
+
+/** A queue whose items are linked, so that taking the first one costs the same however long the queue is. */
+export class FrameQueue<Item extends Chained<Item>> {
+  #first: Item | undefined;
+  #last: Item | undefined;
+
+  get isEmpty(): boolean {
+    return this.#first === undefined;
+  }
+
+  push(item: Item): void {
+    if (this.#last === undefined) this.#first = item;
+    else this.#last.next = item;
+    this.#last = item;
+  }
+
+  shift(): Item | undefined {
+    const item = this.#first;
+    this.#first = item?.next;
+    if (this.#first === undefined) this.#last = undefined;
+    if (item !== undefined) item.next = undefined;
+    return item;
   }
 }

@@ -5,10 +5,10 @@ import { type Effect, receiverOf, type Sending } from '../../../src/core/electio
 import { Elector, type ElectorStart } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import { type Cluster as ClusterOption, type ElectionOptions, settle } from '../../../src/core/election/options.js';
+import { Timeline } from '../../verification/simulation/cores/timeline.js';
 import { drawing, incarnationOf, type MakeElector } from './electors.js';
 import { Transcript } from './transcript.js';
 import { Disk, type Stored } from './world/disk.js';
-import { Timeline } from './world/timeline.js';
 
 export interface NodeOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
   /** The content of its log. Default: term 1 and no vote. */

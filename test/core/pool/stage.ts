@@ -16,7 +16,7 @@ import { type ChangedList, ListChange, type SeatChange } from '../../../src/core
 import { type JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import type { VoterEffect, VoterStart } from '../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
-import { Timeline } from '../election/world/timeline.js';
+import { Timeline } from '../../verification/simulation/cores/timeline.js';
 import type { MemberCommand, VoterCommand } from './commands.js';
 
 export const POOL = parsePoolName('orders');

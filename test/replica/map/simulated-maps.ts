@@ -1,7 +1,7 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../../src/replica/index.js';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
 
 const VOTERS = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;

@@ -6,8 +6,8 @@ import { describe, expect, test } from 'vitest';
 import type { JournalRecord } from '../../../src/core/pool/voter/journal.js';
 import { JournalFile } from '../../../src/storage/journal/journal-file.js';
 import { readBatches } from '../../../src/storage/wal/batches.js';
+import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { seededRng } from '../../../src/testing/random.js';
-import { SimulatedDisk, type WriteStep } from '../../../src/testing/simulation/machine/simulated-disk.js';
 import { header, remembered, vote } from './scenes.js';
 
 /** There is room for two small writes. Of five writes, one makes a new file. */

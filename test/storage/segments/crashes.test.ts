@@ -5,10 +5,10 @@
  */
 import { describe, expect, test } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
+import type { WriteStep } from '../../../src/testing/disk/simulated-disk.js';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/random.js';
-import type { WriteStep } from '../../../src/testing/simulation/machine/simulated-disk.js';
 
 const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
 

@@ -7,9 +7,9 @@ import { segmentPath } from '../../../src/storage/segments/segments.js';
 import { BatchFile } from '../../../src/storage/wal/batch-file.js';
 import { encodeFirstBatch, readBatches } from '../../../src/storage/wal/batches.js';
 import { ReusedMemory } from '../../../src/storage/wal/reused-memory.js';
+import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
 import { seededRng } from '../../../src/testing/random.js';
-import { SimulatedDisk, type WriteStep } from '../../../src/testing/simulation/machine/simulated-disk.js';
 import { BLOCK, owner } from './killed-log.js';
 
 const SEGMENT_BLOCKS = 3;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import type { SuiteNetwork } from '../../../src/testing/driver-suite/suite-network.js';
-import { describeRpcDriver } from '../../../src/testing/driver-suite.js';
+import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
+import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
 import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { variants } from '../../support/rounds.js';

@@ -1,7 +1,7 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { Replica } from '../../../src/replica/index.js';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { decodeFrame, encodeFrame } from '../../../src/wire/election/codec.js';
 import { Tally } from './simulated-replicas.js';
 

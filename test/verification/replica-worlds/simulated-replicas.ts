@@ -1,9 +1,9 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
+import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
-import type { SimulatedDisk } from '../../../src/testing/simulation/machine/simulated-disk.js';
 
 /** Counts the commands that it is given, and their bytes. */
 export class Tally implements StateMachine<string, number> {

@@ -6,8 +6,8 @@ import { ApplyQueue } from '../../../src/replica/apply-queue.js';
 import { Replica } from '../../../src/replica/index.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { RequestRouter } from '../../../src/replica/requests/request-router.js';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, seededRng } from '../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/log-storage-suite/simulated-log-storage.js';
 import { ReplicaProcesses } from './replica-processes.js';
 import { Tally } from './simulated-replicas.js';
 

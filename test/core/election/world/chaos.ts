@@ -1,8 +1,8 @@
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import type { Fault, Weather } from './faults.js';
 import type { Invariants } from './invariants.js';
 import type { Machine } from './machine.js';
 import type { Network } from './network.js';
-import type { Timeline } from './timeline.js';
 
 export interface ChaosOptions {
   readonly timeline: Timeline;

@@ -2,7 +2,7 @@ import type { Instant } from '../../../../src/base/instants.js';
 import type { Term, WriteNumber } from '../../../../src/base/messages.js';
 import type { Persist, Sending } from '../../../../src/core/election/effects.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
-import type { Timeline } from './timeline.js';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 
 type WithoutInstant<T> = T extends Input ? Omit<T, keyof Instant> : never;
 export type WriteEnd = WithoutInstant<Extract<Input, { kind: 'persisted' | 'persistFailed' }>>;

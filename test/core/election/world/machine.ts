@@ -5,13 +5,13 @@ import type { Effect, Sending } from '../../../../src/core/election/effects.js';
 import { Elector, type ElectorStart } from '../../../../src/core/election/elector.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
 import { type Settings, settle } from '../../../../src/core/election/options.js';
+import { Host } from '../../../verification/simulation/cores/host.js';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import { Disk, type Stored, type WriteFate } from './disk.js';
 import type { Weather } from './faults.js';
-import { Host } from './host.js';
 import type { Invariants } from './invariants.js';
 import type { Network } from './network.js';
 import type { MachinePlan, WorldPlan } from './plan.js';
-import type { Timeline } from './timeline.js';
 
 /** Makes one elector: the real class, or one with a rule taken away. */
 export type MakeElector = (start: ElectorStart) => Elector;

@@ -1,6 +1,6 @@
 import type { Message } from '../../../../src/base/messages.js';
 import type { NodeId } from '../../../../src/base/names.js';
-import type { Links } from './links.js';
+import type { Links } from '../../../verification/simulation/cores/links.js';
 import type { Machine } from './machine.js';
 
 /** Delivers the messages of each machine to their receivers. */

@@ -1,12 +1,12 @@
 import { seededRandom } from '../../../support/seeded-random.js';
+import { Links } from '../../../verification/simulation/cores/links.js';
+import { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import { Chaos } from './chaos.js';
 import { FAULTS, type Fault, Weather } from './faults.js';
 import { Invariants } from './invariants.js';
-import { Links } from './links.js';
 import { Machine, type MakeElector } from './machine.js';
 import { Network } from './network.js';
 import { describePlan, drawPlan, type PlanOptions } from './plan.js';
-import { Timeline } from './timeline.js';
 
 export interface WorldOptions extends PlanOptions {
   /** Decides everything. */

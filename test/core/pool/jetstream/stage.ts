@@ -3,8 +3,8 @@ import { type ElectionName, parseElectionName } from '../../../../src/core/pool/
 import type { IdentityRecord } from '../../../../src/core/pool/jetstream/records.js';
 import { electionOf, type ShardGroup } from '../../../../src/core/pool/shards.js';
 import { seededRandom } from '../../../support/seeded-random.js';
+import { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import { Weather } from '../../election/world/faults.js';
-import { Timeline } from '../../election/world/timeline.js';
 import { PoolInvariants } from '../world/invariants.js';
 import {
   type BucketCommand,

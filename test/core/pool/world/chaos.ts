@@ -1,5 +1,5 @@
 import type { ElectionName } from '../../../../src/core/pool/ids.js';
-import type { Links } from '../../election/world/links.js';
+import type { Links } from '../../../verification/simulation/cores/links.js';
 import type { PoolFault } from './faults.js';
 import type { MemberMachine } from './member-machine.js';
 import type { Surroundings } from './surroundings.js';

@@ -7,7 +7,7 @@ import type {
   ListMessage,
   ListReply,
 } from '../../../../src/core/pool/messages.js';
-import type { Links } from '../../election/world/links.js';
+import type { Links } from '../../../verification/simulation/cores/links.js';
 import type { MemberMachine } from './member-machine.js';
 import type { VoterMachine } from './voter-machine.js';
 

@@ -1,5 +1,5 @@
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import type { Weather } from '../../election/world/faults.js';
-import type { Timeline } from '../../election/world/timeline.js';
 import type { PoolFault } from './faults.js';
 import type { PoolInvariants } from './invariants.js';
 import type { MakeMember } from './member-machine.js';

@@ -5,7 +5,7 @@ import type { VoterSettings } from '../../../../src/core/pool/options.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
 import type { VoterEffect, VoterStart } from '../../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
-import { Host } from '../../election/world/host.js';
+import { Host } from '../../../verification/simulation/cores/host.js';
 import type { VoterCommand } from '../commands.js';
 import type { Surroundings } from './surroundings.js';
 

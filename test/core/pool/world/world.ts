@@ -1,9 +1,9 @@
 import { parsePoolName } from '../../../../src/core/pool/ids.js';
 import { settleVoter } from '../../../../src/core/pool/options.js';
 import { seededRandom } from '../../../support/seeded-random.js';
+import { Links } from '../../../verification/simulation/cores/links.js';
+import { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import { Weather } from '../../election/world/faults.js';
-import { Links } from '../../election/world/links.js';
-import { Timeline } from '../../election/world/timeline.js';
 import { PoolChaos } from './chaos.js';
 import { POOL_FAULTS, type PoolFault } from './faults.js';
 import { ForeignSet, type ForeignVoters } from './foreign-set.js';

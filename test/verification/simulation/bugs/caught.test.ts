@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { compiledSimulation } from '../../../../scripts/simulate/compile.mjs';
 import { rounds } from '../../../support/rounds.js';
-import { sweep } from '../world/sweep.js';
+import { sweep } from '../command/sweep.js';
 import { BUGS } from './bugs.js';
 import { POOL_BUGS } from './pool-bugs.js';
 

@@ -1,11 +1,11 @@
 /** Whole pools in simulated worlds, from a seed: what a seed means, and that nothing breaks in the first ones. */
 import { describe, expect, test } from 'vitest';
-import { drawPoolPlan } from '../../../../src/testing/pools/plan/draw-pool-plan.js';
-import { allPoolSometimes } from '../../../../src/testing/pools/pool-sometimes.js';
-import { PoolTrace } from '../../../../src/testing/pools/pool-trace.js';
-import { runPoolWorld } from '../../../../src/testing/pools/run-pool-world.js';
-import { digestOfTrace } from '../../../../src/testing/simulation/digest.js';
+import { digestOfTrace } from '../../../../src/testing/nodes/scenario.js';
 import { rounds } from '../../../support/rounds.js';
+import { allPoolSometimes } from './coverage.js';
+import { drawPoolPlan } from './draw-plan.js';
+import { runPoolWorld } from './scenario.js';
+import { PoolTrace } from './trace.js';
 
 const digest = (seed: number) => digestOfTrace((write) => runPoolWorld(seed, { hearers: [new PoolTrace(write)] }));
 

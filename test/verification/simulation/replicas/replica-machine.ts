@@ -1,6 +1,7 @@
 import { parseClusterName, parseNodeId } from '../../../../src/base/names.js';
 import type { Rng } from '../../../../src/base/random.js';
 import { ReplicatedMap } from '../../../../src/replica/index.js';
+import { SimulatedLogStorage } from '../../../../src/testing/disk/simulated-log-storage.js';
 import {
   type MemoryNetwork,
   MockRpcDriver,
@@ -8,7 +9,6 @@ import {
   type RegisterOperation,
   type SimulatedClock,
 } from '../../../../src/testing/index.js';
-import { SimulatedLogStorage } from '../../../../src/testing/log-storage-suite/simulated-log-storage.js';
 import type { LogWatch } from './log-watch.js';
 import type { Broken } from './replica-invariants.js';
 import { withSlowReads } from './slow-reads.js';

@@ -1,6 +1,8 @@
 import { AssertionError } from 'node:assert';
 import { has } from '../../../../src/core/membership/configuration.js';
 import type { AppendRequest, SeatNotice } from '../../../../src/core/replication/messages.js';
+import type { Breach } from '../../../../src/testing/engine/monitor.js';
+import { InvariantViolation } from '../../../../src/testing/engine/simulation.js';
 import {
   checkRegisters,
   MemoryNetwork,
@@ -8,8 +10,6 @@ import {
   SimulatedClock,
 } from '../../../../src/testing/index.js';
 import { seededRng } from '../../../../src/testing/random.js';
-import type { Breach } from '../../../../src/testing/simulation/watch/watch.js';
-import { InvariantViolation } from '../../../../src/testing/simulation/watch/watched-time.js';
 import { decodeCommandBatch, decodeReplicaMessage } from '../../../../src/wire/replica/messages.js';
 import { LogWatch } from './log-watch.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';

@@ -1,5 +1,5 @@
-import { describeFailedRun, type FailureOptions } from '../../../../src/testing/simulation/report.js';
-import { judge, type RunReport } from '../../../../src/testing/simulation/watch/verdict.js';
+import { judge, type RunReport } from '../../../../src/testing/engine/runner.js';
+import { describeFailedRun, type FailureOptions } from '../../../../src/testing/nodes/scenario.js';
 import { describeReplicaPlan, describeReplicaSchedule, drawReplicaPlan, type ReplicaPlan } from './replica-plan.js';
 import { ReplicaWorld } from './replica-world.js';
 

@@ -9,8 +9,8 @@ import {
 } from '../../../../../src/core/pool/jetstream/bucket-member-rules.js';
 import type { BucketAnswer } from '../../../../../src/core/pool/jetstream/records.js';
 import type { ShardGroup } from '../../../../../src/core/pool/shards.js';
-import { Host } from '../../../election/world/host.js';
-import type { Timeline } from '../../../election/world/timeline.js';
+import { Host } from '../../../../verification/simulation/cores/host.js';
+import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
 import type { PoolInvariants } from '../../world/invariants.js';
 import type { SimulatedBucket } from './simulated-bucket.js';
 

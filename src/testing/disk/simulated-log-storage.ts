@@ -1,0 +1,66 @@
+import type { Rng } from '../../base/random.js';
+import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../storage/segments/log-storage.js';
+import { SegmentedLog } from '../../storage/segments/segmented-log.js';
+import { type Passage, SimulatedDisk } from './simulated-disk.js';
+
+/** The arguments of {@link SimulatedLogStorage}. */
+export interface SimulatedLogStorageOptions {
+  readonly owner: LogOwner;
+  /** Decides what a power cut leaves of the bytes that were not synced. */
+  readonly rng: Rng;
+  /** The length of a segment, in bytes. Default: 16 KiB, so that even short tests need several. */
+  readonly segmentBytes?: number;
+  /** Lets each step of a write pass, late or never, or fails it. Default: each step takes effect at once. */
+  readonly passage?: Passage;
+}
+
+/**
+ * A replicated log on a simulated disk, which loses what was not synced when the power is cut. The bytes and the steps
+ * of a write are those of a `DirectoryLogStorage`, by the same code.
+ */
+export class SimulatedLogStorage implements LogStorage {
+  readonly disk: SimulatedDisk;
+  readonly #options: SimulatedLogStorageOptions;
+  /** The number of processes that have ended. */
+  #deaths = 0;
+
+  constructor(options: SimulatedLogStorageOptions) {
+    this.disk = new SimulatedDisk(options.rng);
+    this.#options = options;
+  }
+
+  open(ports: LogPorts): Promise<StoredLog> {
+    const { owner, segmentBytes = 16_384, passage = atOnce } = this.#options;
+    const life = this.#deaths;
+    const fs = this.disk.mount((step, land) => {
+      return passage(step, () => {
+        if (life === this.#deaths) land();
+      }).then(() => (life === this.#deaths ? undefined : never()));
+    });
+    // The clock stands still, so writes of entries leave out the check of the segment's name, as in a busy log.
+    const nowMs = () => 0;
+    return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);
+  }
+
+  /** Ends the process that has the log open. Nothing that it still does has an effect. */
+  kill(): void {
+    this.#deaths += 1;
+  }
+
+  /** Ends the process, and loses what was not synced. */
+  cutPower(): void {
+    this.kill();
+    this.disk.powerCut();
+  }
+}
+
+async function atOnce(_step: unknown, land: () => void): Promise<void> {
+  // A call that ends takes at least a turn. So a test can cut the power between two steps.
+  await Promise.resolve();
+  land();
+}
+
+/** A promise that never settles, for a process that has died. */
+function never(): Promise<never> {
+  return new Promise(() => undefined);
+}

@@ -1,0 +1,135 @@
+import type { Rng } from '../../base/random.js';
+import type { Clock } from '../../runtime/clock.js';
+import { type DiskPlan, WRITE_STEPS } from '../nodes/plan.js';
+import type { Passage, WriteStep } from './simulated-disk.js';
+
+/**
+ * The steps of a write, by number. Writing over a file has only two steps, and each stands for three steps of a new
+ * file.
+ */
+const STEPS: readonly (readonly WriteStep[])[] = [
+  ['open', 'overwrite'],
+  ['chmod', 'overwrite'],
+  ['write', 'overwrite'],
+  ['sync', 'syncData'],
+  ['rename', 'syncData'],
+  ['syncDirectory', 'syncData'],
+];
+
+interface Death {
+  readonly step: number;
+  readonly die: () => void;
+}
+
+/** Makes the writes to a simulated disk slow, lets them fail or hang, or ends the process in the middle of one. */
+export class WriteFaults {
+  readonly #plan: DiskPlan;
+  readonly #rng: Rng;
+  /** The steps at which every write fails, one for each fault in force. */
+  readonly #failing: number[] = [];
+  readonly #waiting: (() => void)[] = [];
+  #hangs = 0;
+  #death: Death | undefined;
+  #isWriting = false;
+  /** The step at which the present write fails by chance, if it does. */
+  #unlucky: number | undefined;
+  #failed = false;
+  #isHealed = false;
+
+  constructor(plan: DiskPlan, rng: Rng) {
+    this.#plan = plan;
+    this.#rng = rng;
+  }
+
+  /**
+   * Lets every write fail at this step from now on.
+   * @returns a function that ends it.
+   */
+  failAt(step: number): () => void {
+    this.#failing.push(step);
+    return () => {
+      const index = this.#failing.indexOf(step);
+      if (index >= 0) this.#failing.splice(index, 1);
+    };
+  }
+
+  /**
+   * Lets every write hang from now on.
+   * @returns a function that ends it.
+   */
+  hang(): () => void {
+    this.#hangs += 1;
+    return () => {
+      this.#hangs -= 1;
+      if (this.#hangs === 0) for (const go of this.#waiting.splice(0)) go();
+    };
+  }
+
+  /**
+   * Calls `die` in place of this step of the next write.
+   * @returns a function that undoes it.
+   */
+  dieAt(step: number, die: () => void): () => void {
+    const death = { step, die };
+    this.#death = death;
+    return () => {
+      if (this.#death === death) this.#death = undefined;
+    };
+  }
+
+  /** From now on, no write fails by chance. */
+  heal(): void {
+    this.#isHealed = true;
+  }
+
+  /** Notes that a write begins. */
+  begin(): void {
+    this.#isWriting = true;
+    this.#failed = false;
+    const { failure } = this.#plan;
+    const isUnlucky = !this.#isHealed && failure > 0 && this.#rng.next() < failure;
+    this.#unlucky = isUnlucky ? Math.floor(this.#rng.next() * WRITE_STEPS) : undefined;
+  }
+
+  /** Notes that all steps have succeeded. */
+  async end(): Promise<void> {
+    this.#isWriting = false;
+    if (this.#death?.step === WRITE_STEPS) await this.#die(this.#death);
+  }
+
+  /** Forgets the process that was writing. */
+  reset(): void {
+    this.#isWriting = false;
+    this.#waiting.length = 0;
+  }
+
+  /** Makes the function that each step of a process passes through. */
+  passageFor(clock: Clock, died: () => boolean): Passage {
+    return async (step, apply) => {
+      const isAt = (place: number): boolean => this.#isWriting && (STEPS[place]?.includes(step) ?? false);
+      if (this.#death !== undefined && isAt(this.#death.step)) await this.#die(this.#death);
+      if (this.#hangs > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      const { stepMs } = this.#plan;
+      if (stepMs > 0) await new Promise<void>((resolve) => void clock.setTimer(stepMs * this.#rng.next(), resolve));
+      if (died()) await never();
+      if (!this.#failed && (this.#failing.some(isAt) || (this.#unlucky !== undefined && isAt(this.#unlucky)))) {
+        this.#failed = true;
+        // A call that fails may have taken effect or not.
+        if (this.#rng.next() < 0.5) apply();
+        throw Object.assign(new Error(`ENOSPC: no space left on the simulated disk, ${step}`), { code: 'ENOSPC' });
+      }
+      apply();
+    };
+  }
+
+  async #die(death: Death): Promise<never> {
+    this.#death = undefined;
+    death.die();
+    return never();
+  }
+}
+
+/** A promise that never settles, for a process that has died. */
+function never(): Promise<never> {
+  return new Promise(() => undefined);
+}

@@ -1,0 +1,65 @@
+import type { DriverCase, SuiteNetwork } from './bench.js';
+import { Bench, DEFAULT_LIMITS, type DriverCapabilities, NO_CAPABILITIES, type SuiteLimits } from './bench.js';
+import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
+import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
+
+/**
+ * The two functions of a test runner that the suite needs. vitest, node:test, jest and mocha (`test: it`) have them.
+ */
+export interface SuiteRunner {
+  readonly describe: (name: string, declare: () => void) => unknown;
+  readonly test: (name: string, run: () => Promise<void>) => unknown;
+}
+
+/** Options of {@link describeRpcDriver}. */
+export interface DriverSuiteOptions {
+  readonly runner: SuiteRunner;
+  /** The name of the driver in the titles of the tests. */
+  readonly name: string;
+  /** Called once for each case. */
+  readonly createNetwork: () => SuiteNetwork | Promise<SuiteNetwork>;
+  /** The promises of the driver beyond the contract. Each one adds tests. Default: none. */
+  readonly capabilities?: Partial<DriverCapabilities>;
+  readonly limits?: Partial<SuiteLimits>;
+}
+
+/**
+ * Declares the tests that every `RpcDriver` must pass (docs/reference/drivers.md).
+ *
+ * @example
+ * describeRpcDriver({
+ *   runner: { describe, test },
+ *   name: 'MyRpcDriver',
+ *   createNetwork: () => ({ createDriver: () => new MyRpcDriver(), close: async () => {} }),
+ *   capabilities: { reliable: true, ordered: true },
+ * });
+ */
+export function describeRpcDriver(options: DriverSuiteOptions): void {
+  const { runner, name, createNetwork } = options;
+  const capabilities = { ...NO_CAPABILITIES, ...options.capabilities };
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
+  const groups: readonly (readonly [string, readonly DriverCase[]])[] = [
+    ['start', START_CASES],
+    ['content', CONTENT_CASES],
+    ['delivery', DELIVERY_CASES],
+    ['clusters', CLUSTER_CASES],
+    ['close', CLOSE_CASES],
+  ];
+  runner.describe(`${name} keeps the contract of RpcDriver`, () => {
+    for (const [group, cases] of groups) {
+      runner.describe(group, () => {
+        for (const { title, claimedBy, run } of cases) {
+          if (claimedBy !== undefined && !claimedBy(capabilities)) continue;
+          runner.test(title, async () => {
+            const bench = new Bench(await createNetwork(), capabilities, limits);
+            try {
+              await run(bench);
+            } finally {
+              await bench.dispose();
+            }
+          });
+        }
+      });
+    }
+  });
+}

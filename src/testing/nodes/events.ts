@@ -1,0 +1,218 @@
+import type { GraftErrorCode } from '../../base/errors.js';
+import type { Message } from '../../base/messages.js';
+import type { State } from '../../base/states.js';
+import type { DurableState } from '../../storage/vote-file/term-log.js';
+import type { HearerOf, InvariantOf, Occurrence } from '../engine/monitor.js';
+import type { Fault, Plan } from './plan.js';
+
+/** One machine of a world at the present instant, as invariants see it. */
+export interface MemberView {
+  readonly id: string;
+  /** The number of processes that this machine has had: 1 for the first. `disk` counts its disks likewise. */
+  readonly life: number;
+  readonly disk: number;
+  /** `stopped` means paused or suspended. Such a machine does nothing, but its lease goes on in true time. */
+  readonly condition: 'down' | 'running' | 'stopped';
+  readonly observer: boolean;
+  readonly state: State;
+  readonly term: number;
+  readonly leader: string | undefined;
+  /**
+   * Tells whether its node leads at this instant, by the machine's own clock (rule 8, lease). False when it is down.
+   */
+  isLeader(): boolean;
+}
+
+/** A world at its present instant. All times are true time, in milliseconds since the world began. */
+export interface WorldView {
+  readonly nowMs: number;
+  readonly plan: Plan;
+  readonly members: ReadonlyMap<string, MemberView>;
+  /** The time since which no fault is in force, and none will come. `Infinity` until then. */
+  readonly quietSinceMs: number;
+  /** The number of frames on their way, held ones included. */
+  readonly inFlight: number;
+  /** The number of timers and other callbacks that wait on the world's clock. */
+  readonly pendingTimers: number;
+  /** The number of those that belong to services. Only the author of a service can limit them. */
+  readonly serviceTimers: number;
+}
+
+/** An event in a world. `by` is the id of a machine. */
+export type WorldEvent =
+  | { readonly kind: 'started' | 'crashed' | 'closed' | 'stopped' | 'resumed'; readonly by: string }
+  | { readonly kind: 'diskReplaced'; readonly by: string }
+  /** A machine's wall clock was set by `ms`: forward, or back if it is negative. */
+  | { readonly kind: 'wallClockSet'; readonly by: string; readonly ms: number }
+  | {
+      readonly kind: 'stateChange';
+      readonly by: string;
+      readonly from: State;
+      readonly to: State;
+      readonly term: number;
+      readonly reason: string;
+    }
+  | { readonly kind: 'leaderChange'; readonly by: string; readonly leader: string | undefined; readonly term: number }
+  | { readonly kind: 'error'; readonly by: string; readonly code: GraftErrorCode; readonly text: string }
+  /**
+   * This state would now survive a crash, whether or not the node knows it. `found` is true if a process that starts
+   * has read it, and so completed what a former process had left half done.
+   */
+  | { readonly kind: 'durable'; readonly by: string; readonly state: DurableState; readonly found?: boolean }
+  /** A write has failed. The node hears of it at this instant. */
+  | { readonly kind: 'saveFailed'; readonly by: string }
+  /** The application's hook refused a candidate because of its position (rule 13, application position). */
+  | { readonly kind: 'positionRefused'; readonly by: string }
+  | {
+      readonly kind: 'sent' | 'delivered' | 'lost';
+      readonly from: string;
+      readonly to: string;
+      readonly message: Message;
+    }
+  /**
+   * A fault begins or ends. `text` says it in words, for readers of the trace. If neither is set, the text tells a
+   * consequence.
+   */
+  | { readonly kind: 'fault'; readonly text: string; readonly begins?: Fault; readonly ends?: Fault }
+  /** A test, or the schedule, has called a method of a node. `callEnded` has its result. */
+  | {
+      readonly kind: 'call';
+      readonly by: string;
+      readonly call: 'transfer' | 'stepDown' | 'close';
+      readonly to?: string;
+    }
+  | {
+      readonly kind: 'callEnded';
+      readonly by: string;
+      readonly call: 'transfer' | 'stepDown' | 'close';
+      readonly outcome: string;
+    }
+  /** Comes after each step in which anything happened. Invariants may now compare leases and terms. */
+  | { readonly kind: 'step' }
+  /** The world has ended. */
+  | { readonly kind: 'end' };
+
+/**
+ * A claim that must hold in every world, except in those that expect its breach. Each world gets an invariant of its
+ * own, which may remember earlier events.
+ */
+export interface Invariant extends InvariantOf<WorldEvent, WorldView> {
+  /** Tells whether the invariant must hold in a world with this plan. Without this method it must hold in all. */
+  holdsIn?(plan: Plan): boolean;
+}
+
+/** Receives the events of a world of nodes. */
+export type Hearer = HearerOf<WorldEvent, WorldView>;
+
+/** Writes the events of a world of any kind, one line for each. The same world always gives the same lines. */
+export class TraceOf<Event extends Occurrence> implements HearerOf<Event, { readonly nowMs: number }> {
+  readonly hears = 'all';
+  readonly #write: (line: string) => void;
+  readonly #describe: (event: Event) => string;
+  #step = 1;
+
+  constructor(write: (line: string) => void, describe: (event: Event) => string) {
+    this.#write = write;
+    this.#describe = describe;
+  }
+
+  hear(event: Event, { nowMs }: { readonly nowMs: number }): void {
+    if (event.kind === 'step') this.#step += 1;
+    else this.#write(`${String(this.#step).padStart(5)} ${nowMs.toFixed(3).padStart(10)} ms  ${this.#describe(event)}`);
+  }
+}
+
+/** Writes the events of a world of nodes. */
+export class Trace extends TraceOf<WorldEvent> implements Hearer {
+  /** @param write receives each line, without a line break. */
+  constructor(write: (line: string) => void) {
+    super(write, describeEvent);
+  }
+}
+
+/** Describes an event in words. */
+export function describeEvent(event: WorldEvent): string {
+  switch (event.kind) {
+    case 'diskReplaced':
+      return `${event.by} has a new disk`;
+    case 'stateChange':
+      return `${event.by} ${event.from} => ${event.to}, term ${event.term} (${event.reason})`;
+    case 'leaderChange':
+      return `${event.by} follows ${event.leader ?? 'nobody'}, term ${event.term}`;
+    case 'durable': {
+      const { term, votedFor, isNew } = event.state;
+      return `${event.by} disk: term ${term}, vote ${votedFor ?? 'none'}${isNew ? ', new' : ''}`;
+    }
+    case 'saveFailed':
+      return `${event.by} write failed`;
+    case 'positionRefused':
+      return `${event.by} refuses a position`;
+    case 'sent':
+    case 'delivered':
+    case 'lost':
+      return `${event.from} -> ${event.to} ${describeMessage(event.message)} ${event.kind}`;
+    default:
+      return describeCommonEvent(event);
+  }
+}
+
+/** An event that can happen in a world of any kind. */
+export type CommonEvent =
+  | { readonly kind: 'started' | 'crashed' | 'closed' | 'stopped' | 'resumed'; readonly by: string }
+  | { readonly kind: 'wallClockSet'; readonly by: string; readonly ms: number }
+  | { readonly kind: 'error'; readonly by: string; readonly code: string; readonly text: string }
+  | { readonly kind: 'fault'; readonly text: string }
+  | { readonly kind: 'call'; readonly by: string; readonly call: string; readonly to?: string }
+  | { readonly kind: 'callEnded'; readonly by: string; readonly call: string; readonly outcome: string }
+  | { readonly kind: 'step' | 'end' };
+
+/** Describes such an event in words. */
+export function describeCommonEvent(event: CommonEvent): string {
+  switch (event.kind) {
+    case 'started':
+    case 'crashed':
+    case 'closed':
+    case 'stopped':
+    case 'resumed':
+      return `${event.by} ${event.kind}`;
+    case 'wallClockSet':
+      return `${event.by} wall clock set by ${event.ms.toFixed(3)} ms`;
+    case 'error':
+      return `${event.by} reports ${event.code}: ${event.text}`;
+    case 'fault':
+      return `** ${event.text}`;
+    case 'call':
+      return `${event.by} ${event.call}(${event.to ?? ''})`;
+    case 'callEnded':
+      return `${event.by} ${event.call}() ended: ${event.outcome}`;
+    case 'step':
+    case 'end':
+      return event.kind;
+    default:
+      return event satisfies never;
+  }
+}
+
+function describeMessage(message: Message): string {
+  switch (message.kind) {
+    case 'voteRequest':
+      return `voteRequest term ${message.term} round ${message.round}${message.transferTerm > 0 ? ` transfer from term ${message.transferTerm}` : ''}${message.standBy ? ' stand by' : ''}`;
+    case 'preVoteRequest':
+      return `preVoteRequest term ${message.term} round ${message.round}`;
+    case 'voteResponse': {
+      const { granted, preVote, term, round, retryAfterMs } = message;
+      const answer = `${preVote ? 'pre-vote' : 'vote'} ${granted ? 'granted' : 'refused'} term ${term} round ${round}`;
+      return retryAfterMs > 0 ? `${answer} retry after ${retryAfterMs}` : answer;
+    }
+    case 'presence':
+      return `presence of process ${message.incarnation}, heard ${message.heard}`;
+    case 'heartbeat':
+      return `heartbeat term ${message.term} round ${message.round} heir ${message.heir ?? 'none'}`;
+    case 'heartbeatResponse':
+      return `heartbeatResponse term ${message.term} round ${message.round}${message.newLog ? ' new log' : ''}`;
+    case 'timeoutNow':
+      return `timeoutNow term ${message.term}`;
+    default:
+      return message satisfies never;
+  }
+}

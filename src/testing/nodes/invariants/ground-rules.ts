@@ -1,0 +1,47 @@
+import { leaseDurationMs } from '../../../base/lease.js';
+import type { Timings } from '../../../base/timings.js';
+import type { MachinePlan, Plan } from '../plan.js';
+
+/** Facts about a world that its invariants need from the beginning. */
+export interface GroundRules {
+  readonly timings: Timings;
+  /** The length of a lease by the leader's clock (rule 8, lease). */
+  readonly leaseMs: number;
+  /** The number of voters that the cluster claims to have. Quorums are computed from it. */
+  readonly size: number;
+  readonly voters: readonly Pick<MachinePlan, 'id' | 'priority' | 'rate' | 'logTerm'>[];
+  readonly preVote: boolean;
+  /** True if the cluster is given by its size and has more voters than that (rule 3, cluster). */
+  readonly hasSurplusVoters: boolean;
+}
+
+export function groundRulesOf({ cluster, machines, timings, preVote }: Plan): GroundRules {
+  const voters = machines.filter(({ observer }) => !observer);
+  const size = 'size' in cluster ? cluster.size : cluster.voters.length;
+  return {
+    timings,
+    leaseMs: leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift),
+    size,
+    voters,
+    preVote,
+    hasSurplusVoters: voters.length > size,
+  };
+}
+
+/** Tells whether all clocks keep within the drift that leases allow for. */
+export function clocksKeepTime({ harm }: Plan): boolean {
+  return harm !== 'fastClocks';
+}
+
+/** Tells whether any two quorums share a voter. With more voters than the cluster's size, they need not. */
+export function quorumsOverlap(plan: Plan): boolean {
+  return !groundRulesOf(plan).hasSurplusVoters;
+}
+
+/** Writes an instant of true time, for the report of a failure. */
+export function instant(ms: number): string {
+  return `${ms.toFixed(1)} ms`;
+}
+
+/** Two instants that differ by less than this are the same: the speeds of clocks cause rounding errors. */
+export const ROUNDING_MS = 1e-3;

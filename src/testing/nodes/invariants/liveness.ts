@@ -1,0 +1,382 @@
+import type { HeartbeatResponse, Incarnation } from '../../../base/messages.js';
+import { quorumSize } from '../../../base/quorum.js';
+import type { Invariant, WorldEvent, WorldView } from '../events.js';
+import { type Plan, WRITE_STEPS } from '../plan.js';
+import { clocksKeepTime, type GroundRules, instant, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import { LeaseReckoning } from './lease-model.js';
+
+/** The most elections that a healed world may need to agree on a leader. */
+export const HEALING_ELECTIONS = 5;
+/** The messages of an election: pre-vote, vote and first heartbeat, each there and back. */
+const MESSAGES = 6;
+/** The writes of an election, the candidate's and the voter's. Each has {@link WRITE_STEPS} steps at most. */
+const WRITES = 2;
+
+/** The longest time that a healed world with this plan may need to agree on a leader, in milliseconds. */
+export function healingMs({ timings, network, disk }: Plan): number {
+  const electionMs = MESSAGES * network.delayMs[1] + WRITES * WRITE_STEPS * disk.stepMs;
+  return HEALING_ELECTIONS * (timings.electionTimeoutMaxMs + electionMs);
+}
+
+/**
+ * Once no fault is left, a leader appears in time, and all running nodes know it. It may take {@link HEALING_ELECTIONS}
+ * of the slowest elections, each with the longest election timeout. This holds if a quorum of voters runs and one of
+ * them may lead. The leader must also be there at the end of the world.
+ *
+ * Clocks beyond the allowed drift promise nothing. By a very fast one, an election timeout may end before a round trip
+ * does.
+ *
+ * Source: diss. 3.9, availability; rules 5 to 7.
+ */
+export class ALeaderAfterHealing implements Invariant {
+  readonly name = 'a leader after healing';
+  readonly source = 'diss. 3.9; rules 5 to 7';
+  readonly kind = 'liveness';
+  readonly hears = ['step', 'end'] as const;
+  readonly #quorum: number;
+  readonly #withinMs: number;
+  readonly #witnesses: ReadonlySet<string>;
+  #agreed = false;
+
+  constructor({ size, voters }: GroundRules, plan: Plan) {
+    this.#quorum = quorumSize(size);
+    this.#withinMs = healingMs(plan);
+    this.#witnesses = new Set(voters.filter(({ priority }) => priority === 0).map(({ id }) => id));
+  }
+
+  holdsIn(plan: Plan): boolean {
+    return quorumsOverlap(plan) && clocksKeepTime(plan);
+  }
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    const { nowMs, quietSinceMs } = world;
+    if (nowMs < quietSinceMs) return undefined;
+    const isEnd = event.kind === 'end';
+    if (this.#agreed && !isEnd) return undefined;
+    const tookMs = nowMs - quietSinceMs;
+    // A world that has agreed before ends now. No time is left in which a lost leader could be replaced.
+    const isDue = this.#agreed || tookMs > this.#withinMs;
+    this.#agreed = this.#agree(world);
+    if (this.#agreed || !isDue || !this.#canElect(world)) return undefined;
+    return `nobody is known to all as the leader at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+  }
+
+  #canElect({ members }: WorldView): boolean {
+    let voters = 0;
+    let mayLead = false;
+    for (const { id, observer, condition } of members.values()) {
+      if (observer || condition !== 'running') continue;
+      voters += 1;
+      if (!this.#witnesses.has(id)) mayLead = true;
+    }
+    return mayLead && voters >= this.#quorum;
+  }
+
+  #agree({ members }: WorldView): boolean {
+    let leader: string | undefined;
+    for (const member of members.values()) if (member.isLeader()) leader = member.id;
+    if (leader === undefined) return false;
+    for (const member of members.values()) {
+      if (member.condition === 'running' && member.leader !== leader) return false;
+    }
+    return true;
+  }
+}
+
+/** A voter that answers a leader. */
+interface Follower {
+  lastAnswerMs: number;
+  /** The time since which it has answered without a pause as long as its promise. `Infinity` if it has not. */
+  steadySinceMs: number;
+}
+
+/** A leadership that goes on. */
+interface LeadershipRecord {
+  readonly term: number;
+  readonly sinceMs: number;
+  readonly followers: Map<string, Follower>;
+  /** The newest heartbeat that a quorum has answered in time, and the end of the lease that it grants. */
+  sentAtMs: number;
+  leaseEndMs: number;
+  /** True if nothing disturbed the lease before this one, so that its end is known. */
+  isSure: boolean;
+}
+
+type Loss = Extract<WorldEvent, { kind: 'stateChange' }>;
+
+/** Reasons that lie with the leader's own user or disk. */
+const OWN_CAUSES: ReadonlySet<string> = new Set(['steppedDown', 'closed', 'persistFailed']);
+/** Reasons that cannot occur in such a world. */
+const NO_CAUSES: ReadonlySet<string> = new Set(['tooManyVoters', 'duplicateId']);
+
+/**
+ * A leader that a quorum answers goes on leading, whatever happens to all others.
+ *
+ * Its lease does not end before the answers of the quorum run out. While a quorum stands by it, nobody enters a newer
+ * term, so a newer term that ends the leadership must be older than that. Apart from this, only the leader's own user
+ * and disk can end it.
+ *
+ * Source: rules 6 to 8, 11; diss. 9.6, 4.2.3; the partial partitions of Omni-Paxos, EuroSys 2023.
+ */
+export class NoChangeWithoutCause implements Invariant {
+  readonly name = 'no leader change without cause';
+  readonly source = 'rules 6 to 8, 11; diss. 9.6';
+  readonly kind = 'liveness';
+  readonly hears = [
+    'started',
+    'crashed',
+    'closed',
+    'stopped',
+    'resumed',
+    'wallClockSet',
+    'sent',
+    'delivered',
+    'stateChange',
+    'step',
+  ] as const;
+  readonly messages = ['heartbeat', 'heartbeatResponse'] as const;
+  readonly #leaderships = new Map<string, LeadershipRecord>();
+  readonly #reckoning: LeaseReckoning;
+  readonly #leaseMs = new Map<string, number>();
+  /** The time at which each term was first seen anywhere. */
+  readonly #bornAtMs = new Map<number, number>();
+  /** The process of each voter that was the last to answer a leader, by leader and voter. */
+  readonly #answeredBy = new Map<string, Incarnation>();
+  readonly #others: number;
+  readonly #preVote: boolean;
+  readonly #steadyGapMs: number;
+  readonly #preVoteRoundMs: number;
+  #newestTerm = 0;
+  /**
+   * The last time at which a clock was stopped or set, or a new process appeared. Answers from before may count for
+   * less than they seem to.
+   */
+  #disturbedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor({ size, preVote, voters, leaseMs, timings }: GroundRules) {
+    const rates = voters.map(({ rate }) => rate);
+    this.#others = quorumSize(size) - 1;
+    this.#preVote = preVote;
+    this.#reckoning = new LeaseReckoning(size);
+    this.#steadyGapMs = timings.electionTimeoutMinMs / Math.max(...rates);
+    this.#preVoteRoundMs = timings.electionTimeoutMinMs / Math.min(...rates);
+    for (const { id, rate } of voters) this.#leaseMs.set(id, leaseMs / rate);
+  }
+
+  holdsIn(plan: Plan): boolean {
+    return quorumsOverlap(plan);
+  }
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    const { nowMs } = world;
+    switch (event.kind) {
+      case 'step':
+        this.#noteTerms(world);
+        return undefined;
+      case 'sent':
+      case 'delivered':
+        this.#reckoning.observe(event, nowMs);
+        if (event.kind === 'delivered' && event.message.kind === 'heartbeatResponse') {
+          this.#onProcess(event.to, event.message, nowMs);
+          this.#prolong(event.to, nowMs);
+        }
+        if (event.kind === 'sent' && event.message.kind === 'heartbeatResponse' && event.message.round > 0) {
+          this.#onAnswer(event.to, event.message.term, event.from, nowMs);
+        }
+        return undefined;
+      case 'stopped':
+      case 'resumed':
+      case 'wallClockSet':
+      case 'started':
+        this.#disturbedAtMs = nowMs;
+        for (const { followers } of this.#leaderships.values()) followers.delete(event.by);
+        return undefined;
+      case 'crashed':
+      case 'closed':
+        this.#leaderships.delete(event.by);
+        return undefined;
+      case 'stateChange': {
+        const leadership = this.#leaderships.get(event.by);
+        this.#leaderships.delete(event.by);
+        if (event.to === 'LEADER') {
+          this.#leaderships.set(event.by, this.#begin(event, nowMs));
+        }
+        return event.from === 'LEADER' && leadership !== undefined ? this.#judge(event, leadership, world) : undefined;
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  #noteTerms({ members, nowMs }: WorldView): void {
+    for (const { term } of members.values()) {
+      if (term <= this.#newestTerm) continue;
+      this.#newestTerm = term;
+      this.#bornAtMs.set(term, nowMs);
+    }
+  }
+
+  #onAnswer(leader: string, term: number, voter: string, nowMs: number): void {
+    const leadership = this.#leaderships.get(leader);
+    if (leadership === undefined || leadership.term !== term) return;
+    const follower = leadership.followers.get(voter);
+    if (follower === undefined) {
+      // The first answer of a term may have waited for the disk. Steady answers are counted from the second one.
+      leadership.followers.set(voter, { lastAnswerMs: nowMs, steadySinceMs: Number.POSITIVE_INFINITY });
+      return;
+    }
+    if (nowMs - follower.lastAnswerMs >= this.#steadyGapMs) follower.steadySinceMs = Number.POSITIVE_INFINITY;
+    else if (follower.steadySinceMs === Number.POSITIVE_INFINITY) follower.steadySinceMs = nowMs;
+    follower.lastAnswerMs = nowMs;
+  }
+
+  /**
+   * Notes which process answers for a voter. If it is another one than before, either may be the former process, whose
+   * message came late. Then the leader cannot tell which of them has answered its earlier questions (rule 4, identity).
+   */
+  #onProcess(leader: string, { voter, incarnation }: HeartbeatResponse, nowMs: number): void {
+    const key = `${leader} ${voter}`;
+    const former = this.#answeredBy.get(key);
+    if (former === incarnation) return;
+    if (former !== undefined) this.#disturbedAtMs = nowMs;
+    this.#answeredBy.set(key, incarnation);
+  }
+
+  #begin({ by, term }: { readonly by: string; readonly term: number }, sinceMs: number): LeadershipRecord {
+    const sentAtMs = this.#reckoning.quorumSentAtMs(by, term);
+    return {
+      term,
+      sinceMs,
+      followers: new Map(),
+      sentAtMs,
+      leaseEndMs: sentAtMs + (this.#leaseMs.get(by) ?? 0),
+      isSure: true,
+    };
+  }
+
+  /** Prolongs the lease when an answer arrives. A lease that has ended meanwhile stays so (rule 8, lease). */
+  #prolong(leader: string, nowMs: number): void {
+    const leadership = this.#leaderships.get(leader);
+    if (leadership === undefined || nowMs >= leadership.leaseEndMs) return;
+    // A clock that was set may have ended the last lease. In that case the leader reports it right after this event.
+    leadership.isSure = leadership.sentAtMs > this.#disturbedAtMs;
+    leadership.sentAtMs = this.#reckoning.quorumSentAtMs(leader, leadership.term);
+    leadership.leaseEndMs = leadership.sentAtMs + (this.#leaseMs.get(leader) ?? 0);
+  }
+
+  #judge(loss: Loss, leadership: LeadershipRecord, world: WorldView): string | undefined {
+    const { by, term, reason } = loss;
+    const what = `${by} loses term ${term} at ${instant(world.nowMs)} (${reason})`;
+    if (OWN_CAUSES.has(reason)) return undefined;
+    if (NO_CAUSES.has(reason)) return what;
+    if (reason === 'leaseExpired') {
+      const { sentAtMs, leaseEndMs, isSure } = leadership;
+      const isCaused = !isSure || sentAtMs <= this.#disturbedAtMs || leaseEndMs <= world.nowMs + ROUNDING_MS;
+      if (this.#others === 0 || isCaused) return undefined;
+      return `${what}, and a quorum's answers last until ${instant(leaseEndMs)}`;
+    }
+    if (!this.#preVote) return undefined;
+    const steadySinceMs = this.#steadySinceMs(leadership, world.nowMs);
+    const newer = world.members.get(by)?.term ?? term;
+    const bornAtMs = this.#bornAtMs.get(newer) ?? world.nowMs;
+    // A quorum that has been steady since then has granted no younger pre-vote, and older ones no longer count.
+    if (bornAtMs <= steadySinceMs + this.#preVoteRoundMs) return undefined;
+    return `${what}, and a quorum answers it steadily since ${instant(steadySinceMs)}; term ${newer} began at ${instant(bornAtMs)}`;
+  }
+
+  /** The time since which a quorum, with the leader in it, has answered without a pause. `Infinity` if none has. */
+  #steadySinceMs({ followers, sinceMs }: LeadershipRecord, nowMs: number): number {
+    const steady: number[] = [sinceMs];
+    for (const { lastAnswerMs, steadySinceMs } of followers.values()) {
+      if (nowMs - lastAnswerMs < this.#steadyGapMs) steady.push(steadySinceMs);
+    }
+    steady.sort((a, b) => a - b);
+    return Math.max(sinceMs, steady[this.#others] ?? Number.POSITIVE_INFINITY);
+  }
+}
+
+/** The newest heartbeat that has reached a process. */
+interface Heard {
+  incarnation: number;
+  term: number;
+  round: number;
+  atMs: number;
+}
+
+/**
+ * A follower campaigns only after its leader has been silent for the election timeout. A heartbeat that arrives while
+ * the process is stopped counts too: the process must read it first when it goes on.
+ *
+ * Source: rules 5 and 10; docs/internals/election.md, section 2; diss. 3.4.
+ */
+export class LeaderHeardNoElection implements Invariant {
+  readonly name = 'leader heard, no election';
+  readonly source = 'rule 5; docs/internals/election.md, section 2';
+  readonly kind = 'liveness';
+  readonly hears = ['started', 'durable', 'saveFailed', 'delivered', 'stateChange'] as const;
+  readonly messages = ['heartbeat'] as const;
+  readonly #heard = new Map<string, Heard>();
+  /** The time at which the last write of each disk has ended. */
+  readonly #writtenAtMs = new Map<string, number>();
+  readonly #silenceMs = new Map<string, number>();
+
+  constructor({ voters, timings }: GroundRules) {
+    for (const { id, rate } of voters) this.#silenceMs.set(id, timings.electionTimeoutMinMs / rate);
+  }
+
+  /** Not demanded where a term may have two leaders: neither is followed then (rule 14, impossible things). */
+  holdsIn(plan: Plan): boolean {
+    return quorumsOverlap(plan);
+  }
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    switch (event.kind) {
+      case 'started':
+        this.#heard.delete(event.by);
+        return undefined;
+      case 'durable':
+      case 'saveFailed':
+        this.#writtenAtMs.set(event.by, world.nowMs);
+        return undefined;
+      case 'delivered': {
+        const { message, to } = event;
+        if (message.kind === 'heartbeat') this.#hear(to, message, world);
+        return undefined;
+      }
+      case 'stateChange': {
+        const { by, from, to, reason } = event;
+        if (from !== 'FOLLOWER' || reason !== 'electionTimeout') return undefined;
+        const heard = this.#heard.get(by);
+        const silenceMs = this.#silenceMs.get(by);
+        if (heard === undefined || silenceMs === undefined) return undefined;
+        const { nowMs } = world;
+        // If a write had to end first, the node may have decided to campaign long before.
+        if (nowMs - heard.atMs + ROUNDING_MS >= silenceMs || this.#writtenAtMs.get(by) === nowMs) return undefined;
+        return `${by} shows ${to} at ${instant(nowMs)}, and was sent a heartbeat of term ${heard.term} at ${instant(heard.atMs)}`;
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  #hear(
+    id: string,
+    message: { readonly term: number; readonly round: number; readonly incarnation: number },
+    { members, nowMs }: WorldView,
+  ): void {
+    const { term, round, incarnation } = message;
+    if (term < (members.get(id)?.term ?? 0)) return;
+    const heard = this.#heard.get(id);
+    if (heard === undefined) {
+      this.#heard.set(id, { incarnation, term, round, atMs: nowMs });
+      return;
+    }
+    const isOld =
+      term < heard.term || (term === heard.term && incarnation === heard.incarnation && round <= heard.round);
+    if (isOld) return;
+    heard.incarnation = incarnation;
+    heard.term = term;
+    heard.round = round;
+    heard.atMs = nowMs;
+  }
+}

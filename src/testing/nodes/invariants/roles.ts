@@ -1,0 +1,292 @@
+import type { GraftErrorCode } from '../../../base/errors.js';
+import type { State } from '../../../base/states.js';
+import type { Invariant, WorldEvent, WorldView } from '../events.js';
+import type { Fault, Plan } from '../plan.js';
+import { type GroundRules, instant, quorumsOverlap } from './ground-rules.js';
+
+/** The last change that a process has reported. */
+interface Told {
+  state: State;
+  /** The term that it leads, if it leads. */
+  leads: number | undefined;
+}
+
+/**
+ * The changes that a process reports fit together. Each change begins with the state that the last one ended with.
+ * Leadership is gained and lost by turns, and a loss carries the term of the gain. Nothing is reported after CLOSED. A
+ * process that dies reports no loss.
+ *
+ * Source: rule 8; docs/internals/election.md, section 2: loss comes first, and no gain has to be taken back.
+ */
+export class GainedThenLost implements Invariant {
+  readonly name = 'gained and lost alternate';
+  readonly source = 'rule 8; docs/internals/election.md, section 2';
+  readonly kind = 'safety';
+  readonly hears = ['started', 'crashed', 'closed', 'stateChange'] as const;
+  readonly #told = new Map<string, Told>();
+
+  observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
+    switch (event.kind) {
+      case 'started':
+        // Changes may be reported before the call that starts the process has returned.
+        if (!this.#told.has(event.by)) this.#told.set(event.by, { state: 'FOLLOWER', leads: undefined });
+        return undefined;
+      case 'crashed':
+      case 'closed':
+        this.#told.delete(event.by);
+        return undefined;
+      case 'stateChange': {
+        const breach = this.#change(event);
+        return breach === undefined ? undefined : `${event.by} ${breach}, at ${instant(nowMs)}`;
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  #change({ by, from, to, term }: Extract<WorldEvent, { kind: 'stateChange' }>): string | undefined {
+    let told = this.#told.get(by);
+    if (told === undefined) {
+      told = { state: 'FOLLOWER', leads: undefined };
+      this.#told.set(by, told);
+    }
+    const { state, leads } = told;
+    told.state = to;
+    told.leads = to === 'LEADER' ? term : undefined;
+    if (state === 'CLOSED') return `tells of ${to} after CLOSED`;
+    if (from !== state) return `leaves ${from}, and has shown ${state}`;
+    if (from === to) return `tells of ${to} twice running`;
+    if (leads !== undefined && leads !== term) return `loses term ${term}, and leads term ${leads}`;
+    return undefined;
+  }
+}
+
+/**
+ * The time until surplus voters must be noticed, in longest election timeouts. By then a leader that all others hear
+ * has heard from all of them.
+ */
+const TIMEOUTS = 2;
+
+/**
+ * Nobody goes on leading while more voters are alive than the cluster's size, once they hear each other: two quorums
+ * need not share a voter then. Somebody may start to lead now and then, since surplus voters that keep silent are
+ * forgotten for a while.
+ *
+ * Source: rule 3.
+ */
+export class NobodyLeadsSurplusVoters implements Invariant {
+  readonly name = 'nobody leads surplus voters';
+  readonly source = 'rule 3';
+  readonly kind = 'safety';
+  readonly hears = ['started', 'resumed', 'stateChange', 'step', 'end'] as const;
+  readonly #size: number;
+  readonly #graceMs: number;
+  /** The time since which nothing has changed: the same node leads, and the same voters run. */
+  #sinceMs = 0;
+
+  constructor({ size, timings }: GroundRules) {
+    this.#size = size;
+    this.#graceMs = TIMEOUTS * timings.electionTimeoutMaxMs;
+  }
+
+  holdsIn(plan: Plan): boolean {
+    return !quorumsOverlap(plan);
+  }
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    const { nowMs, quietSinceMs, members } = world;
+    if (event.kind === 'stateChange' ? event.to === 'LEADER' : event.kind === 'started' || event.kind === 'resumed') {
+      this.#sinceMs = nowMs;
+    }
+    if (event.kind !== 'step' && event.kind !== 'end') return undefined;
+    if (nowMs < Math.max(this.#sinceMs, quietSinceMs) + this.#graceMs) return undefined;
+    let alive = 0;
+    let leader: string | undefined;
+    for (const member of members.values()) {
+      if (!member.observer && member.condition === 'running') alive += 1;
+      if (member.isLeader()) leader = member.id;
+    }
+    if (leader === undefined || alive <= this.#size) return undefined;
+    return `${leader} leads at ${instant(nowMs)}, and ${alive} voters are alive where the size is ${this.#size}`;
+  }
+}
+
+/**
+ * An observer sends nothing, and never campaigns.
+ *
+ * Source: rule 12; diss. 4.2.1, of learners.
+ */
+export class ObserversAreSilent implements Invariant {
+  readonly name = 'observers are silent';
+  readonly source = 'rule 12';
+  readonly kind = 'safety';
+  readonly hears = ['sent', 'stateChange'] as const;
+
+  observe(event: WorldEvent, { members, nowMs }: WorldView): string | undefined {
+    if (event.kind === 'sent') {
+      const { from, to, message } = event;
+      if (members.get(from)?.observer !== true) return undefined;
+      return `the observer ${from} sends a ${message.kind} to ${to} at ${instant(nowMs)}`;
+    }
+    if (event.kind !== 'stateChange' || event.to === 'FOLLOWER' || event.to === 'CLOSED') return undefined;
+    if (members.get(event.by)?.observer !== true) return undefined;
+    return `the observer ${event.by} shows ${event.to} at ${instant(nowMs)}`;
+  }
+}
+
+/**
+ * A voter with priority 0 votes, but never campaigns and never leads.
+ *
+ * Source: rule 10.
+ */
+export class WitnessesNeverStand implements Invariant {
+  readonly name = 'witnesses never stand';
+  readonly source = 'rule 10';
+  readonly kind = 'safety';
+  readonly hears = ['stateChange'] as const;
+  readonly #witnesses: ReadonlySet<string>;
+
+  constructor({ voters }: GroundRules) {
+    this.#witnesses = new Set(voters.filter(({ priority }) => priority === 0).map(({ id }) => id));
+  }
+
+  observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
+    if (event.kind !== 'stateChange' || (event.to !== 'CANDIDATE' && event.to !== 'LEADER')) return undefined;
+    if (!this.#witnesses.has(event.by)) return undefined;
+    return `the witness ${event.by} shows ${event.to} of term ${event.term} at ${instant(nowMs)}`;
+  }
+}
+
+/**
+ * Errors that nothing in a world can cause. No process is configured wrongly, no stranger sends messages, and no hook
+ * throws. `WORK_FAILED` is missing: it is right to report work that still runs when its node leads again.
+ */
+const NEVER: ReadonlySet<GraftErrorCode> = new Set([
+  'DUPLICATE_ID',
+  'UNLISTED_VOTER',
+  'PLAIN_GRAFT_PEER',
+  'MALFORMED_MESSAGE',
+  'TERM_EXHAUSTED',
+  'HANDLER_FAILED',
+  'INTERNAL',
+]);
+
+/**
+ * Nodes report only what is really wrong. A second leader of a term, and too many voters, are reported only where there
+ * are too many voters.
+ *
+ * Source: rules 3, 4 and 14.
+ */
+export class NothingImpossibleReported implements Invariant {
+  readonly name = 'nothing impossible is reported';
+  readonly source = 'rules 3, 4, 14';
+  readonly kind = 'safety';
+  readonly hears = ['error'] as const;
+  readonly #hasSurplusVoters: boolean;
+
+  constructor({ hasSurplusVoters }: GroundRules) {
+    this.#hasSurplusVoters = hasSurplusVoters;
+  }
+
+  observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
+    if (event.kind !== 'error' || !this.#isImpossible(event.code)) return undefined;
+    return `${event.by} reports ${event.code} at ${instant(nowMs)}: ${event.text}`;
+  }
+
+  #isImpossible(code: GraftErrorCode): boolean {
+    if (code === 'SECOND_LEADER' || code === 'TOO_MANY_VOTERS') return !this.#hasSurplusVoters;
+    return NEVER.has(code);
+  }
+}
+
+/**
+ * The most frames that one node sends to another one in a request interval. It asks twice, answers as often, and leads.
+ */
+const FRAMES_AN_INTERVAL = 8;
+/**
+ * The most timers of one machine. A process has one for its rules, one turn of the event loop, one for a write, and one
+ * for its driver.
+ */
+const TIMERS_A_MACHINE = 16;
+/** The timers of one fault: one for its end, and one for its consequences. */
+const TIMERS_A_FAULT = 2;
+/**
+ * Faults during which messages pile up: in a frozen network, before a stopped process, or in a node that waits for a
+ * write and then answers everything at once.
+ */
+const HOLDING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['freeze', 'pause', 'suspend', 'hangWrites']);
+/** The timers of the world itself, for its next fault and its end. */
+const TIMERS_OF_THE_WORLD = 16;
+
+/**
+ * The numbers of frames and timers are limited. Frames are limited by the messages that nodes may send while the
+ * slowest one is on its way. Timers are limited by the frames. So neither a repeated question nor its answers ever
+ * multiply.
+ *
+ * The limit depends on the faults that really took place: on the greatest delay so far, and on the time for which
+ * messages piled up.
+ *
+ * Source: rule 15, "nor grow its memory without bound"; TigerBeetle's TIGER_STYLE, a limit on everything.
+ */
+export class MemoryIsBounded implements Invariant {
+  readonly name = 'memory is bounded';
+  readonly source = 'rule 15';
+  readonly kind = 'safety';
+  readonly hears = ['fault', 'step'] as const;
+  readonly #machines: number;
+  readonly #requestIntervalMs: number;
+  #slowestMs: number;
+  /**
+   * The number of faults that hold messages up at present, the time since which they do, and the time for which earlier
+   * ones did.
+   */
+  #holds = 0;
+  #heldSinceMs = 0;
+  #heldMs = 0;
+  #faults = 0;
+
+  constructor({ machines, timings, network }: Plan) {
+    this.#machines = machines.length;
+    this.#requestIntervalMs = timings.requestIntervalMs;
+    this.#slowestMs = network.delayMs[1];
+  }
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    const { inFlight, pendingTimers, nowMs } = world;
+    if (event.kind === 'fault') {
+      this.#widen(event, nowMs);
+      return undefined;
+    }
+    const mostFrames = this.#mostFrames(nowMs);
+    if (inFlight > mostFrames) {
+      return `${inFlight} frames are under way at ${instant(nowMs)}, and at most ${mostFrames} should be`;
+    }
+    // Messages for a stopped process are no longer on their way. They wait in its event loop.
+    const mostTimers =
+      mostFrames + this.#machines * TIMERS_A_MACHINE + this.#faults * TIMERS_A_FAULT + TIMERS_OF_THE_WORLD;
+    if (pendingTimers <= mostTimers) return undefined;
+    const timers = pendingTimers - world.serviceTimers;
+    if (timers <= mostTimers) return undefined;
+    return `${timers} timers wait at ${instant(nowMs)}, and at most ${mostTimers} should`;
+  }
+
+  #widen({ begins, ends }: Extract<WorldEvent, { kind: 'fault' }>, nowMs: number): void {
+    if (begins !== undefined) this.#faults += 1;
+    if (begins?.kind === 'storm') this.#slowestMs = Math.max(this.#slowestMs, begins.network.delayMs[1]);
+    if (begins !== undefined && HOLDING.has(begins.kind)) {
+      if (this.#holds === 0) this.#heldSinceMs = nowMs;
+      this.#holds += 1;
+    }
+    if (ends !== undefined && HOLDING.has(ends.kind)) {
+      this.#holds -= 1;
+      if (this.#holds === 0) this.#heldMs += nowMs - this.#heldSinceMs;
+    }
+  }
+
+  #mostFrames(nowMs: number): number {
+    const heldMs = this.#heldMs + (this.#holds > 0 ? nowMs - this.#heldSinceMs : 0);
+    const intervals = 1 + (this.#slowestMs + heldMs) / this.#requestIntervalMs;
+    // Every frame may be repeated once. A process also sends to its own id (rule 4, identity).
+    return Math.ceil(2 * this.#machines ** 2 * FRAMES_AN_INTERVAL * intervals);
+  }
+}

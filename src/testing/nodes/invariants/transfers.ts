@@ -1,0 +1,99 @@
+import type { VoteRequest } from '../../../base/messages.js';
+import type { Invariant, WorldEvent, WorldView } from '../events.js';
+import { instant } from './ground-rules.js';
+
+/**
+ * A node sends TimeoutNow only after it has given up its lease, and never leads that term again. The heir's request
+ * overrides the promises on which the lease rested.
+ *
+ * Source: rule 9; diss. 3.10; etcd 12704.
+ */
+export class NoLeaseWhileHandingOver implements Invariant {
+  readonly name = 'no lease while handing over';
+  readonly source = 'rule 9; diss. 3.10';
+  readonly kind = 'safety';
+  readonly hears = ['sent', 'diskReplaced', 'step'] as const;
+  readonly messages = ['timeoutNow', 'heartbeat'] as const;
+  /** The newest term that each node has handed over. */
+  readonly #handedOver = new Map<string, number>();
+
+  observe(event: WorldEvent, world: WorldView): string | undefined {
+    switch (event.kind) {
+      case 'sent': {
+        const { message, from } = event;
+        if (message.kind === 'timeoutNow') {
+          this.#handedOver.set(from, message.term);
+          return this.#look(from, message.term, world);
+        }
+        return message.kind === 'heartbeat' && this.#handedOver.get(from) === message.term
+          ? `${from} sends a heartbeat of term ${message.term}, which it has handed over, at ${instant(world.nowMs)}`
+          : undefined;
+      }
+      case 'step':
+        for (const [id, term] of this.#handedOver) {
+          const breach = this.#look(id, term, world);
+          if (breach !== undefined) return breach;
+        }
+        return undefined;
+      case 'diskReplaced':
+        this.#handedOver.delete(event.by);
+        return undefined;
+      default:
+        return undefined;
+    }
+  }
+
+  #look(id: string, term: number, { members, nowMs }: WorldView): string | undefined {
+    const member = members.get(id);
+    if (member === undefined || member.term !== term || !member.isLeader()) return undefined;
+    return `${id} leads term ${term} at ${instant(nowMs)}, though it has sent TimeoutNow in it`;
+  }
+}
+
+/**
+ * Only a process that has received TimeoutNow may send a vote request that overrides promises. The request names the
+ * term of TimeoutNow, and is for a later one. This right ends with that one campaign, and with the process.
+ *
+ * Source: rule 9; diss. 3.10.
+ */
+export class TransfersAreAskedFor implements Invariant {
+  readonly name = 'transfers are asked for';
+  readonly source = 'rule 9; diss. 3.10';
+  readonly kind = 'safety';
+  readonly hears = ['crashed', 'closed', 'sent', 'delivered'] as const;
+  readonly messages = ['timeoutNow', 'voteRequest'] as const;
+  /** By node, the terms whose leaders have asked it to take over, each with the term of the campaign that followed. */
+  readonly #asked = new Map<string, Map<number, number | undefined>>();
+
+  observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
+    switch (event.kind) {
+      case 'crashed':
+      case 'closed':
+        this.#asked.delete(event.by);
+        return undefined;
+      case 'delivered':
+        if (event.message.kind === 'timeoutNow') this.#ask(event.to, event.message.term);
+        return undefined;
+      case 'sent': {
+        const { message, from } = event;
+        if (message.kind !== 'voteRequest' || message.transferTerm === 0) return undefined;
+        if (this.#isAskedFor(from, message)) return undefined;
+        return `${from} campaigns in term ${message.term} at ${instant(nowMs)} as an heir, and no leader asked it to`;
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  #ask(id: string, term: number): void {
+    const asked = this.#asked.get(id) ?? new Map<number, number | undefined>();
+    this.#asked.set(id, asked.set(term, asked.get(term)));
+  }
+
+  #isAskedFor(id: string, { term, transferTerm }: VoteRequest): boolean {
+    const asked = this.#asked.get(id);
+    if (!asked?.has(transferTerm) || transferTerm >= term || (asked.get(transferTerm) ?? term) !== term) return false;
+    asked.set(transferTerm, term);
+    return true;
+  }
+}

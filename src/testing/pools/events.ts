@@ -1,0 +1,91 @@
+import type { JournalId, Session } from '../../core/pool/ids.js';
+import type { LossReason } from '../../core/pool/member/member-io.js';
+import type { PoolMessage } from '../../core/pool/messages.js';
+import type { VoterStatus } from '../../core/pool/status.js';
+import type { VoterDurableState } from '../../core/pool/voter/journal.js';
+import type { MembershipStatus } from '../../pool/member/status.js';
+import type { ControlMessage } from '../../wire/pool/control.js';
+import type { ProcessEvent } from '../engine/machine.js';
+import type { HearerOf, InvariantOf } from '../engine/monitor.js';
+import type { PoolFault, PoolPlan, VoterChange } from './plan.js';
+
+/** A machine with a copy of the service at the present instant, as invariants see it. */
+export interface PoolMemberView {
+  readonly id: string;
+  /** The number of processes that this machine has had, from 1. */
+  readonly life: number;
+  /** `stopped` means paused or suspended. Such a machine does nothing, but its leases go on in true time. */
+  readonly condition: 'down' | 'running' | 'stopped';
+  /** Undefined until its process has joined the pool. */
+  readonly session: Session | undefined;
+  /** Undefined until its process has joined the pool. */
+  status(): MembershipStatus | undefined;
+  /** Tells whether it leads at this instant, by the machine's own clocks (rule P5, lease). False when it is down. */
+  isLeader(election: string): boolean;
+}
+
+/** A machine with a voter at the present instant, as invariants see it. */
+export interface PoolVoterView {
+  readonly id: string;
+  readonly life: number;
+  readonly condition: 'down' | 'running' | 'stopped';
+  /** The journal on its disk; `undefined` until there is one. */
+  readonly journal: JournalId | undefined;
+  /** True once a person has begun to replace this machine, or to remove its voter. */
+  readonly isRetired: boolean;
+  /** Undefined until its process has started. */
+  status(): VoterStatus | undefined;
+}
+
+/** A world of a pool at its present instant. All times are true time, in milliseconds since the world began. */
+export interface PoolWorldView {
+  readonly nowMs: number;
+  readonly plan: PoolPlan;
+  readonly members: ReadonlyMap<string, PoolMemberView>;
+  readonly voters: ReadonlyMap<string, PoolVoterView>;
+  /** The oldest change of the voters that is not over. */
+  readonly pendingChange: VoterChange | undefined;
+  /** All elections that a member has led so far. */
+  readonly elections: ReadonlySet<string>;
+  /** The time since which no fault is in force, and none will come. `Infinity` until then. */
+  readonly quietSinceMs: number;
+}
+
+/** An event in a world of a pool. `by` is the id of a member or a voter. */
+export type PoolWorldEvent =
+  | ProcessEvent
+  | { readonly kind: 'elected'; readonly by: string; readonly election: string; readonly term: number }
+  | {
+      readonly kind: 'deposed';
+      readonly by: string;
+      readonly election: string;
+      readonly term: number;
+      readonly reason: LossReason;
+    }
+  /** The disk of a voter is empty from now on. */
+  | { readonly kind: 'diskLost'; readonly by: string }
+  /** A change of the voters begins or is over. `voters` is their number at this instant. */
+  | { readonly kind: 'changeBegun' | 'changeOver'; readonly change: VoterChange; readonly voters: number }
+  /** This state of a voter's disk would now survive any crash, whether or not the voter knows it. */
+  | { readonly kind: 'durable'; readonly by: string; readonly state: VoterDurableState }
+  | {
+      readonly kind: 'sent' | 'delivered' | 'lost';
+      readonly from: string;
+      readonly to: string;
+      readonly message: PoolMessage | ControlMessage;
+    }
+  /** A fault begins or ends. `text` says it in words. If neither is set, the text tells a consequence. */
+  | { readonly kind: 'fault'; readonly text: string; readonly begins?: PoolFault; readonly ends?: PoolFault }
+  /** Comes after each step in which anything happened. Invariants may now compare leases. */
+  | { readonly kind: 'step' }
+  /** The world has ended. */
+  | { readonly kind: 'end' };
+
+/**
+ * A claim that must hold in every world of a pool. Each world gets an invariant of its own, which may remember earlier
+ * events.
+ */
+export type PoolInvariant = InvariantOf<PoolWorldEvent, PoolWorldView>;
+
+/** Receives the events of a world of a pool. */
+export type PoolHearer = HearerOf<PoolWorldEvent, PoolWorldView>;

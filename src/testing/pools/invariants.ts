@@ -1,0 +1,423 @@
+import type { GraftErrorCode } from '../../base/errors.js';
+import { quorumSize } from '../../base/quorum.js';
+import { type ElectionName, parsePoolName, type Session } from '../../core/pool/ids.js';
+import type { Answer, Frame } from '../../core/pool/messages.js';
+import { electionOf, parseShards } from '../../core/pool/shards.js';
+import type { VoterStatus } from '../../core/pool/status.js';
+import type { VoterDurableState } from '../../core/pool/voter/journal.js';
+import { instant } from '../nodes/invariants/ground-rules.js';
+import type { PoolInvariant, PoolMemberView, PoolVoterView, PoolWorldEvent, PoolWorldView } from './events.js';
+import type { PoolPlan } from './plan.js';
+
+/** Makes all invariants for one world of a pool. */
+export function everyPoolInvariant(plan: PoolPlan): readonly PoolInvariant[] {
+  return [
+    new OneLeaderAtATime(),
+    new AQuorumIsBound(),
+    new PoolTokensRise(),
+    new VotesAreKept(),
+    new VotesAreDurable(),
+    new ElectedThenDeposed(),
+    new NoImpossibleReport(),
+    new AllIsWellAfterHealing(plan),
+    new ShardsAreSpread(),
+  ];
+}
+
+/**
+ * At no instant of true time do two members lead one election. A stopped member counts too, since it could go on at
+ * that very instant. Time alone can only end leases, so a check after each event misses nothing.
+ *
+ * Source: rules P4 and P5.
+ */
+export class OneLeaderAtATime implements PoolInvariant {
+  readonly name = 'one leader at a time';
+  readonly source = 'rules P4, P5';
+  readonly kind = 'safety';
+  readonly hears = ['elected', 'step'] as const;
+
+  observe(_event: PoolWorldEvent, { elections, members, nowMs }: PoolWorldView): string | undefined {
+    for (const election of elections) {
+      let leader: PoolMemberView | undefined;
+      for (const member of members.values()) {
+        if (!member.isLeader(election)) continue;
+        if (leader !== undefined) {
+          const both = [leader, member].map(({ id, condition }) => `${id} (${condition})`).join(' and ');
+          return `${both} lead ${election} at ${instant(nowMs)}`;
+        }
+        leader = member;
+      }
+    }
+    return undefined;
+  }
+}
+
+/**
+ * While a member leads, no quorum could elect another one at this very instant. Too many voters stand by the leader, or
+ * cannot vote. This finds a mistake before a second leader comes of it, even if nobody else wants to lead.
+ *
+ * Source: rules P4 and P5.
+ */
+export class AQuorumIsBound implements PoolInvariant {
+  readonly name = 'a quorum is bound to the leader';
+  readonly source = 'rules P4, P5';
+  readonly kind = 'safety';
+  readonly hears = ['elected', 'step', 'changeBegun'] as const;
+  #haveVotersChanged = false;
+
+  observe(event: PoolWorldEvent, { elections, members, voters, nowMs }: PoolWorldView): string | undefined {
+    if (event.kind === 'changeBegun') this.#haveVotersChanged = true;
+    // A status is the dearest part of a step, so each voter is asked once.
+    let seen: readonly SeenVoter[] | undefined;
+    for (const election of elections) {
+      for (const member of members.values()) {
+        if (!member.isLeader(election)) continue;
+        seen ??= [...voters.values()].map((voter) => ({ voter, status: voter.status() }));
+        const session = member.session ?? 0;
+        const free = seen.filter(({ status }) => isFree(status, election, session));
+        const isBound = this.#haveVotersChanged
+          ? !isQuorumOfSomeList(free, seen)
+          : seen.length - free.length >= quorumSize(seen.length);
+        if (isBound) continue;
+        const names = free.map(({ voter }) => voter.id).join(', ');
+        return `${member.id} leads ${election} at ${instant(nowMs)}, and ${names} could elect another one`;
+      }
+    }
+    return undefined;
+  }
+}
+
+interface SeenVoter {
+  readonly voter: PoolVoterView;
+  readonly status: VoterStatus | undefined;
+}
+
+/**
+ * Tells whether these voters are a quorum of any list that a voter goes by (rule P9, list of voters). A voter with a newer
+ * list does not count for an older one, since its answer would tell the member the newer one.
+ */
+function isQuorumOfSomeList(free: readonly SeenVoter[], all: readonly SeenVoter[]): boolean {
+  return all.some((each) => {
+    const list = each.status?.list;
+    if (list === undefined) return false;
+    const counted = free.filter(({ voter, status }) => {
+      return (status?.list?.number ?? 0) <= list.number && list.seats.some(({ journal }) => journal === voter.journal);
+    });
+    return counted.length >= quorumSize(list.seats.length);
+  });
+}
+
+/** Tells whether the voter could vote for another session now. */
+function isFree(status: VoterStatus | undefined, election: string, session: Session): boolean {
+  if (status === undefined || !status.votes) return false;
+  const standsBy = status.pools[0]?.elections.find((each) => each.election === election)?.standsBy;
+  return standsBy?.session !== session || standsBy.promiseLeftMs <= 0;
+}
+
+/**
+ * Every leadership of an election has a greater term than all earlier ones. So a resource that compares fencing tokens
+ * refuses all former leaders.
+ *
+ * Source: rules P1 and P2.
+ */
+export class PoolTokensRise implements PoolInvariant {
+  readonly name = 'fencing tokens rise';
+  readonly source = 'rules P1, P2';
+  readonly kind = 'safety';
+  readonly hears = ['elected'] as const;
+  readonly #newest = new Map<string, { readonly by: string; readonly term: number }>();
+
+  observe(event: PoolWorldEvent, { nowMs }: PoolWorldView): string | undefined {
+    if (event.kind !== 'elected') return undefined;
+    const { by, election, term } = event;
+    const before = this.#newest.get(election);
+    this.#newest.set(election, { by, term });
+    if (before === undefined || term > before.term) return undefined;
+    return `${by} leads ${election} with token ${term} at ${instant(nowMs)}, after ${before.by} with ${before.term}`;
+  }
+}
+
+/**
+ * A voter gives one vote in each term of an election, for ever. Its disk never names another session for the same term,
+ * and never goes back to an older term. An election may be forgotten once the floor covers its term.
+ *
+ * Source: rules P1 and P2.
+ */
+export class VotesAreKept implements PoolInvariant {
+  readonly name = 'votes are kept';
+  readonly source = 'rules P1, P2';
+  readonly kind = 'safety';
+  readonly hears = ['durable', 'diskLost'] as const;
+  /** The last state of each disk. */
+  readonly #held = new Map<string, VoterDurableState>();
+
+  observe(event: PoolWorldEvent, { nowMs }: PoolWorldView): string | undefined {
+    if (event.kind === 'diskLost') this.#held.delete(event.by);
+    if (event.kind !== 'durable') return undefined;
+    const { by, state } = event;
+    const before = this.#held.get(by);
+    this.#held.set(by, state);
+    const breach = before === undefined ? undefined : breachIn(before, state);
+    return breach === undefined ? undefined : `${by} ${breach}, at ${instant(nowMs)}`;
+  }
+}
+
+function breachIn(before: VoterDurableState, state: VoterDurableState): string | undefined {
+  for (const pool of before.pools()) {
+    if (state.floor(pool) < before.floor(pool)) return `lowers the floor to ${state.floor(pool)}`;
+    for (const election of before.electionsOf(pool)) {
+      const old = before.vote(pool, election);
+      const vote = state.vote(pool, election);
+      if (old === undefined) continue;
+      if (vote === undefined) {
+        if (state.floor(pool) < old.term) return `forgets its vote of term ${old.term} in ${election}`;
+      } else if (vote.term < old.term) {
+        return `goes back from term ${old.term} to ${vote.term} in ${election}`;
+      } else if (vote.term === old.term && vote.session !== old.session) {
+        return `votes twice in term ${vote.term} of ${election}`;
+      }
+    }
+  }
+  return undefined;
+}
+
+/** The number of frames that are remembered of each session. A candidacy has fewer. */
+const MOST_FRAMES = 100;
+
+/**
+ * A vote is on the disk of its voter before the answer that gives it is sent.
+ *
+ * Source: rule P1, votes.
+ */
+export class VotesAreDurable implements PoolInvariant {
+  readonly name = 'durable before shown';
+  readonly source = 'rule P1';
+  readonly kind = 'safety';
+  readonly hears = ['durable', 'sent'] as const;
+  readonly messages = ['frame', 'answer'] as const;
+  readonly #disks = new Map<string, VoterDurableState>();
+  /** The terms in which votes are asked for, by session and frame. */
+  readonly #asked = new Map<Session, Map<number, ReadonlyMap<ElectionName, number>>>();
+
+  observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
+    if (event.kind === 'durable') this.#disks.set(event.by, event.state);
+    if (event.kind !== 'sent') return undefined;
+    if (event.message.kind === 'frame') this.#note(event.message);
+    return event.message.kind === 'answer' ? this.#check(event.from, event.message, world) : undefined;
+  }
+
+  #note({ session, number, claims }: Frame): void {
+    const terms = claims.flatMap(({ election, kind, term }) => (kind === 'stands' ? [[election, term] as const] : []));
+    if (terms.length === 0) return;
+    const frames = this.#asked.get(session) ?? new Map<number, ReadonlyMap<ElectionName, number>>();
+    this.#asked.set(session, frames.set(number, new Map(terms)));
+    const [oldest] = frames.keys();
+    if (frames.size > MOST_FRAMES && oldest !== undefined) frames.delete(oldest);
+  }
+
+  #check(voter: string, { session, frame, stances }: Answer, { nowMs, plan }: PoolWorldView): string | undefined {
+    const asked = this.#asked.get(session)?.get(frame);
+    if (asked === undefined) return undefined;
+    for (const { election, kind } of stances) {
+      const term = asked.get(election);
+      if (kind !== 'standsBy' || term === undefined) continue;
+      const [disk, pool] = [this.#disks.get(voter), parsePoolName(plan.pool)];
+      const vote = disk?.vote(pool, election);
+      // The election may have been forgotten while the answer waited. The floor then keeps the term used up (rule P2).
+      if (disk !== undefined && vote === undefined && disk.floor(pool) >= term) continue;
+      // A newer vote may have replaced this one.
+      if (vote !== undefined && (vote.term > term || (vote.term === term && vote.session === session))) continue;
+      return `${voter} gives its vote in term ${term} of ${election} at ${instant(nowMs)}, and its disk does not hold it`;
+    }
+    return undefined;
+  }
+}
+
+/**
+ * The leaderships that a process reports fit together. In each election, `elected` and `deposed` come by turns, and
+ * both carry the same term. A process that dies reports no loss.
+ *
+ * Source: rule P5.
+ */
+export class ElectedThenDeposed implements PoolInvariant {
+  readonly name = 'elected and deposed alternate';
+  readonly source = 'rule P5';
+  readonly kind = 'safety';
+  readonly hears = ['started', 'elected', 'deposed'] as const;
+  /** The term that each member leads, by member and election. */
+  readonly #told = new Map<string, Map<string, number>>();
+
+  observe(event: PoolWorldEvent, { nowMs }: PoolWorldView): string | undefined {
+    if (event.kind === 'started') this.#told.set(event.by, new Map());
+    if (event.kind !== 'elected' && event.kind !== 'deposed') return undefined;
+    const { kind, by, election, term } = event;
+    const told = this.#told.get(by);
+    const before = told?.get(election);
+    const expected = kind === 'elected' ? undefined : term;
+    if (kind === 'elected') told?.set(election, term);
+    else told?.delete(election);
+    if (before === expected) return undefined;
+    return `${by} is ${kind} in term ${term} of ${election} at ${instant(nowMs)}, having led ${before ?? 'none'}`;
+  }
+}
+
+/**
+ * Errors that nothing in a world can cause. Voters with a lost disk may take their seat again, all lists of voters
+ * are the same, and no limit is reached. Only a voter that was really replaced or removed may say so.
+ */
+const NEVER: ReadonlySet<GraftErrorCode> = new Set([
+  'VOTER_DISK_LOST',
+  'VOTER_REPLACED',
+  'VOTERS_DIFFER',
+  'POOL_FULL',
+  'TERM_EXHAUSTED',
+  'MALFORMED_MESSAGE',
+  'LOG_CORRUPT',
+  'HANDLER_FAILED',
+  'INTERNAL',
+]);
+
+/**
+ * Members and voters report only what is really wrong.
+ *
+ * Source: rules P9 and P11.
+ */
+export class NoImpossibleReport implements PoolInvariant {
+  readonly name = 'nothing impossible is reported';
+  readonly source = 'rules P9, P11';
+  readonly kind = 'safety';
+  readonly hears = ['error'] as const;
+
+  observe(event: PoolWorldEvent, { nowMs, voters }: PoolWorldView): string | undefined {
+    if (event.kind !== 'error' || !NEVER.has(event.code)) return undefined;
+    if (event.code === 'VOTER_REPLACED' && voters.get(event.by)?.isRetired === true) return undefined;
+    return `${event.by} reports ${event.code} at ${instant(nowMs)}: ${event.text}`;
+  }
+}
+
+/** The longest time that a healed world may need, in promises. */
+const HEALING_PROMISES = 8;
+/** Leases from before the healing have run out after this many promises, unless they were renewed. */
+export const LEASE_PROMISES = 1.1;
+
+/** The time between two looks while something is wrong, in milliseconds. */
+export const LOOK_EVERY_MS = 10;
+
+/** The longest time that a healed world with this plan may need until all is well, in milliseconds. */
+export function poolHealingMs({ promiseMs, network, disk }: PoolPlan): number {
+  return HEALING_PROMISES * (promiseMs + network.delayMs[1] + disk.stepMs);
+}
+
+/**
+ * Once no fault is left, every election that somebody wants gets a leader in time, and every voter stands by it. A
+ * voter that does not would be missing for good, and nobody would notice. From then on the leader stays. A lease that
+ * the last fault had kept from being renewed may still run out.
+ *
+ * Source: rules P6 and P7.
+ */
+export class AllIsWellAfterHealing implements PoolInvariant {
+  readonly name = 'all is well after healing';
+  readonly source = 'rules P6, P7';
+  readonly kind = 'liveness';
+  readonly hears = ['deposed', 'step', 'end'] as const;
+  readonly #withinMs: number;
+  #isWell = false;
+  #lookAgainMs = 0;
+
+  constructor(plan: PoolPlan) {
+    this.#withinMs = poolHealingMs(plan);
+  }
+
+  observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
+    const { nowMs, quietSinceMs } = world;
+    const tookMs = nowMs - quietSinceMs;
+    if (tookMs < LEASE_PROMISES * world.plan.promiseMs) return undefined;
+    if (event.kind === 'deposed') {
+      const { by, election, reason } = event;
+      if (!this.#isWell || reason === 'gaveUp') return undefined;
+      return `${by} loses ${election} at ${instant(nowMs)} (${reason}), though nothing is wrong`;
+    }
+    if (this.#isWell || (nowMs < this.#lookAgainMs && event.kind !== 'end')) return undefined;
+    this.#lookAgainMs = nowMs + LOOK_EVERY_MS;
+    const trouble = troubleIn(world);
+    this.#isWell = trouble === undefined;
+    if (trouble === undefined || (tookMs <= this.#withinMs && event.kind !== 'end')) return undefined;
+    return `${trouble} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+  }
+}
+
+/** Describes the first thing that is wrong; `undefined` when all is well. */
+export function troubleIn({ members, voters, pendingChange }: PoolWorldView): string | undefined {
+  if (pendingChange !== undefined) return `${pendingChange.kind} ${pendingChange.voter} is not over`;
+  const statuses = [...members.values()].flatMap((member) => member.status() ?? []);
+  const wanted = new Set(statuses.flatMap(({ elections }) => elections.map(({ election }) => election)));
+  for (const election of wanted) {
+    const leader = statuses.find((status) =>
+      status.elections.some((each) => each.election === election && each.role === 'leading'),
+    );
+    if (leader === undefined) return `nobody leads ${election}`;
+    for (const voter of voters.values()) {
+      if (voter.isRetired) continue;
+      const known = voter.status()?.pools[0]?.elections.find((each) => each.election === election);
+      if (known?.standsBy?.session === leader.session && known.standsBy.leads) continue;
+      return `${voter.id} stands by ${known?.standsBy?.member ?? 'nobody'} in ${election}, and ${leader.name} leads`;
+    }
+  }
+  return undefined;
+}
+
+/** The time after which new members get shards of others, in promises, and some promises until they have noticed. */
+const SETTLING_PROMISES = 10;
+/** The longest time that one shard may need to move, in promises. They move one after the other. */
+const MOVING_PROMISES = 2;
+/** The time for which the spread has to be even before nothing moves any more, in promises. Handovers end meanwhile. */
+const CALM_PROMISES = 4;
+
+/**
+ * Once no fault is left, the members share the shards evenly: each leads as many as any other, or one more or less. After a
+ * while no shard changes its leader any more.
+ *
+ * Source: rule P12.
+ */
+export class ShardsAreSpread implements PoolInvariant {
+  readonly name = 'shards are spread evenly';
+  readonly source = 'rule P12';
+  readonly kind = 'liveness';
+  readonly hears = ['deposed', 'step', 'end'] as const;
+  /** The time since which the shards have been spread evenly; `undefined` while they are not. */
+  #evenSinceMs: number | undefined;
+  #lookAgainMs = 0;
+
+  observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
+    const { nowMs, quietSinceMs, plan } = world;
+    const { shards = 0, promiseMs } = plan;
+    if (shards === 0 || nowMs < quietSinceMs) return undefined;
+    if (event.kind === 'deposed') {
+      if (!event.election.startsWith('shard.')) return undefined;
+      const evenForMs = nowMs - (this.#evenSinceMs ?? nowMs);
+      this.#evenSinceMs = undefined;
+      if (evenForMs < promiseMs * CALM_PROMISES) return undefined;
+      return `${event.by} gives ${event.election} up at ${instant(nowMs)}, though the shards were spread evenly`;
+    }
+    if (nowMs < this.#lookAgainMs && event.kind !== 'end') return undefined;
+    this.#lookAgainMs = nowMs + LOOK_EVERY_MS;
+    const trouble = unevennessIn(world);
+    this.#evenSinceMs = trouble === undefined ? (this.#evenSinceMs ?? nowMs) : undefined;
+    const tookMs = nowMs - quietSinceMs;
+    const withinMs = promiseMs * (SETTLING_PROMISES + MOVING_PROMISES * shards);
+    if (trouble === undefined || (tookMs <= withinMs && event.kind !== 'end')) return undefined;
+    return `${trouble} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+  }
+}
+
+/** Describes how unevenly the shards are spread; `undefined` if each member has its share, or if there are no shards. */
+export function unevennessIn({ plan, members }: PoolWorldView): string | undefined {
+  const { shards = 0 } = plan;
+  if (shards === 0) return undefined;
+  const { group } = parseShards({ shards });
+  const names = Array.from({ length: shards }, (_, shard) => electionOf(group, shard));
+  const counts = [...members.values()].map((member) => names.filter((name) => member.isLeader(name)).length);
+  const led = counts.reduce((sum, count) => sum + count, 0);
+  if (led === shards && Math.max(...counts) - Math.min(...counts) <= 1) return undefined;
+  return `the members lead ${counts.join(', ')} of ${shards} shards`;
+}

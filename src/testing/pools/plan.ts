@@ -1,0 +1,177 @@
+import { GraftError } from '../../base/errors.js';
+import { describe, parseNodeId } from '../../base/names.js';
+import type { OptionNames } from '../../base/options.js';
+import type { CommonFault, DiskPlan, NetworkPlan, Whom } from '../nodes/plan.js';
+import { describeCommonFault, describeItems, describeNetwork } from '../nodes/plan.js';
+
+/** Everything that a seed decides about a world of a pool before anything happens in it. It is plain data. */
+export interface PoolPlan {
+  readonly seed: number;
+  /** The name of the pool. */
+  readonly pool: string;
+  readonly voters: readonly VoterPlan[];
+  readonly members: readonly MemberPlan[];
+  /** The number of shards that all members share, besides their elections. Default: none. */
+  readonly shards?: number | undefined;
+  /** The time for which a voter stands by a session after it has heard from it, in milliseconds (rule P4, promise). */
+  readonly promiseMs: number;
+  /** The time after which an election that nobody wants is forgotten, in milliseconds (rule P2, memory). */
+  readonly forgetAfterMs: number;
+  /** True if the voters have met before. Otherwise the world begins with their first start (rule P9, first start). */
+  readonly hasBegun: boolean;
+  readonly network: NetworkPlan;
+  /** The disks of the voters. */
+  readonly disk: DiskPlan;
+  /**
+   * Faults in the order of `atMs`. Each includes its end, so any of them can be left out without changing the others.
+   */
+  readonly schedule: readonly PoolScheduleItem[];
+  /**
+   * The time at which all faults end. From then on everything works, and every election that a member wants must have a
+   * leader.
+   */
+  readonly quietAtMs: number;
+}
+
+/** A machine with a disk and a voter. */
+export interface VoterPlan {
+  readonly id: string;
+  /** The speed of its clock: 1.05 runs 5 % fast. */
+  readonly rate: number;
+}
+
+/** A machine without a disk, with a copy of the service. */
+export interface MemberPlan extends VoterPlan {
+  /** The elections that it wants to lead, if the world has no service of its own. */
+  readonly elections: readonly string[];
+  /**
+   * The time for which it takes part in an election, and then stays away, in milliseconds. Undefined if it always takes
+   * part.
+   */
+  readonly comesAndGoesMs?: number | undefined;
+  /** The time that its work takes to end, in milliseconds. */
+  readonly drainMs: number;
+}
+
+/** A fault and its time, in milliseconds since the world began. */
+export type PoolScheduleItem = PoolFault & { readonly atMs: number };
+
+/**
+ * A fault or an operation in a world of a pool. `whom` is the id of a member or a voter. It may also be `LEADER`, the
+ * member that was elected last, or `NEWCOMER`, the machine that got a voter last.
+ */
+export type PoolFault =
+  | CommonFault
+  | VoterChange
+  /**
+   * A voter loses its disk, and takes its seat with an empty one (rule P9, lost disk). Nothing happens to a member, and
+   * nothing while another voter has no seat, since a majority has to be left.
+   */
+  | { readonly kind: 'loseDisk'; readonly whom: Whom }
+  /** Calls `Pool.stepDown()` for this election, or for all that `whom` leads. Nothing happens if it leads none. */
+  | { readonly kind: 'stepDown'; readonly whom: Whom; readonly election?: string | undefined };
+
+/**
+ * A change that a person makes to the voters (rule P10, replacing voters). It waits until the change before it is over,
+ * and until every voter has its seat. `voter` is the name of a voter, on whichever machine it runs by then.
+ */
+export type VoterChange =
+  /**
+   * The voter takes its seat on a new machine. The old machine is down or cut off for `awayMs`, and then its voter comes
+   * back with the old disk. Nothing happens with fewer than three voters.
+   */
+  | { readonly kind: 'loseMachine'; readonly voter: string; readonly how: 'down' | 'cutOff'; readonly awayMs: number }
+  /** A further voter joins. Nothing happens if there is one of that name. */
+  | { readonly kind: 'addVoter'; readonly voter: string }
+  /** The voter is taken off the list, and its process runs on. Nothing happens to the only voter. */
+  | { readonly kind: 'removeVoter'; readonly voter: string };
+
+/** Options of the plan of a pool without faults. */
+export interface CalmPoolPlanOptions {
+  /** The seed of everything that is drawn. Default 1. */
+  readonly seed?: number;
+  /** The number of copies of the service, which are then called `m1`, `m2` and so on, or their ids. Default 3. */
+  readonly members?: number | readonly string[];
+  /** The number of voters, which are then called `v1`, `v2` and so on, or their ids. Default 3. */
+  readonly voters?: number | readonly string[];
+  /** The name of the pool. Default `simulated`. */
+  readonly pool?: string;
+  /** The option of `Voter.start` with the same name. Default 500. */
+  readonly promiseMs?: number;
+  /** The speed of clocks, by id: 1.05 runs 5 % fast. Default 1. */
+  readonly rates?: Readonly<Record<string, number>>;
+  /** The ordinary conditions of the network. Default: delays of 0.2 to 2 ms, and nothing is lost. */
+  readonly weather?: Partial<NetworkPlan>;
+}
+
+export const CALM_POOL_OPTIONS: OptionNames<CalmPoolPlanOptions> = {
+  seed: true,
+  members: true,
+  voters: true,
+  pool: true,
+  promiseMs: true,
+  rates: true,
+  weather: true,
+};
+
+/**
+ * Makes the plan of a pool in which nothing fails by itself.
+ * @throws GraftError `INVALID_ID`, `INVALID_OPTION`.
+ */
+export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
+  const { seed = 1, members = 3, voters = 3, pool = 'simulated', promiseMs = 500, rates = {}, weather = {} } = options;
+  const machinesOf = (given: number | readonly string[], letter: string) => {
+    const ids =
+      typeof given === 'number' ? Array.from({ length: given }, (_, index) => `${letter}${index + 1}`) : given;
+    return ids.map((id) => ({ id: parseNodeId(id), rate: rates[id] ?? 1 }));
+  };
+  const plan: PoolPlan = {
+    seed,
+    pool,
+    voters: machinesOf(voters, 'v'),
+    members: machinesOf(members, 'm').map((machine) => ({ ...machine, elections: [], drainMs: 0 })),
+    promiseMs,
+    forgetAfterMs: 86_400_000,
+    hasBegun: false,
+    network: { delayMs: [0.2, 2], loss: 0, repeat: 0, reorder: false, ...weather },
+    disk: { stepMs: 0, failure: 0 },
+    schedule: [],
+    quietAtMs: 0,
+  };
+  const ids = [...plan.voters, ...plan.members].map(({ id }) => id);
+  const twice = ids.find((id, index) => ids.indexOf(id) !== index);
+  if (twice === undefined) return plan;
+  throw new GraftError('INVALID_OPTION', `two machines are called ${describe(twice)}: give each a name of its own`);
+}
+
+/** Describes a fault in words. `nameOf` names the machine that it concerns, if that is known already. */
+export function describePoolFault(fault: PoolFault, nameOf: (whom: Whom) => string = (whom) => whom): string {
+  if (fault.kind === 'loseMachine')
+    return `loseMachine of ${fault.voter}, ${fault.how} for ${Math.round(fault.awayMs)} ms`;
+  if ('voter' in fault) return `${fault.kind} ${fault.voter}`;
+  if (fault.kind === 'loseDisk') return `loseDisk of ${nameOf(fault.whom)}`;
+  if (fault.kind !== 'stepDown') return describeCommonFault(fault, nameOf);
+  return `stepDown of ${nameOf(fault.whom)}${fault.election === undefined ? '' : ` in ${fault.election}`}`;
+}
+
+/** Describes a world in a few words, for the report of a failure. */
+export function describePoolPlan(plan: PoolPlan): string {
+  const { voters, members, shards, promiseMs, hasBegun, network, disk } = plan;
+  const rates = [...voters, ...members].filter(({ rate }) => rate !== 1);
+  const elections = members.map(({ id, elections: names }) => `${id} ${names.join('+') || 'none'}`);
+  return [
+    `${voters.length} voters${hasBegun ? '' : ' that meet for the first time'}`,
+    `${members.length} members: ${elections.join(', ')}`,
+    ...(shards === undefined ? [] : [`${shards} shards`]),
+    `promise ${promiseMs} ms`,
+    describeNetwork(network),
+    ...(disk.stepMs > 0 ? [`disk steps to ${disk.stepMs.toFixed(1)} ms`] : []),
+    ...(disk.failure > 0 ? [`writes fail ${disk.failure.toFixed(2)}`] : []),
+    ...(rates.length > 0 ? [`rates ${rates.map(({ id, rate }) => `${id} ${rate.toFixed(3)}`).join(' ')}`] : []),
+  ].join('; ');
+}
+
+/** Describes the schedule: the index, the time and the fault of each item that is kept, one line for each. */
+export function describePoolSchedule({ schedule }: PoolPlan, keep?: readonly number[]): readonly string[] {
+  return describeItems(schedule, (item) => describePoolFault(item), keep);
+}

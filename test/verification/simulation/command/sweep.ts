@@ -1,0 +1,75 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { join } from 'node:path';
+import { addTallies, EMPTY_TALLY, type Tally } from './tally.js';
+import type { Job } from './worker.js';
+import type { KindName } from './world-kind.js';
+
+/** Settings of a {@link sweep}. */
+export interface SweepOptions {
+  /** Default: of nodes. */
+  readonly kind?: KindName;
+  /** Ranges of seeds. */
+  readonly ranges: readonly { readonly from: number; readonly count: number }[];
+  /** The number of worker processes. */
+  readonly workers: number;
+  /** The folder with the compiled simulator: with a deliberate bug in it, perhaps. */
+  readonly home: string;
+  /** Called with everything so far, after each chunk. `true` ends the sweep. */
+  readonly onProgress?: (tally: Tally) => boolean;
+}
+
+/**
+ * Settings of V8 that make a worker faster: more room for objects that die young, and fast access to the properties of
+ * events and messages, which come in two dozen shapes. V8 gives that up at five shapes otherwise.
+ */
+const V8_SETTINGS = ['--max-semi-space-size=32', '--max-valid-polymorphic-map-count=24'];
+
+/** The number of seeds that a worker gets at a time. They take about a second. */
+const CHUNKS: Readonly<Record<KindName, number>> = { nodes: 50, pools: 50, replicas: 10 };
+
+/** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
+export async function sweep(options: SweepOptions): Promise<Tally> {
+  const { kind = 'nodes', ranges, workers, home, onProgress = () => false } = options;
+  const jobs = chunksOf(kind, ranges);
+  let tally = EMPTY_TALLY;
+  let isOver = false;
+  const work = async (): Promise<void> => {
+    const worker = fork(join(home, 'test/verification/simulation/command/worker.js'), { execArgv: V8_SETTINGS });
+    try {
+      for (let job = jobs.shift(); job !== undefined && !isOver; job = jobs.shift()) {
+        const part = await done(worker, job);
+        tally = addTallies(tally, part);
+        if (!isOver && onProgress(tally)) isOver = true;
+      }
+    } finally {
+      if (worker.connected) worker.disconnect();
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(workers, jobs.length) }, work));
+  return tally;
+}
+
+function chunksOf(kind: KindName, ranges: SweepOptions['ranges']): Job[] {
+  const chunk = CHUNKS[kind];
+  return ranges.flatMap(({ from, count }) =>
+    Array.from({ length: Math.ceil(count / chunk) }, (_, index) => ({
+      kind,
+      from: from + index * chunk,
+      count: Math.min(chunk, count - index * chunk),
+    })),
+  );
+}
+
+function done(worker: ChildProcess, job: Job): Promise<Tally> {
+  return new Promise((resolve, reject) => {
+    const onExit = (code: number | null): void => {
+      reject(new Error(`a worker ended with code ${code} at one of the seeds from ${job.from} on`));
+    };
+    worker.once('exit', onExit);
+    worker.once('message', (tally: Tally) => {
+      worker.off('exit', onExit);
+      resolve(tally);
+    });
+    worker.send(job);
+  });
+}

@@ -1,0 +1,134 @@
+import type { Verdict } from '../../../../src/testing/engine/runner.js';
+import type { Harm } from '../../../../src/testing/nodes/plan.js';
+import type { WorldKind } from './world-kind.js';
+
+/** The results of a range of seeds. It is plain data, since worker processes send it. */
+export interface Tally {
+  readonly worlds: number;
+  readonly steps: number;
+  readonly simulatedMs: number;
+  /** The number of times that each event has happened which must happen sometimes. */
+  readonly happened: Readonly<Record<string, number>>;
+  /** The number of times that each kind of fault was scheduled. */
+  readonly faults: Readonly<Record<string, number>>;
+  /** Worlds of each kind, and how many of them broke an invariant that they need not keep. */
+  readonly kinds: Readonly<Partial<Record<Harm, { readonly worlds: number; readonly harmed: number }>>>;
+  readonly failures: readonly Failure[];
+}
+
+export interface Failure {
+  readonly seed: number;
+  readonly verdict: Exclude<Verdict, 'passed'>;
+  readonly invariant: string;
+}
+
+export const EMPTY_TALLY: Tally = Object.freeze({
+  worlds: 0,
+  steps: 0,
+  simulatedMs: 0,
+  happened: {},
+  faults: {},
+  kinds: {},
+  failures: [],
+});
+
+/** Runs the world of one seed, and says what it adds. */
+export async function tallyOf(kind: WorldKind, seed: number): Promise<Tally> {
+  const { verdict, breach, harm, harms, steps, simulatedMs, faults, happened } = await kind.count(seed);
+  const counts: Record<string, number> = {};
+  for (const fault of faults) counts[fault] = (counts[fault] ?? 0) + 1;
+  const invariant = breach?.invariant ?? 'none';
+  return {
+    worlds: 1,
+    steps,
+    simulatedMs,
+    happened,
+    faults: counts,
+    kinds: { [harm]: { worlds: 1, harmed: harms.length > 0 ? 1 : 0 } },
+    failures: verdict === 'passed' ? [] : [{ seed, verdict, invariant }],
+  };
+}
+
+export function addTallies(one: Tally, other: Tally): Tally {
+  const kinds = { ...one.kinds };
+  for (const [harm, { worlds, harmed }] of Object.entries(other.kinds) as [
+    Harm,
+    { worlds: number; harmed: number },
+  ][]) {
+    const before = kinds[harm] ?? { worlds: 0, harmed: 0 };
+    kinds[harm] = { worlds: before.worlds + worlds, harmed: before.harmed + harmed };
+  }
+  return {
+    worlds: one.worlds + other.worlds,
+    steps: one.steps + other.steps,
+    simulatedMs: one.simulatedMs + other.simulatedMs,
+    happened: sums(one.happened, other.happened),
+    faults: sums(one.faults, other.faults),
+    kinds,
+    failures: [...one.failures, ...other.failures],
+  };
+}
+
+function sums(
+  one: Readonly<Record<string, number>>,
+  other: Readonly<Record<string, number>>,
+): Readonly<Record<string, number>> {
+  const sum = { ...one };
+  for (const [name, count] of Object.entries(other)) sum[name] = (sum[name] ?? 0) + count;
+  return sum;
+}
+
+/** One line: how far a run has come. */
+export function progressLine({ worlds, simulatedMs, failures }: Tally, seeds: number, elapsedMs: number): string {
+  const perSecond = (1_000 * worlds) / elapsedMs;
+  const leftS = (seeds - worlds) / perSecond;
+  return (
+    `${grouped(worlds)} of ${grouped(seeds)} worlds, ${perSecond.toFixed(0)}/s, ` +
+    `${grouped(simulatedMs / elapsedMs)} x real time, ${failures.length} failed, ${leftS.toFixed(0)} s left`
+  );
+}
+
+/** Prints the number of times that each thing happened. */
+export function summary(tally: Tally, elapsedMs: number): string {
+  const { worlds, steps, simulatedMs, happened, faults, kinds, failures } = tally;
+  const hours = simulatedMs / 3_600_000;
+  const counted = (entries: readonly (readonly [string, number])[]): readonly string[] =>
+    entries.map(([name, count]) => `  ${grouped(count).padStart(12)}  ${name}`);
+  return [
+    `${grouped(worlds)} worlds, ${grouped(steps)} steps, ${hours.toFixed(1)} simulated hours in ${(elapsedMs / 1_000).toFixed(1)} s ` +
+      `(${grouped((1_000 * worlds) / elapsedMs)} worlds/s, ${grouped(simulatedMs / elapsedMs)} x real time); ${failures.length} failed`,
+    'faults',
+    ...counted(Object.entries(faults).sort(([, one], [, other]) => other - one)),
+    'happened',
+    ...counted(Object.entries(happened)),
+    'worlds that expect harm',
+    ...counted(
+      Object.entries(kinds)
+        .filter(([harm]) => harm !== 'none')
+        .map(([harm, count]) => [`${harm}, ${count.harmed} of them harmed`, count.worlds]),
+    ),
+  ].join('\n');
+}
+
+export function grouped(count: number): string {
+  return Math.round(count).toLocaleString('en').replaceAll(',', ' ');
+}
+
+/**
+ * Seen fewer than twenty times in 2,500 worlds: it takes a long run to miss them. The others come 50 times and more.
+ */
+const RARE: ReadonlySet<string> = new Set([
+  'a newer term deposes a leader',
+  'a vote is given again after a restart',
+  'the voter of a lost machine is back, and still votes, after another one has its seat',
+]);
+/** From so many worlds on, whatever is not rare must have happened: as many as `--ci` runs always (seeds.ts). */
+export const MANY_WORLDS = 1_500;
+/** From so many on, all of it. */
+export const MOST_WORLDS = 10_000;
+
+/** The events that should have happened and never did. A short run cannot show that, and gives none. */
+export function neverHappened({ worlds, happened }: Pick<Tally, 'worlds' | 'happened'>): readonly string[] {
+  if (worlds < MANY_WORLDS) return [];
+  return Object.keys(happened).filter((name) => happened[name] === 0 && (worlds >= MOST_WORLDS || !RARE.has(name)));
+}
