@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { leaseDurationMs, SentRounds } from '../../src/base/lease.js';
 import { parseNodeId } from '../../src/base/names.js';
-import { LeaderState } from '../../src/core/election/leader/leader-state.js';
+import { LeaderState } from '../../src/core/election/leader-state.js';
 import { settle } from '../../src/core/election/options.js';
 import { heartbeatResponse } from '../core/election/electors.js';
 

@@ -12,16 +12,16 @@ import type {
 import type { NodeId } from '../../base/names.js';
 import { type State, shownAs } from '../../base/states.js';
 import { isSeatTaken, type Seats } from '../membership/seats.js';
-import { CandidateDuties } from './candidate/candidate-duties.js';
-import { DUE } from './deadlines.js';
+import { CandidateDuties } from './candidate-role.js';
 import type { Effect, Outcome } from './effects.js';
+import { DUE } from './effects.js';
 import { ELECTION_MEMORY, type ElectionMemory, ElectionState, type ElectorStart } from './election-state.js';
-import { FollowerDuties } from './follower-duties.js';
+import { FollowerDuties } from './follower-role.js';
 import type { Input, InputContext } from './inputs.js';
-import { LeaderDuties } from './leader/leader-duties.js';
+import { LeaderDuties } from './leader-role.js';
 import type { Settings } from './options.js';
 import { SenderCheck } from './sender-check.js';
-import { VoterDuties } from './voter/voter-duties.js';
+import { VoterDuties } from './voter-role.js';
 
 export type { ElectorStart } from './election-state.js';
 

@@ -2,13 +2,12 @@ import type { Instant } from '../../base/instants.js';
 import type { Message, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Seats } from '../membership/seats.js';
-import type { Elector } from './elector.js';
 
 /** The time of an input, and what the application says of itself then. */
 export interface InputContext extends Instant {
   /**
    * The application's position (rule 13), where the input may make the node ask for votes: see
-   * {@link Elector.needsPosition}. Absent when it has none; `unknown` when it cannot tell it, so that nothing is asked.
+   * `Elector.needsPosition`. Absent when it has none; `unknown` when it cannot tell it, so that nothing is asked.
    */
   readonly position?: Uint8Array | 'unknown' | undefined;
 }

@@ -1,7 +1,7 @@
 import type { HeartbeatResponse } from '../../base/messages.js';
 import type { Input } from '../../core/election/inputs.js';
 import type { Measured } from '../../core/tuning/measured.js';
-import { SlidingHistogram } from '../../core/tuning/sliding-histogram.js';
+import { SlidingHistogram } from '../../core/tuning/measured.js';
 
 const WINDOW_MS = 3_600_000;
 

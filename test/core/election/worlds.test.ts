@@ -2,7 +2,7 @@
 //   GRAFT_SEED=123 npx vitest run test/core/election/worlds.test.ts                 one world
 //   GRAFT_SEED=1 GRAFT_SEEDS=20000 npx vitest run test/core/election/worlds.test.ts   many
 import { describe, expect, test } from 'vitest';
-import { CandidateDuties } from '../../../src/core/election/candidate/candidate-duties.js';
+import { CandidateDuties } from '../../../src/core/election/candidate-role.js';
 import type { Elector, ElectorStart } from '../../../src/core/election/elector.js';
 import { rounds } from '../../support/rounds.js';
 import {

@@ -1,8 +1,7 @@
 /** What was measured lately, in memory of a fixed size: compared with a list of everything. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { NO_SPREAD } from '../../../src/core/tuning/measured.js';
-import { SlidingHistogram } from '../../../src/core/tuning/sliding-histogram.js';
+import { NO_SPREAD, SlidingHistogram } from '../../../src/core/tuning/measured.js';
 
 /** How much too great a quantile may be: one bucket. */
 const BUCKET = 2 ** (1 / 8);

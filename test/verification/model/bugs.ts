@@ -1,7 +1,7 @@
 import type { Outcome } from '../../../src/core/election/effects.js';
 import { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
-import { VoterState } from '../../../src/core/election/voter/voter-state.js';
+import { VoterState } from '../../../src/core/election/voter-state.js';
 import {
   electorWith,
   WithLeaseDuringTransfer,

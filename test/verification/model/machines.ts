@@ -4,7 +4,7 @@ import type { Effect, Persist } from '../../../src/core/election/effects.js';
 import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import type { Settings } from '../../../src/core/election/options.js';
-import type { Recovered } from '../../../src/core/election/voter/voter-state.js';
+import type { Recovered } from '../../../src/core/election/voter-state.js';
 import type { Configuration } from './configuration.js';
 import type { Histories, Note } from './history.js';
 import { passTime } from './instants.js';

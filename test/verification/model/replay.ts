@@ -4,7 +4,7 @@ import type { State } from '../../../src/base/states.js';
 import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/core/election/effects.js';
 import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
-import type { Recovered } from '../../../src/core/election/voter/voter-state.js';
+import type { Recovered } from '../../../src/core/election/voter-state.js';
 import type { Configuration } from './configuration.js';
 import { MOST_WAKES, ticksToLeader } from './continuation.js';
 import { Histories } from './history.js';

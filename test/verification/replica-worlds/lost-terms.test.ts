@@ -1,6 +1,6 @@
 // Rule 22, lost disk: a replica with an empty directory has forgotten its term too.
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderDuties } from '../../../src/core/election/leader/leader-duties.js';
+import { LeaderDuties } from '../../../src/core/election/leader-role.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

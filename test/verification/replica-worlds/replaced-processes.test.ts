@@ -2,7 +2,7 @@
 // must never act for their id at once, one for the leader's lease and the other for a new election.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Elector } from '../../../src/core/election/elector.js';
-import { LeaderDuties } from '../../../src/core/election/leader/leader-duties.js';
+import { LeaderDuties } from '../../../src/core/election/leader-role.js';
 import { ReplicaProcesses } from './replica-processes.js';
 
 afterEach(() => void vi.restoreAllMocks());

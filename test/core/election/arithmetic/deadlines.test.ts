@@ -1,7 +1,7 @@
 // The one table of everything that an elector waits for.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Deadline, DeadlineTable, DUE } from '../../../../src/core/election/deadlines.js';
+import { type Deadline, DeadlineTable, DUE } from '../../../../src/core/election/effects.js';
 
 const deadlines: readonly Deadline[] = Object.values(DUE);
 

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../../src/base/names.js';
 import { quorumSize } from '../../../../src/base/quorum.js';
-import { VoteTally } from '../../../../src/core/election/candidate/vote-tally.js';
-import { LeaderState } from '../../../../src/core/election/leader/leader-state.js';
+import { VoteTally } from '../../../../src/core/election/candidacy.js';
+import { LeaderState } from '../../../../src/core/election/leader-state.js';
 import { settle } from '../../../../src/core/election/options.js';
 import { Electorate } from '../../../../src/core/membership/electorate.js';
 import { heartbeatResponse } from '../electors.js';

@@ -1,7 +1,7 @@
 // Rule 3, cluster: the voters that count as alive together, compared with a simple version that remembers everything.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { RecentVoters } from '../../../../src/core/election/voter/recent-voters.js';
+import { RecentVoters } from '../../../../src/core/election/voter-conflicts.js';
 
 const WINDOW_MS = 1000;
 

@@ -1,10 +1,10 @@
 /** A voter whose disk was replaced has lost a vote and a term, and knows it (rules 7, 8). */
 import { describe, expect, test } from 'vitest';
 import type { Message, MessageKind } from '../../../../src/base/messages.js';
-import { CandidateDuties } from '../../../../src/core/election/candidate/candidate-duties.js';
+import { CandidateDuties } from '../../../../src/core/election/candidate-role.js';
 import type { Effect } from '../../../../src/core/election/effects.js';
 import { Elector } from '../../../../src/core/election/elector.js';
-import { VoterState } from '../../../../src/core/election/voter/voter-state.js';
+import { VoterState } from '../../../../src/core/election/voter-state.js';
 import {
   elected,
   heartbeat,

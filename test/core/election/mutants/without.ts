@@ -9,23 +9,22 @@ import type {
 } from '../../../../src/base/messages.js';
 import type { NodeId } from '../../../../src/base/names.js';
 import type { ChangeReason } from '../../../../src/base/states.js';
-import type { Candidacy } from '../../../../src/core/election/candidate/candidacy.js';
-import { CandidateDuties } from '../../../../src/core/election/candidate/candidate-duties.js';
-import { VoteTally } from '../../../../src/core/election/candidate/vote-tally.js';
+import type { Candidacy } from '../../../../src/core/election/candidacy.js';
+import { VoteTally } from '../../../../src/core/election/candidacy.js';
+import { CandidateDuties } from '../../../../src/core/election/candidate-role.js';
 import type { Outcome } from '../../../../src/core/election/effects.js';
 import type { ElectionState } from '../../../../src/core/election/election-state.js';
 import { ELECTOR_PARTS, Elector, type ElectorParts, type ElectorStart } from '../../../../src/core/election/elector.js';
-import { FollowerDuties } from '../../../../src/core/election/follower-duties.js';
+import { FollowerDuties } from '../../../../src/core/election/follower-role.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
-import type { AnswerFinding } from '../../../../src/core/election/leader/follower-progress.js';
-import { LeaderDuties } from '../../../../src/core/election/leader/leader-duties.js';
-import { LeaderState } from '../../../../src/core/election/leader/leader-state.js';
+import { LeaderDuties } from '../../../../src/core/election/leader-role.js';
+import type { AnswerFinding } from '../../../../src/core/election/leader-state.js';
+import { LeaderState } from '../../../../src/core/election/leader-state.js';
 import type { Settings } from '../../../../src/core/election/options.js';
 import { SenderCheck } from '../../../../src/core/election/sender-check.js';
-import { DuplicateId } from '../../../../src/core/election/voter/duplicate-id.js';
-import { SurplusVoters } from '../../../../src/core/election/voter/surplus-voters.js';
-import { VoterDuties } from '../../../../src/core/election/voter/voter-duties.js';
-import { VoterState } from '../../../../src/core/election/voter/voter-state.js';
+import { DuplicateId, SurplusVoters } from '../../../../src/core/election/voter-conflicts.js';
+import { VoterDuties } from '../../../../src/core/election/voter-role.js';
+import { VoterState } from '../../../../src/core/election/voter-state.js';
 import type { Electorate } from '../../../../src/core/membership/electorate.js';
 
 // Electors with one protection taken away each. Everything else is the real thing.

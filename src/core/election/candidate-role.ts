@@ -1,11 +1,11 @@
-import type { Instant } from '../../../base/instants.js';
-import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../../base/messages.js';
-import type { ChangeReason } from '../../../base/states.js';
-import { DUE } from '../deadlines.js';
-import type { ElectionState } from '../election-state.js';
-import type { InputContext } from '../inputs.js';
-import type { LeaderDuties } from '../leader/leader-duties.js';
+import type { Instant } from '../../base/instants.js';
+import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../base/messages.js';
+import type { ChangeReason } from '../../base/states.js';
 import { Candidacy } from './candidacy.js';
+import { DUE } from './effects.js';
+import type { ElectionState } from './election-state.js';
+import type { InputContext } from './inputs.js';
+import type { LeaderDuties } from './leader-role.js';
 
 /** The duties of a candidate, and of a pre-candidate: it asks for votes and counts them (rules 2, 5 and 6). */
 export class CandidateDuties {

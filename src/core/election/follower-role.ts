@@ -1,8 +1,8 @@
 import type { Instant } from '../../base/instants.js';
 import type { Heartbeat, TimeoutNow } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import type { CandidateDuties } from './candidate/candidate-duties.js';
-import { DUE } from './deadlines.js';
+import type { CandidateDuties } from './candidate-role.js';
+import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
 import type { InputContext } from './inputs.js';
 

@@ -1,7 +1,7 @@
-import type { Instant } from '../../../base/instants.js';
-import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../../base/messages.js';
-import type { ElectionState } from '../election-state.js';
-import type { LeaderDuties } from '../leader/leader-duties.js';
+import type { Instant } from '../../base/instants.js';
+import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
+import type { ElectionState } from './election-state.js';
+import type { LeaderDuties } from './leader-role.js';
 
 /** The answer to a request for a vote or a pre-vote. */
 type Verdict = Pick<VoteResponse, 'granted'> & Partial<Pick<VoteResponse, 'retryAfterMs' | 'standsBy'>>;

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import type { HeartbeatResponse } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ChangeReason } from '../../../base/states.js';
-import { DUE } from '../deadlines.js';
-import { type ElectionState, UNKNOWN_LOCATION } from '../election-state.js';
-import { TransferRequest } from './transfer-request.js';
+import type { Instant } from '../../base/instants.js';
+import type { HeartbeatResponse } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { ChangeReason } from '../../base/states.js';
+import { DUE } from './effects.js';
+import { type ElectionState, UNKNOWN_LOCATION } from './election-state.js';
+import { TransferRequest } from './leader-state.js';
 
 /** The duties of a leader: heartbeats, the lease that their answers make, and the handover (rules 8, 9 and 10). */
 export class LeaderDuties {

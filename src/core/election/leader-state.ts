@@ -1,11 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import { SentRounds } from '../../../base/lease.js';
-import type { HeartbeatResponse } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Electorate } from '../../membership/electorate.js';
-import type { Candidacy } from '../candidate/candidacy.js';
-import type { Settings } from '../options.js';
-import { type AnswerFinding, FollowerProgress } from './follower-progress.js';
+import type { Instant } from '../../base/instants.js';
+import { SentRounds } from '../../base/lease.js';
+import type { HeartbeatResponse, Incarnation, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { Electorate } from '../membership/electorate.js';
+import type { Candidacy } from './candidacy.js';
+import type { Settings } from './options.js';
 
 /** Everything that a leader of one term knows: its heartbeats, the answers to them, its lease and its heir. */
 export class LeaderState {
@@ -195,4 +194,90 @@ export class LeaderState {
 /** Allows for one missing round: the answer to the newest heartbeat may still be on its way. */
 function mayInherit(peer: FollowerProgress, freshestAnswer: number): boolean {
   return peer.priority > 0 && peer.answeredRound > 0 && peer.answeredRound >= freshestAnswer - 1;
+}
+
+/** The meaning of an answer to a heartbeat for the leader. */
+export type AnswerFinding =
+  /** It counts. */
+  | 'counts'
+  /** It is older than another answer, or the voter sent it before it was restarted (rule 4, identity). */
+  | 'stale'
+  /** Two live processes answer under this id (rule 4). */
+  | 'twins';
+
+/** One other voter, as the leader knows it from the answers to its heartbeats. */
+export class FollowerProgress {
+  readonly id: NodeId;
+  /** The newest round that it has answered; 0 before the first answer, and while its id is in doubt. */
+  answeredRound = 0;
+  /** Its priority as an heir (rule 10, heir). */
+  priority = 0;
+  /** The process that answers now. */
+  incarnation: Incarnation = 0;
+  /** The process that answered before; 0 when there was none. */
+  formerIncarnation: Incarnation = 0;
+  /** The newest round that had been sent when the present process was first heard. */
+  #sinceRound = 0;
+  #doubtedUntilRound = 0;
+
+  constructor(id: NodeId) {
+    this.id = id;
+  }
+
+  /**
+   * Takes in an answer. After a restart, a voter answers with a new incarnation. Late answers of the old process still
+   * come in: those to rounds that were sent before the new process was first heard say nothing. But if the old process
+   * answers a round that was sent later, two live processes share the id.
+   *
+   * @param newestRound the newest round that the leader has sent.
+   * @param doubtRounds the number of rounds that must pass with one owner of the id before its answers count again.
+   */
+  answer(response: HeartbeatResponse, newestRound: number, doubtRounds: number): AnswerFinding {
+    const { incarnation, round } = response;
+    if (incarnation !== this.incarnation) {
+      if (round <= this.#sinceRound) return 'stale';
+      if (incarnation === this.formerIncarnation) {
+        this.#doubtedUntilRound = newestRound + doubtRounds;
+        this.answeredRound = 0;
+        return 'twins';
+      }
+      this.formerIncarnation = this.incarnation;
+      this.incarnation = incarnation;
+      this.#sinceRound = newestRound;
+    }
+    if (round <= this.#doubtedUntilRound) return 'stale';
+    this.priority = response.priority;
+    if (round <= this.answeredRound) return 'stale';
+    this.answeredRound = round;
+    return 'counts';
+  }
+}
+
+/** The number of messages to the first heir before the others are asked too. */
+const FIRST_HEIR_TURNS = 4;
+
+/**
+ * Decides which voter is asked to take over (rule 9, leadership transfer). A message may get lost, so there are
+ * several.
+ */
+export class TransferRequest {
+  readonly #term: Term;
+  readonly #heirs: readonly NodeId[];
+  readonly #endsAtMs: number;
+  #sent = 0;
+
+  /** @param heirs the voters that could take over, the best first; not empty. */
+  constructor(term: Term, heirs: readonly NodeId[], endsAtMs: number) {
+    this.#term = term;
+    this.#heirs = heirs;
+    this.#endsAtMs = endsAtMs;
+  }
+
+  /** The voter to ask now; undefined once the term or the time for it is over. */
+  next(term: Term, nowMs: number): NodeId | undefined {
+    if (term !== this.#term || nowMs >= this.#endsAtMs) return undefined;
+    const turn = Math.max(0, this.#sent - FIRST_HEIR_TURNS + 1);
+    this.#sent += 1;
+    return this.#heirs[turn % this.#heirs.length];
+  }
 }

@@ -1,8 +1,8 @@
-import { isPast } from '../../../base/instants.js';
-import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from '../../../base/messages.js';
-import type { Timings } from '../../../base/timings.js';
-import type { Persist } from '../effects.js';
-import type { Settings } from '../options.js';
+import { isPast } from '../../base/instants.js';
+import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from '../../base/messages.js';
+import type { Timings } from '../../base/timings.js';
+import type { Persist } from './effects.js';
+import type { Settings } from './options.js';
 
 /** The content of a log. */
 export interface Recovered {
