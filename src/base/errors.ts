@@ -1,9 +1,9 @@
 /**
- * Every error of this library, one `code` each. Codes are stable: match them, not the prose and not `instanceof`.
- * docs/reference/errors.md says for each what to do about it; a test holds the two lists together.
+ * The codes of this library's errors. Codes are stable: match on them, not on messages or `instanceof`.
+ * docs/reference/errors.md explains what to do about each, and a test keeps the two lists in sync.
  */
 export type GraftErrorCode =
-  // Mistakes of the caller. Thrown by the call.
+  // Caller mistakes, thrown by the call.
   | 'INVALID_CLUSTER'
   | 'INVALID_ID'
   | 'INVALID_OPTION'
@@ -16,11 +16,11 @@ export type GraftErrorCode =
   | 'NEVER_LEADS'
   | 'NO_HEIR'
   | 'NO_SUCCESSOR'
-  // Answers to questions from outside, or their absence.
+  // Responses to control requests, or their absence.
   | 'STEP_DOWN_OFF'
   | 'NO_LEADER'
   | 'NO_ANSWER'
-  // The log file.
+  // The vote file and other storage.
   | 'LOG_CORRUPT'
   | 'LOG_LOCKED'
   | 'LOG_OWNED_BY_OTHER_ID'
@@ -41,7 +41,7 @@ export type GraftErrorCode =
   | 'DRIVER_DISCONNECTED'
   | 'DRIVER_CLOSED'
   | 'MALFORMED_MESSAGE'
-  // The cluster: wrongly configured peers, and states that must never occur.
+  // The cluster: misconfigured peers, and states that must never occur.
   | 'DUPLICATE_ID'
   | 'TOO_MANY_VOTERS'
   | 'UNLISTED_VOTER'
@@ -72,7 +72,7 @@ export type GraftErrorCode =
   | 'WORK_FAILED'
   | 'STATE_MACHINE_FAILED'
   | 'INVALID_VALUE'
-  // Ours: a broken assertion. Please report it.
+  // A failed assertion in this library. Please report it.
   | 'INTERNAL'
   // Deprecated, and never raised. Use LOG_WRITE_HANGS and INVALID_OPTION.
   | 'INPUT_OVERFLOW'
@@ -89,8 +89,8 @@ export class GraftError extends Error {
   }
 
   /**
-   * Makes `instanceof` true for errors of a second copy of this library. A program has two copies when one part of it
-   * imports ES modules and another requires CommonJS.
+   * Makes `instanceof` true for errors from a second copy of this library. A program loads two copies if one part
+   * imports the ES modules and another requires CommonJS.
    */
   static override [Symbol.hasInstance](value: unknown): value is GraftError {
     return isError(value) && value.name === 'GraftError' && 'code' in value;
@@ -98,15 +98,14 @@ export class GraftError extends Error {
 }
 
 /**
- * Tells whether foreign code has thrown an error. `instanceof Error` does not do: Jest runs tests, and this library
- * with them, in a context with an `Error` class of its own, and the errors that Node throws there are not of that
- * class.
+ * Whether a thrown value is an error. `instanceof Error` is not enough: Jest runs this library in a context with its
+ * own `Error` class, and errors thrown by Node.js are not instances of it.
  */
 export function isError(thrown: unknown): thrown is Error {
   return typeof thrown === 'object' && thrown !== null && 'name' in thrown && 'message' in thrown;
 }
 
-/** Words a thrown value for a message. Anything can be thrown, even a value that cannot be made a text. */
+/** Formats a thrown value for a message. Anything can be thrown, even a value that cannot be converted to a string. */
 export function causeText(thrown: unknown): string {
   try {
     return String(isError(thrown) ? thrown.message : thrown);

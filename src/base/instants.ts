@@ -1,17 +1,15 @@
 /** A moment, by both clocks. */
 export interface Instant {
-  /** Milliseconds by the monotonic clock, from any origin. It never runs backwards. */
+  /** Monotonic time in milliseconds, from an arbitrary origin. */
   readonly nowMs: number;
-  /**
-   * Wall time in milliseconds. It serves one purpose: it ends a lease that a suspended clock would keep alive (rule 8).
-   */
+  /** Wall time in milliseconds. Only used to expire a lease while the monotonic clock is suspended (rule 8). */
   readonly wallMs: number;
 }
 
-/** Tells whether `instantMs` has passed. True for `undefined`. */
+/** Whether `instantMs` has passed. True for `undefined`. */
 export function isPast(instantMs: number | undefined, nowMs: number): boolean {
   return instantMs === undefined || nowMs >= instantMs;
 }
 
-/** The longest time that a timer of Node.js can wait, 24.8 days: a longer one ends at once. */
+/** The longest delay of a Node.js timer, 24.8 days. A longer one fires immediately. */
 export const MAX_TIMER_MS: number = 2 ** 31 - 1;

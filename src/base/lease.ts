@@ -1,15 +1,15 @@
 import type { Instant } from './instants.js';
 
 /**
- * The length of a lease, counted from the time at which the answered heartbeat was *sent* (rule 8, lease; diss. 6.4.1).
- * The voters promise `electionTimeoutMinMs`. The lease is shorter, so that it ends first even if their clocks run fast
- * and the leader's runs slow, each by `maxClockDrift`.
+ * The duration of a lease, counted from when the acknowledged heartbeat was *sent* (rule 8, lease; diss. 6.4.1). Voters
+ * grant `electionTimeoutMinMs`. The lease is shorter, so that it expires first even if their clocks run fast and the
+ * leader's runs slow, each by `maxClockDrift`.
  */
 export function leaseDurationMs(electionTimeoutMinMs: number, maxClockDrift: number): number {
   return (electionTimeoutMinMs * (1 - maxClockDrift)) / (1 + maxClockDrift);
 }
 
-/** The end of a lease. It is over as soon as one of the two clocks says so (rule 8, lease). */
+/** The end of a lease. It expires as soon as either clock reaches its end (rule 8, lease). */
 export interface LeaseEnd {
   /** By the monotonic clock. */
   readonly endMs: number;
@@ -17,23 +17,23 @@ export interface LeaseEnd {
   readonly endWallMs: number;
 }
 
-/** The lease in interop mode: no clock ends the leadership of plain graft (rule 15, interop mode). */
+/** The lease in interop mode, where leadership never expires (rule 15). */
 export const ENDLESS_LEASE: LeaseEnd = Object.freeze({
   endMs: Number.POSITIVE_INFINITY,
   endWallMs: Number.POSITIVE_INFINITY,
 });
 
 /**
- * The rest of a lease in milliseconds, by the clock that leaves less; 0 once it is over. The monotonic clock does not
- * see the time that a machine was suspended; wall time does.
+ * The remaining lease, by whichever clock leaves less; 0 once expired. Wall time is needed because the monotonic clock
+ * stops while a machine is suspended.
  */
 export function leaseLeftMs({ endMs, endWallMs }: LeaseEnd, { nowMs, wallMs }: Instant): number {
   return Math.max(0, Math.min(endMs - nowMs, endWallMs - wallMs));
 }
 
 /**
- * Remembers when each recent heartbeat left, by both clocks. Rounds older than a lease are forgotten, since an answer
- * to one of them could prolong nothing.
+ * Records when each recent heartbeat was sent, by both clocks. Rounds older than a lease are dropped, because a
+ * response to them cannot renew it.
  */
 export class SentRounds {
   readonly #atMs: Float64Array;
@@ -51,7 +51,7 @@ export class SentRounds {
     return this.#newest;
   }
 
-  /** Notes that the next round leaves now, and returns its number. */
+  /** Records that the next round is sent now, and returns its number. */
   add({ nowMs, wallMs }: Instant): number {
     this.#newest += 1;
     const slot = this.#newest % this.#atMs.length;
@@ -60,12 +60,12 @@ export class SentRounds {
     return this.#newest;
   }
 
-  /** The time at which `round` left, by the monotonic clock; `-Infinity` if it was forgotten or never left. */
+  /** When `round` was sent, by the monotonic clock; `-Infinity` if it was dropped or never sent. */
   sentAtMs(round: number): number {
     return this.#read(this.#atMs, round);
   }
 
-  /** The time at which `round` left, by the wall clock; `-Infinity` likewise. */
+  /** Like {@link SentRounds.sentAtMs}, by the wall clock. */
   sentAtWallMs(round: number): number {
     return this.#read(this.#atWallMs, round);
   }

@@ -2,19 +2,19 @@ import { GraftError } from './errors.js';
 
 declare const nodeIdBrand: unique symbol;
 
-/** The id of a node, checked: it can safely stand in a subject, a file name or a URL (docs/internals/election.md, section 4). */
+/** A validated node id, safe to use in a subject, a file name or a URL (docs/internals/election.md, section 4). */
 export type NodeId = string & { readonly [nodeIdBrand]: true };
 
-/** The name of a cluster, checked: tokens as in {@link NodeId}, with single dots between them. */
+/** A validated cluster name: tokens like {@link NodeId}, separated by single dots. */
 export type ClusterName = string & { readonly [clusterNameBrand]: true };
 declare const clusterNameBrand: unique symbol;
 
-/** Longest id and longest cluster name, in characters. */
+/** Maximum length of an id or a cluster name, in characters. */
 export const MAX_NAME_LENGTH = 128;
 
 const CLUSTER_NAME = /^[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*$/;
 
-/** Tells whether `text` can be a node's id: 1 to 128 letters, digits, `_` and `-`. */
+/** Whether `text` is a valid node id: 1 to 128 letters, digits, `_` and `-`. */
 export function isNodeId(text: unknown): text is NodeId {
   if (typeof text !== 'string' || text === '' || text.length > MAX_NAME_LENGTH) return false;
   // Every message has ids, and a regular expression costs several times as much.
@@ -22,14 +22,14 @@ export function isNodeId(text: unknown): text is NodeId {
   return true;
 }
 
-/** Tells whether a unit of UTF-16 is a letter, a digit, `_` or `-`. */
+/** Whether a UTF-16 code unit is a letter, a digit, `_` or `-`. */
 function isIdUnit(unit: number): boolean {
   if (unit >= 0x61) return unit <= 0x7a;
   if (unit >= 0x41) return unit <= 0x5a || unit === 0x5f;
   return unit === 0x2d || (unit >= 0x30 && unit <= 0x39);
 }
 
-/** @throws GraftError `INVALID_ID` when `text` is no id. The message calls it `what`. */
+/** @throws GraftError `INVALID_ID` if `text` is not a valid id. `what` names it in the message. */
 export function parseNodeId(text: unknown, what = 'id'): NodeId {
   if (isNodeId(text)) return text;
   throw new GraftError(
@@ -38,12 +38,12 @@ export function parseNodeId(text: unknown, what = 'id'): NodeId {
   );
 }
 
-/** Tells whether `text` can name a cluster: tokens of letters, digits, `_` and `-`, with dots between; 128 at most. */
+/** Whether `text` is a valid cluster name: dot-separated tokens of letters, digits, `_` and `-`; at most 128 long. */
 export function isClusterName(text: unknown): text is ClusterName {
   return typeof text === 'string' && text.length <= MAX_NAME_LENGTH && CLUSTER_NAME.test(text);
 }
 
-/** @throws GraftError `INVALID_CLUSTER` when `text` cannot name a cluster. The message calls it `what`. */
+/** @throws GraftError `INVALID_CLUSTER` if `text` is not a valid cluster name. `what` names it in the message. */
 export function parseClusterName(text: unknown, what = 'cluster.name'): ClusterName {
   if (isClusterName(text)) return text;
   throw new GraftError(
@@ -54,7 +54,7 @@ export function parseClusterName(text: unknown, what = 'cluster.name'): ClusterN
 }
 
 /**
- * @param what how the list is written, for errors.
+ * @param what the name of the option, for error messages.
  * @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`.
  */
 export function parseVoters(voters: readonly string[], what: string): NodeId[] {
@@ -72,10 +72,10 @@ export function parseVoters(voters: readonly string[], what: string): NodeId[] {
   throw new GraftError('INVALID_CLUSTER', `${what} names ${describe(twice)} twice: each voter has one vote`);
 }
 
-/** Characters that JSON leaves as they are, and that a terminal obeys, hides, or takes for the end of a line. */
+/** Characters that JSON does not escape, but that a terminal interprets, hides, or treats as a line break. */
 const UNSEEN = /[\u007f-\u009f\u2028\u2029\p{Cf}]/gu;
 
-/** Shows a value in an error message: quoted, escaped and cut, so that a hostile one cannot flood or forge a log. */
+/** Formats a value for an error message: quoted, escaped and truncated, so that it cannot flood or forge a log. */
 export function describe(value: unknown): string {
   if (typeof value === 'string') {
     const cut = value.length > MAX_NAME_LENGTH ? `${value.slice(0, MAX_NAME_LENGTH)}…` : value;
@@ -100,7 +100,7 @@ function isPlainName(name: unknown): boolean {
   return typeof name === 'string' && /^\w{1,64}$/.test(name);
 }
 
-/** Escapes a character as JSON does: each unit of UTF-16 in four digits. */
+/** Escapes each UTF-16 code unit as JSON does. */
 function escapeUnits(text: string): string {
   let escaped = '';
   for (let at = 0; at < text.length; at++) escaped += `\\u${text.charCodeAt(at).toString(16).padStart(4, '0')}`;

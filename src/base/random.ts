@@ -1,4 +1,4 @@
-/** A source of randomness, handed in: the core draws from nothing else. */
+/** An injected source of randomness. The cores use no other. */
 export interface Rng {
   /** Uniform in [0, 1). */
   next(): number;

@@ -85,11 +85,11 @@ describe('Leadership', () => {
           if (next.beat) {
             nowMs += 100;
             sentAt.push(nowMs);
-            expect(leadership.beat({ nowMs, wallMs: nowMs })).toBe(sentAt.length);
+            expect(leadership.nextRound({ nowMs, wallMs: nowMs })).toBe(sentAt.length);
           } else {
             const round = sentAt.length - next.behind;
             const voter = VOTERS[next.voter + 1] ?? 'x';
-            leadership.answer(heartbeatResponse({ term: 1, voter, round }), { nowMs, wallMs: nowMs });
+            leadership.recordResponse(heartbeatResponse({ term: 1, voter, round }), { nowMs, wallMs: nowMs });
             if (next.voter < size - 1 && round >= 1) {
               answered[next.voter] = Math.max(answered[next.voter] ?? 0, round);
             }

@@ -96,7 +96,7 @@ test('a payload that looks like a batch is not taken for one', () => {
   }
 });
 
-test('twin: it is, and the file seems damaged, if its checksum begins like those of the file', () => {
+test('mutant: it is, and the file seems damaged, if its checksum begins like those of the file', () => {
   const { seed } = encodeBatchFile(Buffer.from('first'), ROOM_BYTES);
   expect(readBatches(tornAroundDisguise(seed)).damage).toMatchObject({ at: BATCH_BLOCK_BYTES });
 });

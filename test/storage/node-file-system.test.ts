@@ -114,7 +114,7 @@ test.runIf(process.platform === 'linux')(
       expect(await synchronyOf(path)).toEqual([KEPT_BY_THE_KERNEL.includes((await nodeFs.statfs(path)).type)]);
       await log.close();
     }
-    // The twin: a file that is open as others are.
+    // Mutant: a file that is open as others are.
     const handle = await nodeFs.open(path, 'r+');
     onTestFinished(() => handle.close());
     expect(await synchronyOf(path)).toEqual([false]);

@@ -35,7 +35,7 @@ test('a message is encoded and decoded under --disallow-code-generation-from-str
   expect(run(DECODE_A_HEARTBEAT, '--disallow-code-generation-from-strings')).toBe('a\n');
 });
 
-test('twin: that flag does stop a program that generates code', () => {
+test('mutant: that flag does stop a program that generates code', () => {
   expect(() => run("new Function('return 1')()", '--disallow-code-generation-from-strings')).toThrow(
     /Code generation from strings disallowed/,
   );
@@ -60,7 +60,7 @@ test('terms are exact in a process whose application took `Long` from protobufjs
     '562949953421312',
     '9007199254740991',
     'malformed timeoutNow: Term is 18446744073709551615; expected a safe integer from 1',
-    // The twin: protobufjs itself does round there.
+    // Mutant: protobufjs itself does round there.
     'number',
   ]);
 });

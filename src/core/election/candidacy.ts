@@ -3,78 +3,77 @@ import type { PreVoteRequest, VoteRequest } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Electorate } from '../membership/electorate.js';
 
-/** The most hints that one round follows. */
-const MOST_HINTS = 16;
+/** How many retry hints one round follows at most. */
+const MAX_HINTS = 16;
 
-export interface CandidacyStart {
+export interface CandidacyOptions {
   readonly request: PreVoteRequest | VoteRequest;
   readonly tally: VoteTally;
   readonly began: Instant;
-  /** The time for which answers count, from `began` on. */
+  /** How long responses count, from `began`. */
   readonly lastsMs: number;
-  /** The length of a lease. It would count from `began`. */
+  /** The lease duration, counted from `began`. */
   readonly leaseMs: number;
 }
 
-/** One question for votes or pre-votes, and the answers to it so far. */
+/** One vote or pre-vote round, and the responses to it so far. */
 export class Candidacy {
-  /** The question. It is repeated unchanged (rule 6, pre-vote). */
+  /** Retries resend this request unchanged (rule 6, pre-vote). */
   readonly request: PreVoteRequest | VoteRequest;
   readonly tally: VoteTally;
-  /** The voters whose votes are promises too (rule 8, lease). */
-  readonly standing = new Set<NodeId>();
-  /** End of the lease that a quorum of such promises makes, by both clocks. It counts from the first question. */
+  /** The voters that granted a lease with their vote (rule 8, lease). */
+  readonly grantors = new Set<NodeId>();
+  /** When the lease from a quorum of such grants would expire, by both clocks. It counts from the first request. */
   readonly leaseEndMs: number;
   readonly leaseEndWallMs: number;
-  /** The time of the last repetition, by the monotonic clock. */
-  askedAtMs: number;
+  /** When the request was last sent, by the monotonic clock. */
+  requestedAtMs: number;
   readonly #endsAtMs: number;
   readonly #endsAtWallMs: number;
   #hints = 0;
 
-  constructor({ request, tally, began, lastsMs, leaseMs }: CandidacyStart) {
+  constructor({ request, tally, began, lastsMs, leaseMs }: CandidacyOptions) {
     this.request = request;
     this.tally = tally;
     this.leaseEndMs = began.nowMs + leaseMs;
     this.leaseEndWallMs = began.wallMs + leaseMs;
-    this.askedAtMs = began.nowMs;
+    this.requestedAtMs = began.nowMs;
     tally.grant(request.candidate);
     this.#endsAtMs = began.nowMs + lastsMs;
     this.#endsAtWallMs = began.wallMs + lastsMs;
   }
 
   /**
-   * Tells whether answers come too late to count, by either clock. An old pre-vote says nothing about the present. An
-   * old vote may be of a voter that has lost its log since, and votes again (rule 7, stickiness).
+   * Whether responses are too late to count, by either clock. An old pre-vote says nothing about the present. An old
+   * vote may come from a voter that has since lost its vote file and votes again (rule 7, stickiness).
    */
   isOver({ nowMs, wallMs }: Instant): boolean {
     return nowMs >= this.#endsAtMs || wallMs >= this.#endsAtWallMs;
   }
 
   /**
-   * Counts a hint of a refusal, and tells whether it can still bring the next request forward. The number is bounded:
-   * otherwise a voter that always says "ask again at once" would be asked without end.
+   * Counts a rejection's retry hint, and returns whether it may still bring the next request forward. Without the
+   * bound, a voter that always says "retry now" would be asked endlessly.
    */
   takeHint(): boolean {
     this.#hints += 1;
-    return this.#hints <= MOST_HINTS;
+    return this.#hints <= MAX_HINTS;
   }
 }
 
-/** The result of a vote so far. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
 /**
- * Collects the answers to one question for votes or pre-votes. It keeps a set of voters, so an answer that arrives twice
- * counts once (rule 2). Anonymous grants exist in interop mode only (rule 15).
+ * Counts the responses of one round. It keeps sets of voters, so a duplicate response counts once (rule 2). Anonymous
+ * grants exist only in interop mode (rule 15).
  */
 export class VoteTally {
   protected readonly granted = new Set<string>();
-  protected readonly refused = new Set<string>();
+  protected readonly rejected = new Set<string>();
   protected anonymous = 0;
   protected readonly electorate: Electorate;
 
-  /** @param electorate the voters whose answers count. No more answers are remembered than there are voters. */
+  /** @param electorate the voters whose responses count. Its size bounds the number of responses kept. */
   constructor(electorate: Electorate) {
     this.electorate = electorate;
   }
@@ -82,18 +81,18 @@ export class VoteTally {
   grant(voter: string): void {
     if (this.granted.size >= this.electorate.size) return;
     this.granted.add(voter);
-    this.refused.delete(voter);
+    this.rejected.delete(voter);
   }
 
-  /** Counts a grant of a Go peer, which names nobody. Each peer answers once, since a request is sent once a term. */
+  /** Counts a Go peer's anonymous grant. Each peer responds once, because interop mode sends one request per term. */
   grantAnonymously(): void {
     if (this.anonymous < this.electorate.size) this.anonymous += 1;
   }
 
-  /** Counts a refusal. A grant of the same voter stays: votes are never taken back. */
-  refuse(voter: string): void {
-    if (this.granted.has(voter) || this.refused.size >= this.electorate.size) return;
-    this.refused.add(voter);
+  /** Counts a rejection, unless the voter has already granted its vote: votes are never revoked. */
+  reject(voter: string): void {
+    if (this.granted.has(voter) || this.rejected.size >= this.electorate.size) return;
+    this.rejected.add(voter);
   }
 
   get grants(): number {
@@ -102,6 +101,6 @@ export class VoteTally {
 
   outcome(): VoteResult {
     if (this.electorate.isQuorum([...this.granted], this.anonymous)) return 'won';
-    return this.electorate.isQuorumWithout([...this.refused]) ? 'pending' : 'lost';
+    return this.electorate.isQuorumWithout([...this.rejected]) ? 'pending' : 'lost';
   }
 }

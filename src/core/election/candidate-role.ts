@@ -5,28 +5,28 @@ import { Candidacy } from './candidacy.js';
 import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
 import type { InputContext } from './inputs.js';
-import type { LeaderDuties } from './leader-role.js';
+import type { LeaderRole } from './leader-role.js';
 
-/** The duties of a candidate, and of a pre-candidate: it asks for votes and counts them (rules 2, 5 and 6). */
-export class CandidateDuties {
+/** A candidate or pre-candidate requests votes and counts them (rules 2, 5 and 6). */
+export class CandidateRole {
   readonly state: ElectionState;
-  readonly #leader: LeaderDuties;
+  readonly #leader: LeaderRole;
 
-  constructor(state: ElectionState, leader: LeaderDuties) {
+  constructor(state: ElectionState, leader: LeaderRole) {
     this.state = state;
     this.#leader = leader;
   }
 
-  /** Stands for election, if this node may: no leader was heard in time, or somebody asks for it. */
-  stand(reason: ChangeReason, at: InputContext): void {
+  /** Starts a pre-vote or a campaign, if this node may, after an election timeout or on request. */
+  startElection(reason: ChangeReason, at: InputContext): void {
     const { state } = this;
     const { voterState, settings } = state;
     if (state.role === 'leader') {
-      // It won the vote but has no lease: give up, so that another node can try.
+      // It won the vote but never got a lease. Step down, so that another node can try.
       if (!state.leading) state.loseLeadership(reason, at);
       return;
     }
-    if (!this.mayStand()) {
+    if (!this.mayCampaign()) {
       if (voterState.term >= Number.MAX_SAFE_INTEGER) {
         const text = `term ${voterState.term} is the last one: this cluster can elect nobody again`;
         state.outbox.report('TERM_EXHAUSTED', text);
@@ -42,27 +42,27 @@ export class CandidateDuties {
     }
   }
 
-  /** Tells whether this node may ask for votes at all. */
-  mayStand(): boolean {
+  /** Whether this node may request votes at all. */
+  mayCampaign(): boolean {
     const { voterState, hasSurplusVoters, priority, settings, duplicateId } = this.state;
     if (settings.observer || priority === 0 || duplicateId.present) return false;
     if (voterState.term >= Number.MAX_SAFE_INTEGER) return false;
-    // Pre-votes are asked even if there are too many voters, so that this goes on being noticed. They lead to
-    // nothing. Plain graft has no pre-votes (rule 15, interop mode).
+    // Pre-votes continue while there are too many voters, so that the surplus stays visible; they never lead to a
+    // campaign. Plain graft has no pre-vote (rule 15, interop mode).
     return !hasSurplusVoters || !settings.interop;
   }
 
   /**
-   * Begins a new term with its own vote in it, and asks everybody for theirs (diss. 3.4). Does nothing while the
-   * application cannot tell its position (rule 13).
+   * Enters a new term, votes for itself and requests the others' votes (diss. 3.4). Does nothing while the
+   * application's position is unknown (rule 13).
    */
   campaign({ transfer }: { readonly transfer: boolean }, reason: ChangeReason, at: InputContext): void {
     const { state } = this;
     const { voterState, deadlines, settings } = state;
     const { position } = at;
     if (position === 'unknown') return;
-    // A node with a new log gets here only after its wait. Note that now, so that it is saved together with the vote
-    // and needs no write later.
+    // A node with a new vote file gets here only after its startup wait. Record that now, so that it is saved with the
+    // vote and needs no write of its own.
     if (voterState.isNew) voterState.settle();
     deadlines.clear(DUE.settle);
     const transferTerm = transfer ? voterState.term : 0;
@@ -77,7 +77,7 @@ export class CandidateDuties {
       candidate: settings.id,
       position,
       transferTerm,
-      standBy: this.asksToStandBy(transfer),
+      standBy: this.requestsLease(transfer),
       incarnation: state.incarnation,
       round: state.round,
     };
@@ -89,8 +89,8 @@ export class CandidateDuties {
     else deadlines.set(DUE.request, at.nowMs + state.requestDelayMs());
   }
 
-  /** Asks for votes or pre-votes, for the first time or again (rule 6, pre-vote). */
-  ask(at: InputContext): void {
+  /** Sends or resends the vote or pre-vote request (rule 6, pre-vote). */
+  requestVotes(at: InputContext): void {
     const { state } = this;
     if (state.role === 'preCandidate') {
       if (state.candidacy?.isOver(at) ?? true) state.candidacy = this.#newPreVote(at);
@@ -99,13 +99,13 @@ export class CandidateDuties {
       return;
     }
     if (state.candidacy === undefined) return;
-    state.candidacy.askedAtMs = at.nowMs;
+    state.candidacy.requestedAtMs = at.nowMs;
     state.outbox.broadcast(state.candidacy.request);
-    state.deadlines.set(DUE.request, this.#askAgainAtMs(at.nowMs));
+    state.deadlines.set(DUE.request, this.#nextRequestAtMs(at.nowMs));
     this.#countPreVotes(at);
   }
 
-  /** Goes on with what had to wait for a write. In a cluster of one voter, its own vote is all that there is. */
+  /** Resumes what was waiting for a write. In a single-voter cluster, the node's own vote decides the election. */
   onPersisted(at: InputContext): void {
     if (this.state.role === 'candidate') this.#countVotes(at);
     else this.#countPreVotes(at);
@@ -113,10 +113,10 @@ export class CandidateDuties {
 
   onVoteResponse(response: VoteResponse, at: InputContext): void {
     if (response.granted) this.onGrant(response, at);
-    else this.#onRefusal(response, at);
+    else this.#onRejection(response, at);
   }
 
-  /** Counts a grant if it answers the present question (rules 2 and 6). */
+  /** Counts a grant if it belongs to the current round (rules 2 and 6). */
   onGrant(response: VoteResponse, at: InputContext): void {
     const { candidacy } = this.state;
     if (candidacy === undefined || response.preVote !== (candidacy.request.kind === 'preVoteRequest')) return;
@@ -126,33 +126,33 @@ export class CandidateDuties {
     } else {
       if (response.round !== candidacy.request.round) return;
       candidacy.tally.grant(response.voter);
-      if (response.standsBy) candidacy.standing.add(response.voter);
+      if (response.standsBy) candidacy.grantors.add(response.voter);
     }
     if (response.preVote) this.#countPreVotes(at);
     else this.#countVotes(at);
   }
 
   /**
-   * Tells whether to ask for votes that are promises too (rule 8, lease). This node does so only if it expects no
-   * rival: voters that have promised themselves to a candidate that loses elect nobody else for `electionTimeoutMinMs`.
-   * Plain graft has no such votes.
+   * Whether to request a lease grant along with each vote (rule 8, lease). Only a node that expects no rival does so,
+   * because voters that granted a lease to a losing candidate elect nobody else for `electionTimeoutMinMs`. Plain graft
+   * does not support it.
    */
-  asksToStandBy(transfer: boolean): boolean {
+  requestsLease(transfer: boolean): boolean {
     const { settings, campaignDelay } = this.state;
     return !settings.interop && (transfer || campaignDelay.isOwn);
   }
 
   /**
-   * The length of a candidacy: a random election timeout (rule 5), shortened for clock drift. A voter that voted for
-   * this candidate and then lost its log may vote again after `electionTimeoutMaxMs` (rule 7, stickiness). This
-   * candidacy is over by then.
+   * How long a candidacy lasts: a random election timeout (rule 5), shortened for clock drift. A voter that voted for
+   * this candidate and then lost its vote file may vote again after `electionTimeoutMaxMs` (rule 7, stickiness), and
+   * the candidacy must be over by then.
    */
   candidacyMs(): number {
     const { timings, leaseMs } = this.state.settings;
     return (this.state.randomTimeoutMs() * leaseMs) / timings.electionTimeoutMinMs;
   }
 
-  #becomePreCandidate(reason: ChangeReason, askAtMs: number, at: InputContext): void {
+  #becomePreCandidate(reason: ChangeReason, requestAtMs: number, at: InputContext): void {
     const { state } = this;
     const { deadlines } = state;
     state.role = 'preCandidate';
@@ -160,11 +160,11 @@ export class CandidateDuties {
     state.isLed = false;
     state.candidacy = undefined;
     deadlines.clear(DUE.election);
-    deadlines.set(DUE.request, askAtMs);
-    if (askAtMs <= at.nowMs && deadlines.take(DUE.request, at.nowMs)) this.ask(at);
+    deadlines.set(DUE.request, requestAtMs);
+    if (requestAtMs <= at.nowMs && deadlines.take(DUE.request, at.nowMs)) this.requestVotes(at);
   }
 
-  /** Makes a new question; undefined while the application cannot tell its position (rule 13). */
+  /** Creates a pre-vote round; undefined while the application's position is unknown (rule 13). */
   #newPreVote(at: InputContext): Candidacy | undefined {
     const { state } = this;
     const { position } = at;
@@ -182,25 +182,25 @@ export class CandidateDuties {
   }
 
   #newCandidacy(request: PreVoteRequest | VoteRequest, lastsMs: number, began: Instant): Candidacy {
-    const { memory, settings, electorate } = this.state;
-    return new Candidacy({ request, tally: memory.tally(electorate), began, lastsMs, leaseMs: settings.leaseMs });
+    const { factories, settings, electorate } = this.state;
+    return new Candidacy({ request, tally: factories.tally(electorate), began, lastsMs, leaseMs: settings.leaseMs });
   }
 
   /**
-   * Returns the time to ask again. An heir that asks before its own promise has ended only wants to learn when the
-   * promises of the others end. So it asks once, and again when its own has ended.
+   * When to retry. A successor that starts before its own lease grant expires only wants to learn when the others'
+   * grants expire, so it sends one request early and the next when its own grant has expired.
    */
-  #askAgainAtMs(nowMs: number): number {
+  #nextRequestAtMs(nowMs: number): number {
     const { voterState, role, campaignDelay } = this.state;
     const isEarly = campaignDelay.isOwn && role === 'preCandidate' && !voterState.isFree(nowMs);
     return isEarly ? voterState.freeAtMs : nowMs + this.state.requestDelayMs();
   }
 
-  /** Campaigns once a quorum would vote for this node, and it would itself. */
+  /** Campaigns once a quorum would vote for this node and it is free to vote for itself. */
   #countPreVotes(at: InputContext): void {
     const { voterState, candidacy, deadlines, isInDoubt, role } = this.state;
     if (role !== 'preCandidate' || isInDoubt || candidacy?.tally.outcome() !== 'won') return;
-    // A node whose disk hangs must not go from term to term.
+    // A node with a stalled disk must not keep raising its term.
     if (voterState.isWriting) return;
     if (voterState.isFree(at.nowMs)) {
       this.campaign({ transfer: false }, 'won', at);
@@ -210,41 +210,41 @@ export class CandidateDuties {
   }
 
   #countVotes(at: InputContext): void {
-    // Its own vote is among them, and counts once it is durable (rule 1).
+    // The tally includes its own vote, which counts only once it is durable (rule 1).
     if (this.state.voterState.pendingWrite !== 0) return;
     const outcome = this.state.candidacy?.tally.outcome();
     if (outcome === 'won') this.#leader.begin(at);
     else if (outcome === 'lost' && this.state.settings.preVote) {
-      this.#becomePreCandidate('lostElection', at.nowMs + this.#pauseAfterLossMs(), at);
+      this.#becomePreCandidate('lostElection', at.nowMs + this.#backoffAfterLossMs(), at);
     }
   }
 
   /**
-   * Returns a random pause after a lost election, longer after each one lost in a row. Where messages take longer than
-   * the request interval, the same candidates would otherwise split the vote again and again.
+   * A random, exponential backoff after a lost election. If messages take longer than the request interval, the same
+   * candidates would otherwise keep splitting the vote.
    */
-  #pauseAfterLossMs(): number {
+  #backoffAfterLossMs(): number {
     const { state } = this;
     const { requestIntervalMs, electionTimeoutMinMs } = state.settings.timings;
     state.lossesInRow += 1;
     return state.rng.next() * Math.min(requestIntervalMs * 2 ** state.lossesInRow, electionTimeoutMinMs);
   }
 
-  #onRefusal(response: VoteResponse, at: InputContext): void {
+  #onRejection(response: VoteResponse, at: InputContext): void {
     const { state } = this;
     const { voterState, candidacy, role, settings } = state;
     if (response.term > voterState.term) {
-      // This node is behind: it takes the term over and, if it was asking, asks about the one after it (rule 6).
+      // This node is behind. Adopt the term and, if it was campaigning, start a pre-vote for the next one (rule 6).
       const asking = role === 'preCandidate' || role === 'candidate';
       state.adoptTerm(response.term, at);
-      if (asking && settings.preVote && this.mayStand()) {
+      if (asking && settings.preVote && this.mayCampaign()) {
         this.#becomePreCandidate('newerTerm', at.nowMs + state.requestDelayMs(), at);
       }
       return;
     }
     if (candidacy === undefined || response.round !== candidacy.request.round || response.voter === undefined) return;
     if (response.leastTerm > candidacy.request.term) {
-      // That voter's log is new, and it votes in later terms alone. A campaign that can do without it goes on.
+      // That voter has a new vote file and votes only in later terms. A campaign that can win without it continues.
       voterState.skipTerm(response.leastTerm - 1);
       if (role === 'preCandidate') {
         state.candidacy = undefined;
@@ -254,23 +254,23 @@ export class CandidateDuties {
     if (response.retryAfterMs > 0) {
       this.#followHint(response.retryAfterMs, candidacy, at);
     } else if (role === 'candidate' && response.term === voterState.term) {
-      candidacy.tally.refuse(response.voter);
+      candidacy.tally.reject(response.voter);
       this.#countVotes(at);
     }
   }
 
   /**
-   * Asks again when the voter that refused is free (rule 7, stickiness). The heir's question should arrive at that very
-   * instant. The voter counted the wait from the arrival of the last pre-vote request, so the heir counts it from when
-   * it sent that. A vote request leaves only once the vote is on the disk, so there the wait counts from now. Other
-   * candidates add a random delay, so that they seldom split the vote.
+   * Schedules a retry for when the rejecting voter is free (rule 7, stickiness). The successor's request should arrive
+   * at exactly that time. The voter measured the wait from the arrival of the last pre-vote request, so the successor
+   * measures it from the send time. A vote request is only sent once the vote is durable, so in that case the wait
+   * counts from now. Other candidates add a random delay, so that they rarely split the vote.
    */
   #followHint(retryAfterMs: number, candidacy: Candidacy, { nowMs }: Instant): void {
     const { deadlines, role, campaignDelay } = this.state;
-    const sentAtMs = role === 'preCandidate' ? candidacy.askedAtMs : nowMs;
-    const askAtMs = campaignDelay.isOwn
+    const sentAtMs = role === 'preCandidate' ? candidacy.requestedAtMs : nowMs;
+    const requestAtMs = campaignDelay.isOwn
       ? Math.max(nowMs, sentAtMs + retryAfterMs)
       : nowMs + retryAfterMs + this.state.requestDelayMs();
-    if (askAtMs < deadlines.at(DUE.request) && candidacy.takeHint()) deadlines.set(DUE.request, askAtMs);
+    if (requestAtMs < deadlines.at(DUE.request) && candidacy.takeHint()) deadlines.set(DUE.request, requestAtMs);
   }
 }

@@ -3,7 +3,7 @@ import type { Message, Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ChangeReason, State } from '../../base/states.js';
 
-/** The state that a node shows has changed. */
+/** The node's visible state has changed. */
 export interface StateChangeEffect {
   readonly kind: 'stateChange';
   readonly from: State;
@@ -14,9 +14,9 @@ export interface StateChangeEffect {
 }
 
 /**
- * Asks for a write of term and vote. It holds the whole state, so one that has ended makes all earlier ones durable as
- * well. The end of it comes back as an input, `persisted` or `persistFailed`. Nothing else
- * waits meanwhile but the messages that name this write, or a later one (rule 1).
+ * Requests a write of term and vote. Each write holds the whole hard state, so its completion covers all earlier
+ * writes. The result comes back as a `persisted` or `persistFailed` input. Only messages that name this write or a
+ * later one wait for it (rule 1).
  */
 export interface Persist {
   readonly kind: 'persist';
@@ -26,49 +26,48 @@ export interface Persist {
   readonly isNew: boolean;
 }
 
-/** A message that has to leave, to one node or to all others. */
+/** An outgoing message, to one node or to all others. */
 export type Sending = {
   readonly message: Message;
-  /** The write that has to be durable before the message leaves; `0` for a message that may leave at once. */
+  /** The write that must be durable before the message is sent; `0` to send it immediately. */
   readonly after: WriteNumber;
 } & ({ readonly kind: 'send'; readonly to: NodeId } | { readonly kind: 'broadcast' });
 
-/** The node that a message is for; undefined for all others. */
+/** The recipient of a message; undefined for a broadcast. */
 export function receiverOf(sending: Sending): NodeId | undefined {
   return sending.kind === 'send' ? sending.to : undefined;
 }
 
 /**
- * Something that the runtime has to do after an input. Effects come in this order: loss of leadership; reports;
- * `persist`; messages; every other state change. While a write is pending no leadership is gained, so a write that fails
- * has nothing to take back.
+ * An action for the runtime. Effects are ordered: loss of leadership, reports, `persist`, messages, any other state
+ * change. Leadership is never gained while a write is pending, so a failed write has nothing to roll back.
  */
 export type Effect =
   | StateChangeEffect
   | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
   | Persist
   | Sending
-  /** Another node leads than before, as far as is known, or nobody does. */
+  /** The known leader has changed, or there is none. */
   | { readonly kind: 'leaderChange'; readonly leader: NodeId | undefined; readonly term: Term };
 
-/** The answer to one input. */
+/** The result of one input. */
 export interface Outcome {
   readonly effects: readonly Effect[];
-  /** The time at which a `deadline` is due if nothing else happens before; `Infinity` for never. */
+  /** When to deliver a `deadline` input if nothing else happens first; `Infinity` for never. */
   readonly nextDeadlineMs: number;
 }
 
-/** The visible changes that one input has caused. */
-export interface VisibleChange {
+/** The visible changes caused by one input. */
+interface VisibleChange {
   readonly change: StateChangeEffect | undefined;
   readonly leaderChange: { readonly leader: NodeId | undefined; readonly term: Term } | undefined;
   readonly persist: Omit<Persist, 'kind'> | undefined;
 }
 
-/** Collects the effects of one input, and puts them into the order of {@link Effect}. */
+/** Collects the effects of one input and orders them as {@link Effect} describes. */
 export class Outbox {
-  // Undefined until the first one: nearly every input has one effect or none, and an empty list that grows takes room
-  // for many.
+  // Allocated on first use: nearly every input has at most one effect, and V8 reserves room for many when an empty
+  // array grows.
   #sends: Unsealed<Sending>[] | undefined;
   #reports: Effect[] | undefined;
 
@@ -86,23 +85,23 @@ export class Outbox {
   }
 
   /**
-   * Makes all messages of this input wait for a write. Every message does while a write is pending, whichever input began
-   * it: a vote that is repeated from memory is no more durable than the first time.
+   * Holds all messages of this input until `write` is durable. That applies whichever input started the write: a vote
+   * repeated from memory is no more durable than the original.
    */
   waitFor(write: WriteNumber): void {
     for (const sending of this.#sends ?? NO_SENDS) sending.after = write;
   }
 
-  /** Returns the effects of an input that has changed nothing visible. This is the common case, and kept cheap. */
+  /** Returns the effects of an input that changed nothing visible. This is the hot path. */
   drain(): readonly Effect[] {
-    if (this.#reports !== undefined) return this.drainWith(NOTHING_SHOWN);
+    if (this.#reports !== undefined) return this.drainWith(NO_VISIBLE_CHANGE);
     const sends = this.#sends;
     if (sends === undefined) return NOTHING;
     this.#sends = undefined;
     return sends;
   }
 
-  /** Returns the effects of an input, with its visible changes, in the order of {@link Effect}. */
+  /** Returns the effects of an input together with its visible changes. */
   drainWith({ change, leaderChange, persist }: VisibleChange): readonly Effect[] {
     const effects: Effect[] = [];
     const loses = change?.from === 'LEADER';
@@ -127,40 +126,44 @@ type Unsealed<T> = T extends unknown ? { -readonly [Key in keyof T]: T[Key] } : 
 
 const NOTHING: readonly Effect[] = Object.freeze([]);
 const NO_SENDS: readonly Unsealed<Sending>[] = Object.freeze([]);
-const NOTHING_SHOWN: VisibleChange = Object.freeze({ change: undefined, leaderChange: undefined, persist: undefined });
+const NO_VISIBLE_CHANGE: VisibleChange = Object.freeze({
+  change: undefined,
+  leaderChange: undefined,
+  persist: undefined,
+});
 
 /**
- * Everything that an elector waits for. Deadlines that are due together are taken in this order. They are numbers,
- * since the table is read and written several times for every message.
+ * An elector's deadlines. Those that are due together fire in this order. They are array indexes because the table is
+ * accessed several times per message.
  */
 export const DUE = Object.freeze({
-  /** Leader: the lease runs out (rule 8). */
+  /** Leader: the lease expires (rule 8). */
   lease: 0,
   /** Leader: the next heartbeat (rule 5). */
   heartbeat: 1,
-  /** Voter: the wait of a new log is over (rule 7). */
+  /** Voter: the startup wait of a new vote file is over (rule 7). */
   settle: 2,
-  /** Pre-candidate, candidate: ask again (rule 6). */
+  /** Pre-candidate, candidate: retry the request (rule 6). */
   request: 3,
-  /** No leader was heard for an election timeout, or a candidacy has lasted as long (rules 5 and 10). */
+  /** The election timeout of a follower or candidate (rules 5 and 10). */
   election: 4,
-  /** Former leader: TimeoutNow may have been lost (rule 9). */
-  handover: 5,
-  /** Say that this id is in use, or look whether its second owner is gone (rule 4). */
+  /** Former leader: resend TimeoutNow, which may have been lost (rule 9). */
+  transfer: 5,
+  /** Announce that this id is in use, or check whether the duplicate process is gone (rule 4). */
   presence: 6,
-  /** Look whether more voters than the size are still alive (rule 3). */
+  /** Check whether there are still more live voters than the cluster size (rule 3). */
   surplusVoters: 7,
 } as const);
 
 export type Deadline = (typeof DUE)[keyof typeof DUE];
 
-/** One of {@link DUE}. */
+/** One time per entry of {@link DUE}. */
 type Times = [number, number, number, number, number, number, number, number];
 
 const NONE = Number.POSITIVE_INFINITY;
 const NEVER: Readonly<Times> = [NONE, NONE, NONE, NONE, NONE, NONE, NONE, NONE];
 
-/** The table of deadlines: the time at which each is due, by the monotonic clock, or `Infinity` for never. */
+/** When each deadline is due by the monotonic clock; `Infinity` for never. */
 export class DeadlineTable {
   readonly #atMs: Times = [...NEVER];
 
@@ -180,16 +183,14 @@ export class DeadlineTable {
     return this.#atMs[deadline];
   }
 
-  /** Tells whether the deadline has come. If so, it is cleared. */
+  /** Returns whether the deadline is due, and clears it if so. */
   take(deadline: Deadline, nowMs: number): boolean {
     if (this.at(deadline) > nowMs) return false;
     this.clear(deadline);
     return true;
   }
 
-  /**
-   * The earliest deadline. It is asked for after every input, and to compare one by one takes half as long as a loop.
-   */
+  /** The earliest deadline. Unrolled because it runs after every input and a loop takes twice as long. */
   next(): number {
     const all = this.#atMs;
     return Math.min(all[0], all[1], all[2], all[3], all[4], all[5], all[6], all[7]);

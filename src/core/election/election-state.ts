@@ -14,19 +14,18 @@ import type { Settings } from './options.js';
 import { DuplicateId, SurplusVoters } from './voter-conflicts.js';
 import { type Recovered, VoterState } from './voter-state.js';
 
-/** Everything that an elector needs to start. */
-export interface ElectorStart {
+export interface ElectorOptions {
   readonly settings: Settings;
   readonly rng: Rng;
   readonly incarnation: Incarnation;
-  /** The place of this process, for the operator of another one with the same id (rule 4, identity). Default: unknown. */
+  /** Where this process runs; reported to another process with the same id (rule 4, identity). Default: unknown. */
   readonly location?: ProcessLocation;
-  /** The content of the log (rule 1, term and vote). */
+  /** The hard state read from the vote file (rule 1, term and vote). */
   readonly recovered: Recovered;
 }
 
-/** Makes the objects that an election remembers things in. Tests hand in others, to take a rule away. */
-export interface ElectionMemory {
+/** Creates the stateful parts of an election. Mutation tests replace a part to remove a rule. */
+export interface StateFactories {
   readonly voterState: (settings: Settings, recovered: Recovered) => VoterState;
   readonly leaderState: (settings: Settings, electorate: Electorate) => LeaderState;
   readonly tally: (electorate: Electorate) => VoteTally;
@@ -36,7 +35,7 @@ export interface ElectionMemory {
 
 export const UNKNOWN_LOCATION: ProcessLocation = { host: undefined, pid: undefined };
 
-export const ELECTION_MEMORY = Object.freeze<ElectionMemory>({
+export const STATE_FACTORIES = Object.freeze<StateFactories>({
   voterState: (settings, recovered) => new VoterState(settings, recovered),
   leaderState: (settings, electorate) => new LeaderState(settings, electorate),
   tally: (electorate) => new VoteTally(electorate),
@@ -45,74 +44,75 @@ export const ELECTION_MEMORY = Object.freeze<ElectionMemory>({
 });
 
 /**
- * Everything that one node knows about its election, and the changes of role that any duty can bring about. The duties
- * of each role read and change it; none of them keeps anything of its own.
+ * All election state of one node, and the role transitions that any role can trigger. The role classes read and modify
+ * it, and keep no state of their own.
  */
 export class ElectionState {
   readonly settings: Settings;
   readonly incarnation: Incarnation;
   readonly location: ProcessLocation;
   readonly rng: Rng;
-  readonly memory: ElectionMemory;
+  readonly factories: StateFactories;
   readonly deadlines = new DeadlineTable();
   readonly outbox = new Outbox();
   readonly voterState: VoterState;
   readonly campaignDelay: CampaignDelay;
   readonly duplicateId: DuplicateId;
-  /** Undefined where voters are listed: there ids decide who counts (rule 3, cluster). */
+  /** Undefined if voters are listed, because their ids then decide who counts (rule 3, cluster). */
   readonly surplusVoters: SurplusVoters | undefined;
 
-  /** The voters whose votes and promises count now. */
+  /** The voters whose votes and lease grants currently count. */
   electorate: Electorate;
   role: Role = 'follower';
-  /** Reason of the last change that shows. */
+  /** Reason for the last visible state change. */
   reason: ChangeReason = 'electionTimeout';
-  /** Reason of the last loss of leadership. Kept apart from `reason`, which the same input may overwrite. */
+  /** Reason for the last loss of leadership. Separate from `reason`, which the same input may overwrite. */
   lossReason: ChangeReason = 'leaseExpired';
-  /** True from the moment when the lease was gained until it is lost: the node shows itself as LEADER. */
+  /** True from gaining the lease until losing it. The visible state is LEADER during that time. */
   leading = false;
   /** Set while the role is `leader`. */
   leaderState: LeaderState | undefined;
-  /** The present question for votes or pre-votes; set while the role is `preCandidate` or `candidate`. */
+  /** The current vote or pre-vote round; set while the role is `preCandidate` or `candidate`. */
   candidacy: Candidacy | undefined;
-  /** Set after leadership was given up, until somebody has taken over or the time for that has passed. */
+  /** Set after stepping down, until a successor takes over or the transfer times out. */
   transfer: TransferRequest | undefined;
   /** False while the application cannot do a leader's work (rule 10, heir). */
   canLead = true;
-  /** The directories that count, if this node belongs to a replica (rule 22, lost disk). */
+  /** The storage ids of the voters, if this node belongs to a replica (rule 22, lost disk). */
   seats: Seats | undefined;
-  /** Number of the last question for votes. */
+  /** Number of the latest vote or pre-vote round. */
   round: number;
-  /** The leader that was heard in this term. It stays known when it falls silent. */
+  /** The leader seen in this term. It is remembered even after it goes silent. */
   termLeader: NodeId | undefined;
   /** True as long as `termLeader` is believed to lead. */
   isLed = false;
-  /** Two leaders of this term were heard: neither is followed (rule 14, impossible things). */
+  /** Two leaders were seen in this term, so neither is followed (rule 14, impossible things). */
   disputed = false;
-  /** The newest round of the leader's heartbeats that was heard in this term. */
-  heardRound = 0;
-  /** Elections lost since a leader was last heard. */
+  /** The latest heartbeat round received in this term. */
+  receivedRound = 0;
+  /** Elections lost since the last contact with a leader. */
   lossesInRow = 0;
 
   constructor(
-    { settings, rng, incarnation, location = UNKNOWN_LOCATION, recovered }: ElectorStart,
-    memory: ElectionMemory,
+    { settings, rng, incarnation, location = UNKNOWN_LOCATION, recovered }: ElectorOptions,
+    factories: StateFactories,
   ) {
     this.settings = settings;
     this.electorate = settings.electorate;
     this.incarnation = incarnation;
     this.location = location;
     this.rng = rng;
-    this.memory = memory;
-    this.voterState = memory.voterState(settings, recovered);
+    this.factories = factories;
+    this.voterState = factories.voterState(settings, recovered);
     this.campaignDelay = new CampaignDelay(settings, rng);
-    this.duplicateId = memory.duplicateId(this);
-    if (settings.electorate.voters === undefined && !settings.observer) this.surplusVoters = memory.surplusVoters(this);
-    // Not from 0: an answer to a question of this process's predecessor must not pass for one to its own.
+    this.duplicateId = factories.duplicateId(this);
+    if (settings.electorate.voters === undefined && !settings.observer)
+      this.surplusVoters = factories.surplusVoters(this);
+    // Start at random, so that a response to a previous process's request is not mistaken for a response to ours.
     this.round = Math.floor(rng.next() * 2 ** 32);
   }
 
-  /** Votes of this node mean nothing while its id, or the number of voters, is in doubt (rules 3 and 4). */
+  /** This node must not vote while its id is duplicated or there are too many voters (rules 3 and 4). */
   get isInDoubt(): boolean {
     return this.duplicateId.present || this.hasSurplusVoters;
   }
@@ -122,31 +122,31 @@ export class ElectionState {
     return this.surplusVoters?.present ?? false;
   }
 
-  /** This node's priority as an heir: none while the application cannot lead (rule 10, heir). */
+  /** This node's priority as a successor; 0 while the application cannot lead (rule 10, heir). */
   get priority(): number {
     return this.canLead ? this.settings.priority : 0;
   }
 
-  /** A wait in [electionTimeoutMinMs, electionTimeoutMaxMs) (rule 5, election timeout). */
+  /** A timeout in [electionTimeoutMinMs, electionTimeoutMaxMs) (rule 5, election timeout). */
   randomTimeoutMs(): number {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.settings.timings;
     return electionTimeoutMinMs + this.rng.next() * (electionTimeoutMaxMs - electionTimeoutMinMs);
   }
 
-  /** The wait before a request is repeated: from half of the interval to all of it (rule 6, pre-vote). */
+  /** The delay before a request is retried: 50 to 100 % of the request interval (rule 6, pre-vote). */
   requestDelayMs(): number {
     return this.settings.timings.requestIntervalMs * (0.5 + 0.5 * this.rng.next());
   }
 
-  // ---------------------------------------------------------------- changes of role and term
+  // ---------------------------------------------------------------- role and term transitions
 
-  /** Follows, and waits for a leader until the election timeout. */
+  /** Becomes a follower and restarts the election timeout. */
   becomeFollower(reason: ChangeReason, { nowMs }: Instant): void {
     if (this.role !== 'follower') this.#leaveRole(reason);
     this.deadlines.set(DUE.election, nowMs + this.campaignDelay.waitMs());
   }
 
-  /** Ends leadership, also one that was never shown for want of a lease. */
+  /** Ends leadership, even if it never became visible for lack of a lease. */
   loseLeadership(reason: ChangeReason, at: Instant): void {
     this.leading = false;
     this.lossReason = reason;
@@ -155,27 +155,27 @@ export class ElectionState {
     this.becomeFollower(reason, at);
   }
 
-  /** Gives up to lead, or to stand for election, whichever this node does. */
-  standBack(reason: ChangeReason, at: Instant): void {
+  /** Stops leading or campaigning. Does nothing for a follower. */
+  revertToFollower(reason: ChangeReason, at: Instant): void {
     if (this.role === 'leader') this.loseLeadership(reason, at);
     else if (this.role !== 'follower') this.becomeFollower(reason, at);
   }
 
-  /** Takes over a newer term that was heard of (diss. 3.3), as a follower. */
+  /** Adopts a newer term seen in a message, as a follower (diss. 3.3). */
   adoptTerm(term: Term, at: Instant): void {
-    this.standBack('newerTerm', at);
+    this.revertToFollower('newerTerm', at);
     this.enterTerm(term);
   }
 
-  /** Begins a term. All that was known of the old one is over, except the promises made in it (rule 7, stickiness). */
+  /** Enters a term and forgets the old one, except for the leases granted in it (rule 7, stickiness). */
   enterTerm(term: Term): void {
     this.voterState.enterTerm(term);
     this.isLed = false;
     this.termLeader = undefined;
     this.disputed = false;
-    this.heardRound = 0;
+    this.receivedRound = 0;
     this.transfer = undefined;
-    this.deadlines.clear(DUE.handover);
+    this.deadlines.clear(DUE.transfer);
   }
 
   #leaveRole(reason: ChangeReason): void {
@@ -190,20 +190,19 @@ export class ElectionState {
 }
 
 /**
- * Decides how long a follower waits before it campaigns when the leader falls silent (rule 10, heir). The heir goes
- * first, and the others leave it some time. Where leader and heir are both known to be gone, there is nobody to wait
- * for.
+ * Decides how long a follower waits to campaign after the leader goes silent (rule 10, heir). The designated successor
+ * goes first and the others give it a head start, unless both it and the leader are known to be gone.
  */
 class CampaignDelay {
   readonly #settings: Settings;
   readonly #rng: Rng;
-  /** The leader that this node follows, and the heir that its newest heartbeat has named. */
+  /** The current leader, and the successor named in its latest heartbeat. */
   #leader: NodeId | undefined;
   #heir: NodeId | undefined;
   #isLeaderGone = false;
   /**
-   * End of the time for which the heir counts as gone. A leader soon names another heir when one falls silent, so an
-   * heir that is still named later is back.
+   * The successor is considered gone until this time. A leader soon replaces a silent successor, so one that is still
+   * named afterwards must be back.
    */
   #heirGoneUntilMs: number | undefined;
 
@@ -212,20 +211,19 @@ class CampaignDelay {
     this.#rng = rng;
   }
 
-  /** True when this node is the heir. */
+  /** Whether this node is the designated successor. */
   get isOwn(): boolean {
     return this.#heir === this.#settings.id;
   }
 
-  /** Notes a heartbeat. The leader is not gone, whatever was said of it before. */
-  hear(leader: NodeId, heir: NodeId | undefined): void {
+  /** Records a heartbeat, which overrides any earlier hint that the leader is gone. */
+  observe(leader: NodeId, heir: NodeId | undefined): void {
     if (this.#heirGoneUntilMs !== undefined && heir !== this.#heir) this.#heirGoneUntilMs = undefined;
     this.#leader = leader;
     this.#heir = heir;
     this.#isLeaderGone = false;
   }
 
-  /** Forgets leader and heir: this node follows nobody any more. */
   forget(): void {
     this.#leader = undefined;
     this.#heir = undefined;
@@ -233,9 +231,9 @@ class CampaignDelay {
   }
 
   /**
-   * Notes that the transport calls `id` gone. Only leader and heir matter.
-   * @returns true when that is news. A follower must not draw a new random delay at each repetition: the shortest would
-   * win, and all followers would ask at once.
+   * Records the transport's hint that `id` is gone. Only the leader and its successor matter.
+   * @returns whether the hint is new. A follower must not draw a new random delay for each repeated hint: the shortest
+   * would win, and all followers would campaign at once.
    */
   noteGone(id: NodeId, nowMs: number): boolean {
     if (id === this.#leader) {
@@ -250,8 +248,8 @@ class CampaignDelay {
   }
 
   /**
-   * The time from the last heartbeat until this node campaigns, in milliseconds. Plain graft names no heir, so in
-   * interop mode nobody goes first (rule 15, interop mode).
+   * The time from the last heartbeat until this node campaigns. Plain graft names no successor, so nobody gets a head
+   * start in interop mode (rule 15).
    */
   waitMs(): number {
     const { timings, interop } = this.#settings;
@@ -262,14 +260,14 @@ class CampaignDelay {
   }
 
   /**
-   * The time at which to ask for pre-votes because the leader is said to be gone; `undefined` when that changes
-   * nothing. The heir asks a heartbeat interval before its own promise ends, to learn when the others' promises do.
-   * Where there is no heir, or it is gone as well, all followers ask soon after the promises have ended, at random, so
-   * that they seldom split the vote.
+   * When to start a pre-vote because the leader is reported gone; `undefined` to keep the normal timeout. The successor
+   * starts one heartbeat interval before its own lease grant expires, to learn when the others' grants do. If there is
+   * no successor, or it is gone too, all followers start at a random time shortly after the grants expire, so that they
+   * rarely split the vote.
    *
-   * @param freeAtMs the time at which this node's own promises end.
+   * @param freeAtMs when this node's own lease grants expire.
    */
-  askEarlyAtMs(freeAtMs: number, nowMs: number): number | undefined {
+  earlyPreVoteAtMs(freeAtMs: number, nowMs: number): number | undefined {
     if (!this.#isLeaderGone) return undefined;
     const { heartbeatIntervalMs } = this.#settings.timings;
     if (this.isOwn) return freeAtMs - heartbeatIntervalMs;

@@ -12,64 +12,64 @@ import type {
 import type { NodeId } from '../../base/names.js';
 import { type State, shownAs } from '../../base/states.js';
 import { isSeatTaken, type Seats } from '../membership/seats.js';
-import { CandidateDuties } from './candidate-role.js';
+import { CandidateRole } from './candidate-role.js';
 import type { Effect, Outcome } from './effects.js';
 import { DUE } from './effects.js';
-import { ELECTION_MEMORY, type ElectionMemory, ElectionState, type ElectorStart } from './election-state.js';
-import { FollowerDuties } from './follower-role.js';
+import { ElectionState, type ElectorOptions, STATE_FACTORIES, type StateFactories } from './election-state.js';
+import { FollowerRole } from './follower-role.js';
 import type { Input, InputContext } from './inputs.js';
-import { LeaderDuties } from './leader-role.js';
+import { LeaderRole } from './leader-role.js';
 import type { Settings } from './options.js';
 import { SenderCheck } from './sender-check.js';
-import { VoterDuties } from './voter-role.js';
+import { VoterRole } from './voter-role.js';
 
-export type { ElectorStart } from './election-state.js';
+export type { ElectorOptions } from './election-state.js';
 
-/** Makes the parts of an {@link Elector}. Tests hand in others, to take a rule away and see the harm. */
-export interface ElectorParts extends ElectionMemory {
+/** Creates the parts of an {@link Elector}. Mutation tests replace a part to remove a rule and observe the harm. */
+export interface ElectorParts extends StateFactories {
   readonly senders: (state: ElectionState) => SenderCheck;
-  readonly leader: (state: ElectionState) => LeaderDuties;
-  readonly candidate: (state: ElectionState, leader: LeaderDuties) => CandidateDuties;
-  readonly voter: (state: ElectionState, leader: LeaderDuties) => VoterDuties;
-  readonly follower: (state: ElectionState, candidate: CandidateDuties) => FollowerDuties;
+  readonly leader: (state: ElectionState) => LeaderRole;
+  readonly candidate: (state: ElectionState, leader: LeaderRole) => CandidateRole;
+  readonly voter: (state: ElectionState, leader: LeaderRole) => VoterRole;
+  readonly follower: (state: ElectionState, candidate: CandidateRole) => FollowerRole;
 }
 
 export const ELECTOR_PARTS = Object.freeze<ElectorParts>({
-  ...ELECTION_MEMORY,
+  ...STATE_FACTORIES,
   senders: (state) => new SenderCheck(state),
-  leader: (state) => new LeaderDuties(state),
-  candidate: (state, leader) => new CandidateDuties(state, leader),
-  voter: (state, leader) => new VoterDuties(state, leader),
-  follower: (state, candidate) => new FollowerDuties(state, candidate),
+  leader: (state) => new LeaderRole(state),
+  candidate: (state, leader) => new CandidateRole(state, leader),
+  voter: (state, leader) => new VoterRole(state, leader),
+  follower: (state, candidate) => new FollowerRole(state, candidate),
 });
 
 /**
- * One node's part in the election: a state machine without a clock, a timer, randomness or IO of its own. Everything
- * that it does is the {@link Outcome} of an {@link Input}.
+ * One node's side of the election: a state machine with no clock, timer, randomness or I/O of its own. Everything it
+ * does is the {@link Outcome} of an {@link Input}.
  *
  * ```text
  *                      handle(input) -> { effects, nextDeadlineMs }
- *   Elector ── SenderCheck      whose messages count
- *      ├────── VoterDuties      gives or refuses votes
- *      ├────── FollowerDuties   finds out who leads, and promises it to vote for nobody else
- *      ├────── CandidateDuties  asks for votes and counts them
- *      ├────── LeaderDuties     heartbeats, lease, handover
- *      └────── ElectionState    all that is known, and the changes of role
- *                 └─ Outbox     effects, in the order in which they have to be performed
+ *   Elector ── SenderCheck    filters messages by sender
+ *      ├────── VoterRole      grants or rejects votes
+ *      ├────── FollowerRole   tracks the leader and grants it a lease
+ *      ├────── CandidateRole  requests votes and counts them
+ *      ├────── LeaderRole     heartbeats, lease, leadership transfer
+ *      └────── ElectionState  all state, and the role transitions
+ *                 └─ Outbox   effects, in the order in which they must be performed
  * ```
  *
- * Read {@link ElectionState} next, then the duties in the order of an election: candidate, voter, leader, follower.
+ * Read {@link ElectionState} next, then the roles in the order of an election: candidate, voter, leader, follower.
  */
 export class Elector {
   readonly #election: ElectionState;
   readonly #senders: SenderCheck;
-  readonly #leader: LeaderDuties;
-  readonly #candidate: CandidateDuties;
-  readonly #voter: VoterDuties;
-  readonly #follower: FollowerDuties;
+  readonly #leader: LeaderRole;
+  readonly #candidate: CandidateRole;
+  readonly #voter: VoterRole;
+  readonly #follower: FollowerRole;
   #closed = false;
 
-  constructor(start: ElectorStart, parts: ElectorParts = ELECTOR_PARTS) {
+  constructor(start: ElectorOptions, parts: ElectorParts = ELECTOR_PARTS) {
     const election = new ElectionState(start, parts);
     this.#election = election;
     this.#senders = parts.senders(election);
@@ -79,7 +79,7 @@ export class Elector {
     this.#follower = parts.follower(election, this.#candidate);
   }
 
-  // ---------------------------------------------------------------- questions
+  // ------------------------------------------------------------------ queries
 
   get settings(): Settings {
     return this.#election.settings;
@@ -102,7 +102,7 @@ export class Elector {
     return this.#election.voterState.votedFor;
   }
 
-  /** The node that leads `term`, as far as is known. This node itself only while it is shown as LEADER. */
+  /** The known leader of `term`. This node itself only while its state is LEADER. */
   get leader(): NodeId | undefined {
     return knownLeader(this.#election);
   }
@@ -111,25 +111,24 @@ export class Elector {
     return this.#closed ? 'CLOSED' : shownAs(this.#election.role, this.#election.leading);
   }
 
-  /** The voter that this leader has named to take over first (rule 10, heir). */
+  /** This leader's designated successor (rule 10, heir). */
   get heir(): NodeId | undefined {
     return this.#election.leaderState?.heir;
   }
 
-  /** The instant at which the election timeout ends, unless a message comes first (rule 5); `Infinity` for a leader. */
+  /** When the election timeout fires unless a message arrives first (rule 5); `Infinity` for a leader. */
   get electionTimeoutAtMs(): number {
     return this.#election.deadlines.at(DUE.election);
   }
 
-  /** Tells whether this node leads at this instant, by the clocks (rule 8, lease): never true a moment too long. */
+  /**
+   * Whether this node leads at this instant, by both clocks (rule 8, lease). Never true after the lease has expired.
+   */
   isLeader(at: Instant): boolean {
     return this.#election.leading && this.#leader.leaseHolds(at);
   }
 
-  /**
-   * The end of the lease unless it is prolonged, by both clocks (rule 8). Never, in interop mode. Undefined without
-   * one.
-   */
+  /** When the lease expires unless it is renewed (rule 8). Endless in interop mode; undefined without a lease. */
   get lease(): LeaseEnd | undefined {
     const { leaderState, leading, settings } = this.#election;
     if (!leading || leaderState === undefined) return undefined;
@@ -137,26 +136,25 @@ export class Elector {
     return { endMs: leaderState.leaseEndMs, endWallMs: leaderState.leaseEndWallMs };
   }
 
-  /** The rest of the lease, in milliseconds, by both clocks; 0 without one, `Infinity` in interop mode. */
+  /** The remaining lease by both clocks; 0 without a lease, `Infinity` in interop mode. */
   leaseLeftMs(at: Instant): number {
     const { lease } = this;
     return lease === undefined ? 0 : leaseLeftMs(lease, at);
   }
 
-  /** The voters that could take over from this leader, the best first; empty when it does not lead (rule 10, heir). */
+  /** The possible successors, best first; empty unless this node leads (rule 10, heir). */
   heirs(): readonly NodeId[] {
     return this.#leader.heirs();
   }
 
-  /** Tells whether there is a voter to hand leadership to: `to` if given, any voter otherwise. */
+  /** Whether leadership can be transferred to `to`, or to any voter if `to` is omitted. */
   mayHandOver(to?: NodeId): boolean {
     const heirs = this.#election.leading ? this.heirs() : [];
     return to === undefined ? heirs.length > 0 : heirs.includes(to);
   }
 
   /**
-   * Tells whether an input at this time may make this node ask for votes. The input then has to carry the application's
-   * position (rule 13).
+   * Whether this input may trigger a vote request, in which case it must carry the application's position (rule 13).
    */
   needsPosition(kind: Input['kind'], message: Message | undefined, nowMs: number): boolean {
     const { role, deadlines, settings } = this.#election;
@@ -166,14 +164,14 @@ export class Elector {
     return message.kind === 'timeoutNow' || (message.kind === 'voteResponse' && message.granted);
   }
 
-  /** {@inheritDoc VoterDuties.refusalOf} */
+  /** {@inheritDoc VoterRole.refusalOf} */
   refusalOf(request: VoteRequest | PreVoteRequest, grantVote: boolean, at: Instant): VoteRefusal | undefined {
     return this.#voter.refusalOf(request, grantVote, at);
   }
 
   /**
-   * The time that the heartbeat which `response` answers was under way, there and back, in milliseconds. Undefined
-   * unless it is the first answer to a recent heartbeat of the leadership that this node has now.
+   * The round-trip time of the heartbeat that `response` acknowledges. Undefined unless it is the first response to a
+   * recent heartbeat of this node's current leadership.
    */
   roundTripMs(response: HeartbeatResponse, { nowMs }: Instant): number | undefined {
     return response.term === this.term ? this.#election.leaderState?.roundTripMs(response, nowMs) : undefined;
@@ -181,22 +179,20 @@ export class Elector {
 
   // ---------------------------------------------------------------- inputs
 
-  /**
-   * Takes one input. Returns the effects to perform, and the next deadline. Never throws for anything that a peer sent.
-   */
+  /** Processes one input and returns the effects and the next deadline. Never throws because of a peer's message. */
   handle(input: Input): Outcome {
     const election = this.#election;
     if (this.#closed) return { effects: election.outbox.drain(), nextDeadlineMs: Number.POSITIVE_INFINITY };
     const { role, leading, isLed, termLeader } = election;
     const { term } = this;
-    // A lease that has run out is lost for good, since isLeader() has returned false. So this is checked before the
-    // input is taken, which may be an answer that would have prolonged the lease.
+    // An expired lease is lost for good, because isLeader() may already have returned false. So check it before
+    // processing the input, which could be a response that would renew the lease.
     if (leading && !this.#leader.leaseHolds(input)) election.loseLeadership('leaseExpired', input);
     this.#take(input);
     const nextDeadlineMs = election.deadlines.next();
-    const isAsBefore =
+    const isUnchanged =
       role === election.role && leading === election.leading && isLed === election.isLed && !this.#closed;
-    if (isAsBefore && !election.voterState.dirty && term === this.term) {
+    if (isUnchanged && !election.voterState.dirty && term === this.term) {
       this.#holdMessages();
       return { effects: election.outbox.drain(), nextDeadlineMs };
     }
@@ -205,7 +201,8 @@ export class Elector {
   }
 
   /**
-   * Drops leadership without running any rule, because one has thrown and the state cannot be trusted. No input may follow.
+   * Drops leadership without running any rule, after an exception has left the state untrustworthy. No input may
+   * follow.
    */
   abandon(): void {
     const election = this.#election;
@@ -234,16 +231,16 @@ export class Elector {
         this.#onPersistFailed(input);
         break;
       case 'campaign':
-        this.#candidate.stand('asked', input);
+        this.#candidate.startElection('asked', input);
         break;
       case 'peerGone':
         this.#follower.onPeerGone(input.id, input);
         break;
       case 'transfer':
-        if (this.mayHandOver(input.to)) this.#leader.handOver(input.to, input);
+        if (this.mayHandOver(input.to)) this.#leader.transferLeadership(input.to, input);
         break;
       case 'stepDown':
-        if (this.#election.role === 'leader') this.#leader.handOver(undefined, input);
+        if (this.#election.role === 'leader') this.#leader.transferLeadership(undefined, input);
         break;
       case 'canLead':
         this.#onCanLead(input.canLead, input);
@@ -294,24 +291,24 @@ export class Elector {
   #onDeadlines(at: InputContext): void {
     const { nowMs } = at;
     const { voterState, surplusVoters, deadlines, role } = this.#election;
-    if (deadlines.take(DUE.heartbeat, nowMs) && role === 'leader') this.#leader.beat(at);
+    if (deadlines.take(DUE.heartbeat, nowMs) && role === 'leader') this.#leader.sendHeartbeat(at);
     if (deadlines.take(DUE.settle, nowMs)) voterState.settle();
-    if (deadlines.take(DUE.request, nowMs)) this.#candidate.ask(at);
-    if (deadlines.take(DUE.election, nowMs)) this.#candidate.stand('electionTimeout', at);
-    if (deadlines.take(DUE.handover, nowMs)) this.#leader.repeatHandover(at);
-    if (deadlines.take(DUE.presence, nowMs)) this.#senders.sayPresence(at);
-    if (deadlines.take(DUE.surplusVoters, nowMs)) surplusVoters?.look(nowMs);
+    if (deadlines.take(DUE.request, nowMs)) this.#candidate.requestVotes(at);
+    if (deadlines.take(DUE.election, nowMs)) this.#candidate.startElection('electionTimeout', at);
+    if (deadlines.take(DUE.transfer, nowMs)) this.#leader.sendTimeoutNow(at);
+    if (deadlines.take(DUE.presence, nowMs)) this.#senders.announcePresence(at);
+    if (deadlines.take(DUE.surplusVoters, nowMs)) surplusVoters?.recheck(nowMs);
   }
 
   #onStart({ nowMs }: Instant): void {
     const election = this.#election;
     const { voterState, deadlines, settings } = election;
     if (settings.observer) return;
-    const waitUntilMs = voterState.awaitFormerPromises(nowMs);
+    const waitUntilMs = voterState.awaitFormerGrants(nowMs);
     if (voterState.isNew) deadlines.set(DUE.settle, waitUntilMs);
     deadlines.set(DUE.presence, nowMs);
-    // Asking for pre-votes harms nobody. So this node asks as soon as it would have heard a living leader, and votes
-    // only when its wait is over. Without pre-votes it can only campaign, so it waits for the election timeout first.
+    // A pre-vote is harmless, so start one as soon as a live leader's heartbeat would have arrived; voting still waits
+    // for the startup wait. Without pre-vote the node can only campaign, so it waits for the election timeout first.
     const firstMs = settings.preVote
       ? nowMs + settings.timings.heartbeatIntervalMs * (1 + election.rng.next())
       : Math.max(waitUntilMs, nowMs + election.randomTimeoutMs());
@@ -319,19 +316,19 @@ export class Elector {
   }
 
   /**
-   * The write failed, so no message with this vote was sent. The vote may still be on the disk. So this node keeps it,
-   * and writes it again before anything relies on it (docs/internals/election.md, section 5).
+   * The write failed, so no message with this vote was sent. The vote may have reached the disk anyway, so the node
+   * keeps it and writes it again before anything relies on it (docs/internals/election.md, section 5).
    */
   #onPersistFailed(at: Instant): void {
     this.#election.voterState.persistFailed();
-    if (this.#election.role !== 'preCandidate') this.#election.standBack('persistFailed', at);
+    if (this.#election.role !== 'preCandidate') this.#election.revertToFollower('persistFailed', at);
   }
 
   #onCanLead(canLead: boolean, at: Instant): void {
     this.#election.canLead = canLead;
     if (canLead) return;
-    if (this.#election.role === 'leader') this.#leader.handOver(undefined, at, 'unfit');
-    else this.#election.standBack('unfit', at);
+    if (this.#election.role === 'leader') this.#leader.transferLeadership(undefined, at, 'unfit');
+    else this.#election.revertToFollower('unfit', at);
   }
 
   #onSeats(seats: Seats, { nowMs }: Instant): void {
@@ -339,9 +336,9 @@ export class Elector {
     const wasTaken = isSeatTaken(election.seats);
     election.seats = seats;
     if (wasTaken === isSeatTaken(seats)) return;
-    // The leader counted the former directory until it appended this list, so its lease may still rest on a promise of
-    // that directory. The promise passes on with the seat (rule 22, lost disk).
-    if (wasTaken) election.voterState.standByLeader(nowMs);
+    // The leader counted the previous storage id until it appended this configuration, so its lease may still rest on a
+    // grant from that replica. The promoted replica inherits the grant (rule 22, lost disk).
+    if (wasTaken) election.voterState.grantLease(nowMs);
     else election.deadlines.set(DUE.presence, nowMs);
   }
 
@@ -364,7 +361,7 @@ export class Elector {
     this.#holdMessages();
     const leaderChanged = leader !== leaderBefore || (leader !== undefined && term !== termBefore);
     if (from === to && !leaderChanged && !persists) return outbox.drain();
-    // A leadership that ends is reported under the term that was led, with the reason that ended it.
+    // A loss of leadership is reported with the term that was led and the reason that ended it.
     const wasLeader = from === 'LEADER';
     const why = wasLeader && to !== 'CLOSED' ? lossReason : reason;
     return outbox.drainWith({
@@ -375,7 +372,7 @@ export class Elector {
     });
   }
 
-  /** All messages rely on term and vote, so they wait for every pending write (rule 1). An observer writes nothing. */
+  /** Every message relies on term and vote, so it waits for all pending writes (rule 1). Observers write nothing. */
   #holdMessages(): void {
     const { voterState, outbox, settings } = this.#election;
     const write = voterState.pendingWrite;

@@ -3,11 +3,11 @@ import type { Message, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Seats } from '../membership/seats.js';
 
-/** The time of an input, and what the application says of itself then. */
+/** The time of an input, and the application's position at that time. */
 export interface InputContext extends Instant {
   /**
-   * The application's position (rule 13), where the input may make the node ask for votes: see
-   * `Elector.needsPosition`. Absent when it has none; `unknown` when it cannot tell it, so that nothing is asked.
+   * The application's position (rule 13), for inputs that may trigger a vote request: see `Elector.needsPosition`.
+   * Absent if the application has none. `unknown` if it cannot be determined, in which case no votes are requested.
    */
   readonly position?: Uint8Array | 'unknown' | undefined;
 }
@@ -19,29 +19,31 @@ export type Input = InputContext &
     | {
         readonly kind: 'message';
         readonly message: Message;
-        /** The answer of the application's hook to the candidate's position; true for all but requests (rule 13). */
+        /**
+         * Whether the application accepts the candidate's position; true for messages other than requests (rule 13).
+         */
         readonly grantVote: boolean;
       }
-    /** The time that the last outcome named has come. Any other time is harmless. */
+    /** The last outcome's deadline has passed. Delivering this at any other time is harmless. */
     | { readonly kind: 'deadline' }
-    /** This write of term and vote has ended, and with it all earlier ones. The messages that waited for it have left. */
+    /** This write of term and vote is durable, as are all earlier ones. The messages held for it have been sent. */
     | { readonly kind: 'persisted'; readonly write: WriteNumber }
-    /** A write of term and vote has failed. No other one is under way, and no message that waits for one will leave. */
+    /** A write of term and vote has failed. No other write is in flight, and all held messages are dropped. */
     | { readonly kind: 'persistFailed' }
-    /** Stand for election now, as though the election timeout had passed. */
+    /** Campaign now, as if the election timeout had fired. */
     | { readonly kind: 'campaign' }
-    /** The transport says that the process `id` does not run: a hint, which may be wrong (rule 10). */
+    /** The transport reports that process `id` is not running. This is a hint and may be wrong (rule 10). */
     | { readonly kind: 'peerGone'; readonly id: NodeId }
-    /** Transfer leadership, to `to` if given (rule 9). Nothing happens where there is no voter to take over. */
+    /** Transfer leadership, to `to` if given (rule 9). Ignored if no voter can take over. */
     | { readonly kind: 'transfer'; readonly to: NodeId | undefined }
-    /** Give leadership up: by a transfer where a voter can take over, by an ordinary election otherwise. */
+    /** Step down: by a transfer if a voter can take over, otherwise by an ordinary election. */
     | { readonly kind: 'stepDown' }
     /**
-     * The application can do a leader's work, or cannot for the time being. While it cannot, this node votes and does
-     * not stand for election, and a leader transfers leadership (rule 10, heir).
+     * Whether the application can currently do a leader's work. While it cannot, this node votes but does not campaign,
+     * and a leader transfers leadership (rule 10, heir).
      */
     | { readonly kind: 'canLead'; readonly canLead: boolean }
-    /** A replica has started, or has learned of other seats (rule 22, lost disk). */
+    /** A replica has started, or has learned of a new configuration (rule 22, lost disk). */
     | { readonly kind: 'seats'; readonly seats: Seats }
     | { readonly kind: 'close' }
   );

@@ -6,15 +6,15 @@ import type { Electorate } from '../membership/electorate.js';
 import type { Candidacy } from './candidacy.js';
 import type { Settings } from './options.js';
 
-/** Everything that a leader of one term knows: its heartbeats, the answers to them, its lease and its heir. */
+/** A leader's state for one term: heartbeats sent, responses received, its lease and its designated successor. */
 export class LeaderState {
   /** End of the lease by the monotonic clock (rule 8, lease); `-Infinity` before the first. */
   leaseEndMs = Number.NEGATIVE_INFINITY;
-  /** End of the lease by wall time, which goes on while a machine is suspended. */
+  /** End of the lease by wall time, which keeps running while a machine is suspended. */
   leaseEndWallMs = Number.NEGATIVE_INFINITY;
-  /** The voter that should take over first (rule 10, heir). */
+  /** The designated successor (rule 10, heir). */
   heir: NodeId | undefined;
-  /** The newest round that a quorum has answered. This leader counts as one that has. */
+  /** The latest round acknowledged by a quorum, counting this leader. */
   quorumRound = 0;
 
   readonly rounds: SentRounds;
@@ -23,10 +23,10 @@ export class LeaderState {
   readonly #settings: Settings;
   readonly #electorate: Electorate;
   readonly #doubtRounds: number;
-  /** True in a cluster of one voter: its leader waits for no answer. */
+  /** True in a single-voter cluster, whose leader needs no responses. */
   readonly #isQuorumAlone: boolean;
-  /** The voters whose votes were promises, if the first lease rests on votes. */
-  #standing: readonly NodeId[] = [];
+  /** The voters that granted a lease with their vote, if the first lease came from the election. */
+  #grantors: readonly NodeId[] = [];
 
   constructor(settings: Settings, electorate: Electorate) {
     this.#settings = settings;
@@ -40,73 +40,72 @@ export class LeaderState {
     }
   }
 
-  /** Tells whether the lease holds at this instant, by both clocks. */
+  /** Whether the lease is valid at this instant, by both clocks. */
   holds({ nowMs, wallMs }: Instant): boolean {
     return nowMs < this.leaseEndMs && wallMs < this.leaseEndWallMs;
   }
 
   /**
-   * Starts the lease at the election, if a quorum has voted for this node and has also promised to vote for nobody else
-   * (rule 8, lease). It counts from when the votes were first asked for.
+   * Starts the lease at election time if a quorum granted one with its votes (rule 8, lease). It counts from the first
+   * vote request.
    *
-   * If too little of it is left, it is not taken, and the leader waits for the answers to its first heartbeats.
-   * Otherwise the lease could run out before they come, and leadership would be shown and lost at once.
+   * If too little of it remains, the leader waits for its first heartbeat responses instead. Otherwise the lease could
+   * expire before they arrive, and leadership would be announced and lost immediately.
    */
-  standOn({ standing, leaseEndMs, leaseEndWallMs }: Candidacy, nowMs: number): void {
+  startLeaseFromVotes({ grantors, leaseEndMs, leaseEndWallMs }: Candidacy, nowMs: number): void {
     const { leaseMs, timings } = this.#settings;
-    if (!this.#electorate.isQuorum([this.#settings.id, ...standing])) return;
+    if (!this.#electorate.isQuorum([this.#settings.id, ...grantors])) return;
     const leftMs = leaseEndMs - nowMs;
     const tookMs = leaseMs - leftMs;
     if (leftMs < tookMs + timings.heartbeatIntervalMs) return;
     this.leaseEndMs = leaseEndMs;
     this.leaseEndWallMs = leaseEndWallMs;
-    this.#standing = [...standing].sort();
+    this.#grantors = [...grantors].sort();
   }
 
-  /** Notes that a heartbeat leaves now, and returns its round. */
-  beat(at: Instant): number {
+  /** Records that a heartbeat is sent now, and returns its round. */
+  nextRound(at: Instant): number {
     const round = this.rounds.add(at);
     if (this.#isQuorumAlone) this.extendLease(at);
     return round;
   }
 
-  /** Tells whether `voter` is one of the other voters. */
   knows(voter: NodeId): boolean {
     return this.#known(voter) !== undefined;
   }
 
-  /** Takes in an answer to a heartbeat. Prolongs the lease when a quorum has now answered a newer round. */
-  answer(response: HeartbeatResponse, at: Instant): AnswerFinding {
+  /** Renews the lease if this response completes a quorum for a newer round. */
+  recordResponse(response: HeartbeatResponse, at: Instant): ResponseResult {
     if (response.round < 1 || response.round > this.rounds.newest) return 'stale';
     const peer = this.peer(response.voter);
     if (peer === undefined) return 'stale';
-    const finding = peer.answer(response, this.rounds.newest, this.#doubtRounds);
-    // An answer to the round that a quorum has answered already, or to an older one, cannot prolong the lease.
-    if (finding === 'counts' && response.round > this.quorumRound) this.extendLease(at);
-    return finding;
+    const result = peer.recordResponse(response, this.rounds.newest, this.#doubtRounds);
+    // A response to a round that a quorum has already acknowledged cannot renew the lease.
+    if (result === 'counts' && response.round > this.quorumRound) this.extendLease(at);
+    return result;
   }
 
   /** {@inheritDoc Elector.roundTripMs} */
   roundTripMs({ voter, round }: HeartbeatResponse, nowMs: number): number | undefined {
     const known = this.peers.find((peer) => peer.id === voter);
-    // Only listed voters answer, if there is a list. A repeated answer would measure more than its round trip.
-    if (known === undefined ? this.#electorate.voters !== undefined : round <= known.answeredRound) {
+    // Ignore unlisted voters, and duplicate responses, which would overstate the round trip.
+    if (known === undefined ? this.#electorate.voters !== undefined : round <= known.ackedRound) {
       return undefined;
     }
     const sentAtMs = this.rounds.sentAtMs(round);
     return sentAtMs === Number.NEGATIVE_INFINITY ? undefined : nowMs - sentAtMs;
   }
 
-  /** Finds the voter called `id`. Where voters are not listed, each node that answers is one (rule 3, cluster). */
+  /** Finds a voter's progress. If voters are not listed, any node that responds is a voter (rule 3, cluster). */
   peer(id: NodeId): FollowerProgress | undefined {
-    return this.#known(id) ?? this.#meet(id);
+    return this.#known(id) ?? this.#addPeer(id);
   }
 
   #known(id: NodeId): FollowerProgress | undefined {
     return this.peers.find((peer) => peer.id === id);
   }
 
-  #meet(id: NodeId): FollowerProgress | undefined {
+  #addPeer(id: NodeId): FollowerProgress | undefined {
     const { voters, size } = this.#electorate;
     if (voters !== undefined) return undefined;
     const peer = new FollowerProgress(id);
@@ -116,55 +115,53 @@ export class LeaderState {
   }
 
   /**
-   * Chooses the heir that the next heartbeats name: of the voters that answered the newest rounds, the one with the
-   * highest priority. The present heir stays while it is one of the best, so that the name does not flap (rule 10,
-   * heir).
+   * Chooses the successor to name in the next heartbeats: the highest priority among the voters that acknowledged the
+   * latest rounds. The current successor wins ties, so that the choice does not flap (rule 10, heir).
    */
   chooseHeir(): void {
-    const freshest = this.#freshestAnswer();
+    const freshest = this.#newestAck();
     let best: FollowerProgress | undefined;
     for (const peer of this.peers) {
-      if (mayInherit(peer, freshest) && (best === undefined || this.#isBetter(peer, best))) best = peer;
+      if (maySucceed(peer, freshest) && (best === undefined || this.#isBetter(peer, best))) best = peer;
     }
     this.heir = best?.id;
   }
 
   /**
-   * Lists the voters that could take over, the best first. Voters with priority 0, and those whose id is in doubt, are
-   * not among them. Before the first answer to a heartbeat, these are the voters whose votes were promises.
+   * Lists the possible successors, best first, excluding voters with priority 0 or a duplicate id. Before the first
+   * heartbeat response, these are the voters that granted a lease with their vote.
    */
   heirs(): readonly NodeId[] {
-    const freshest = this.#freshestAnswer();
-    if (freshest === 0 && this.quorumRound === 0) return this.#standing;
+    const freshest = this.#newestAck();
+    if (freshest === 0 && this.quorumRound === 0) return this.#grantors;
     return this.peers
-      .filter((peer) => mayInherit(peer, freshest))
+      .filter((peer) => maySucceed(peer, freshest))
       .sort((a, b) => (this.#isBetter(a, b) ? -1 : 1))
       .map((peer) => peer.id);
   }
 
   /**
-   * Prolongs the lease. It now ends `leaseMs` after the newest heartbeat that a quorum has answered was *sent* (rule 8,
-   * lease). `_at` is for tests that override this with a broken rule.
+   * Extends the lease to `leaseMs` after the *send* time of the latest heartbeat acknowledged by a quorum (rule 8,
+   * lease). `_at` is for mutants that override this method.
    */
   protected extendLease(_at: Instant): void {
     const round = this.#newestQuorumRound();
     if (round > this.quorumRound) this.#countFrom(round);
   }
 
-  /** Finds the newest round that a quorum has answered. */
   #newestQuorumRound(): number {
-    if (this.#isAnsweredByQuorum(this.rounds.newest)) return this.rounds.newest;
+    if (this.#isAckedByQuorum(this.rounds.newest)) return this.rounds.newest;
     let newest = this.quorumRound;
-    for (const { answeredRound } of this.peers) {
-      if (answeredRound > newest && this.#isAnsweredByQuorum(answeredRound)) newest = answeredRound;
+    for (const { ackedRound } of this.peers) {
+      if (ackedRound > newest && this.#isAckedByQuorum(ackedRound)) newest = ackedRound;
     }
     return newest;
   }
 
-  /** Tells whether a quorum has answered `round` or a newer one. This leader counts as one that has. */
-  #isAnsweredByQuorum(round: number): boolean {
+  /** Whether a quorum, counting this leader, has acknowledged `round` or a later one. */
+  #isAckedByQuorum(round: number): boolean {
     const ids = [this.#settings.id];
-    for (const peer of this.peers) if (peer.answeredRound >= round) ids.push(peer.id);
+    for (const peer of this.peers) if (peer.ackedRound >= round) ids.push(peer.id);
     return this.#electorate.isQuorum(ids);
   }
 
@@ -175,10 +172,10 @@ export class LeaderState {
     this.leaseEndWallMs = this.rounds.sentAtWallMs(round) + leaseMs;
   }
 
-  #freshestAnswer(): number {
+  #newestAck(): number {
     let freshest = 0;
-    for (const { priority, answeredRound } of this.peers) {
-      if (priority > 0 && answeredRound > freshest) freshest = answeredRound;
+    for (const { priority, ackedRound } of this.peers) {
+      if (priority > 0 && ackedRound > freshest) freshest = ackedRound;
     }
     return freshest;
   }
@@ -191,32 +188,31 @@ export class LeaderState {
   }
 }
 
-/** Allows for one missing round: the answer to the newest heartbeat may still be on its way. */
-function mayInherit(peer: FollowerProgress, freshestAnswer: number): boolean {
-  return peer.priority > 0 && peer.answeredRound > 0 && peer.answeredRound >= freshestAnswer - 1;
+/** Tolerates one missing round, because the response to the latest heartbeat may still be in flight. */
+function maySucceed(peer: FollowerProgress, newestAck: number): boolean {
+  return peer.priority > 0 && peer.ackedRound > 0 && peer.ackedRound >= newestAck - 1;
 }
 
-/** The meaning of an answer to a heartbeat for the leader. */
-export type AnswerFinding =
-  /** It counts. */
+/** How the leader treats a heartbeat response. */
+export type ResponseResult =
   | 'counts'
-  /** It is older than another answer, or the voter sent it before it was restarted (rule 4, identity). */
+  /** It is older than another response, or was sent before the voter restarted (rule 4, identity). */
   | 'stale'
-  /** Two live processes answer under this id (rule 4). */
-  | 'twins';
+  /** Two live processes respond under this id (rule 4). */
+  | 'duplicate';
 
-/** One other voter, as the leader knows it from the answers to its heartbeats. */
+/** What the leader knows about another voter from its heartbeat responses. */
 export class FollowerProgress {
   readonly id: NodeId;
-  /** The newest round that it has answered; 0 before the first answer, and while its id is in doubt. */
-  answeredRound = 0;
-  /** Its priority as an heir (rule 10, heir). */
+  /** The latest round it has acknowledged; 0 before the first response, and while its id is duplicated. */
+  ackedRound = 0;
+  /** Its priority as a successor (rule 10, heir). */
   priority = 0;
-  /** The process that answers now. */
+  /** The process that currently responds. */
   incarnation: Incarnation = 0;
-  /** The process that answered before; 0 when there was none. */
+  /** The process that responded before; 0 if there was none. */
   formerIncarnation: Incarnation = 0;
-  /** The newest round that had been sent when the present process was first heard. */
+  /** The latest round sent when the current process first responded. */
   #sinceRound = 0;
   #doubtedUntilRound = 0;
 
@@ -225,21 +221,21 @@ export class FollowerProgress {
   }
 
   /**
-   * Takes in an answer. After a restart, a voter answers with a new incarnation. Late answers of the old process still
-   * come in: those to rounds that were sent before the new process was first heard say nothing. But if the old process
-   * answers a round that was sent later, two live processes share the id.
+   * Records a response. A restarted voter has a new incarnation, and late responses from the old process may still
+   * arrive. They are harmless if their round was sent before the new process first responded. If the old process
+   * acknowledges a later round, two live processes share the id.
    *
-   * @param newestRound the newest round that the leader has sent.
-   * @param doubtRounds the number of rounds that must pass with one owner of the id before its answers count again.
+   * @param newestRound the latest round that the leader has sent.
+   * @param doubtRounds how many rounds must pass without a duplicate before this id's responses count again.
    */
-  answer(response: HeartbeatResponse, newestRound: number, doubtRounds: number): AnswerFinding {
+  recordResponse(response: HeartbeatResponse, newestRound: number, doubtRounds: number): ResponseResult {
     const { incarnation, round } = response;
     if (incarnation !== this.incarnation) {
       if (round <= this.#sinceRound) return 'stale';
       if (incarnation === this.formerIncarnation) {
         this.#doubtedUntilRound = newestRound + doubtRounds;
-        this.answeredRound = 0;
-        return 'twins';
+        this.ackedRound = 0;
+        return 'duplicate';
       }
       this.formerIncarnation = this.incarnation;
       this.incarnation = incarnation;
@@ -247,33 +243,30 @@ export class FollowerProgress {
     }
     if (round <= this.#doubtedUntilRound) return 'stale';
     this.priority = response.priority;
-    if (round <= this.answeredRound) return 'stale';
-    this.answeredRound = round;
+    if (round <= this.ackedRound) return 'stale';
+    this.ackedRound = round;
     return 'counts';
   }
 }
 
-/** The number of messages to the first heir before the others are asked too. */
+/** How often the first successor is asked before the others get a turn. */
 const FIRST_HEIR_TURNS = 4;
 
-/**
- * Decides which voter is asked to take over (rule 9, leadership transfer). A message may get lost, so there are
- * several.
- */
+/** Picks the recipient of each TimeoutNow, which is repeated in case of loss (rule 9, leadership transfer). */
 export class TransferRequest {
   readonly #term: Term;
   readonly #heirs: readonly NodeId[];
   readonly #endsAtMs: number;
   #sent = 0;
 
-  /** @param heirs the voters that could take over, the best first; not empty. */
+  /** @param heirs the possible successors, best first; not empty. */
   constructor(term: Term, heirs: readonly NodeId[], endsAtMs: number) {
     this.#term = term;
     this.#heirs = heirs;
     this.#endsAtMs = endsAtMs;
   }
 
-  /** The voter to ask now; undefined once the term or the time for it is over. */
+  /** The voter to ask now; undefined once the term has changed or the transfer has timed out. */
   next(term: Term, nowMs: number): NodeId | undefined {
     if (term !== this.#term || nowMs >= this.#endsAtMs) return undefined;
     const turn = Math.max(0, this.#sent - FIRST_HEIR_TURNS + 1);

@@ -5,8 +5,8 @@ import { isSeatTaken } from '../membership/seats.js';
 import type { ElectionState } from './election-state.js';
 
 /**
- * Decides whose messages count: those of this cluster's voters, each with an id of its own (rules 2, 3, 4 and 15). What
- * does not count is reported, with what to change.
+ * Accepts only messages from this cluster's voters, each with a unique id (rules 2, 3, 4 and 15). Anything else is
+ * reported, with advice.
  */
 export class SenderCheck {
   readonly #state: ElectionState;
@@ -15,7 +15,7 @@ export class SenderCheck {
     this.#state = state;
   }
 
-  /** Tells whether `sender` is another voter of this cluster. */
+  /** Whether `sender` is another voter of this cluster. */
   accepts(sender: NodeId, incarnation: Incarnation, at: Instant): boolean {
     const { surplusVoters, settings, electorate } = this.#state;
     if (incarnation === 0 && !settings.interop) {
@@ -23,20 +23,20 @@ export class SenderCheck {
       return false;
     }
     if (sender === settings.id) {
-      this.#hearOwnId({ incarnation, heard: 0 }, at);
+      this.#onOwnId({ incarnation, heard: 0 }, at);
       return false;
     }
     if (!electorate.includes(sender)) {
       this.#reportUnlisted(sender);
       return false;
     }
-    if (surplusVoters?.hear(sender, at.nowMs)) this.#yieldToSurplus(at);
+    if (surplusVoters?.observe(sender, at.nowMs)) this.#yieldToSurplus(at);
     return true;
   }
 
   /**
-   * Tells whether a heartbeat comes from another voter that counts rounds. Plain graft counts none, and waits for no
-   * answers.
+   * Whether a heartbeat comes from another voter that numbers its rounds. Plain graft does not, and expects no
+   * response.
    */
   acceptsHeartbeat({ leader, round, incarnation }: Heartbeat, at: Instant): boolean {
     if (round !== 0 || this.#state.settings.interop) return this.accepts(leader, incarnation, at);
@@ -44,10 +44,7 @@ export class SenderCheck {
     return false;
   }
 
-  /**
-   * Tells whether an answer comes from another voter. Plain graft's answers name nobody, and count in interop mode
-   * alone.
-   */
+  /** Whether a response comes from another voter. Plain graft's are anonymous, and count only in interop mode. */
   acceptsVoteResponse(response: VoteResponse, at: Instant): boolean {
     const { outbox, settings } = this.#state;
     const { voter } = response;
@@ -57,23 +54,23 @@ export class SenderCheck {
     return false;
   }
 
-  /** Takes in what another process says that has this node's id (rule 4, identity). */
+  /** Handles an announcement from another process with this node's id (rule 4, identity). */
   onPresence(presence: Presence, at: Instant): void {
-    if (presence.voter === this.#state.settings.id) this.#hearOwnId(presence, at);
+    if (presence.voter === this.#state.settings.id) this.#onOwnId(presence, at);
   }
 
-  /** Tells other processes with this id, if there are any, that this one is alive (rule 4, identity). */
-  sayPresence(at: Instant): void {
+  /** Announces this process to any others with the same id (rule 4, identity). */
+  announcePresence(at: Instant): void {
     const { voterState, duplicateId, seats } = this.#state;
-    // A leader ignores the responses of a replica without a seat, so it cannot notice that two processes share the id.
+    // The leader ignores a learner's responses, so it cannot detect a duplicate id. The learner keeps announcing.
     const untilMs = isSeatTaken(seats) ? Number.POSITIVE_INFINITY : voterState.waitEndsAtMs;
-    // The second process may have promised something to a leader in this id's name until it went.
-    if (duplicateId.speak(voterState.term, untilMs, at)) voterState.awaitOtherPromises(at.nowMs);
+    // Until it disappeared, the duplicate process may have granted a lease under this id.
+    if (duplicateId.announce(voterState.term, untilMs, at)) voterState.awaitDuplicateGrants(at.nowMs);
   }
 
-  #hearOwnId({ incarnation, heard, host, pid }: OwnIdHeard, at: Instant): void {
+  #onOwnId({ incarnation, heard, host, pid }: OwnIdMessage, at: Instant): void {
     const { voterState, outbox, settings, duplicateId } = this.#state;
-    if (!duplicateId.hear(incarnation, heard, voterState.term, at)) return;
+    if (!duplicateId.observe(incarnation, heard, voterState.term, at)) return;
     const { id, membership } = settings;
     const place = host === undefined ? '' : `, process ${pid ?? 'unknown'} on host ${describe(host)}`;
     outbox.report(
@@ -82,11 +79,11 @@ export class SenderCheck {
         "one of them is gone. Another service may use this cluster's name: give each service a name of its own, and each " +
         'of its nodes an id',
     );
-    this.#state.standBack('duplicateId', at);
+    this.#state.revertToFollower('duplicateId', at);
   }
 
   #yieldToSurplus(at: Instant): void {
-    if (this.#state.role !== 'preCandidate') this.#state.standBack('tooManyVoters', at);
+    if (this.#state.role !== 'preCandidate') this.#state.revertToFollower('tooManyVoters', at);
   }
 
   #reportUnlisted(sender: NodeId): void {
@@ -110,5 +107,5 @@ export class SenderCheck {
   }
 }
 
-/** The part of a message in this node's own name that tells about its sender. */
-type OwnIdHeard = Pick<Presence, 'incarnation' | 'heard'> & Partial<ProcessLocation>;
+/** The fields that identify the sender of a message sent under this node's own id. */
+type OwnIdMessage = Pick<Presence, 'incarnation' | 'heard'> & Partial<ProcessLocation>;

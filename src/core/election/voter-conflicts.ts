@@ -6,18 +6,17 @@ import { type DeadlineTable, DUE } from './effects.js';
 import type { Settings } from './options.js';
 
 /**
- * Finds out whether another live process has this node's id (rule 4, identity). Processes that share an id hear
- * everything that is sent to it, so each sends a message to its own id when it starts.
+ * Detects another live process with this node's id (rule 4, identity). Processes that share an id all receive what is
+ * sent to it, so each sends a message to its own id at startup.
  *
- * A message from another incarnation of this id is a suspicion only: this node may have sent it before it was
- * restarted. A message that repeats the present incarnation is proof, since only a process that is alive now can know
- * it.
+ * A message from another incarnation is only a suspicion, because this node may have sent it before a restart. A
+ * message that echoes the current incarnation is proof, because only a process that is alive now can know it.
  */
 export class DuplicateId {
   readonly #election: DuplicateIdDeps;
   #other: { readonly incarnation: Incarnation; readonly provenUntilMs: number } | undefined;
-  /** The earliest time at which a message to this id is answered again; undefined before the first. */
-  #nextAnswerMs: number | undefined;
+  /** The earliest time for the next reply to a message under this id; undefined before the first. */
+  #nextReplyMs: number | undefined;
 
   constructor(election: DuplicateIdDeps) {
     this.#election = election;
@@ -29,16 +28,15 @@ export class DuplicateId {
   }
 
   /**
-   * Tells other processes with this id that this one is alive: in the first moments, while votes have to wait anyway,
-   * and later for as long as there is a second process.
-   * @returns true when the second process has gone.
+   * Announces this process to others with the same id: during the startup wait, and for as long as a duplicate exists.
+   * @returns true if the duplicate has just disappeared.
    */
-  speak(term: Term, waitUntilMs: number, { nowMs }: Instant): boolean {
+  announce(term: Term, waitUntilMs: number, { nowMs }: Instant): boolean {
     if (this.#other !== undefined && nowMs >= this.#other.provenUntilMs) {
       this.#other = undefined;
       return true;
     }
-    this.#tell(this.#other?.incarnation ?? 0, term);
+    this.#sendPresence(this.#other?.incarnation ?? 0, term);
     if (this.present || nowMs < waitUntilMs) {
       const { deadlines, settings } = this.#election;
       deadlines.set(DUE.presence, nowMs + settings.timings.heartbeatIntervalMs);
@@ -47,18 +45,18 @@ export class DuplicateId {
   }
 
   /**
-   * Takes in a message that another process sent under this id. `heard` is the incarnation that it repeats, 0 for none.
-   * @returns true when it proves a second process that was not known.
+   * Records a message that another process sent under this id. `heard` is the incarnation it echoes, or 0.
+   * @returns true if it proves a duplicate that was not yet known.
    */
-  hear(other: Incarnation, heard: Incarnation, term: Term, { nowMs }: Instant): boolean {
+  observe(other: Incarnation, heard: Incarnation, term: Term, { nowMs }: Instant): boolean {
     const { settings, incarnation, deadlines } = this.#election;
     if (other === incarnation || settings.observer) return false;
     const { heartbeatIntervalMs, electionTimeoutMaxMs } = settings.timings;
     if (heard !== incarnation) {
-      // One answer an interval at most, whatever arrives: otherwise two processes could answer each other without end.
-      if (!isPast(this.#nextAnswerMs, nowMs)) return false;
-      this.#nextAnswerMs = nowMs + heartbeatIntervalMs;
-      this.#tell(other, term);
+      // Reply at most once per interval, or two processes could reply to each other endlessly.
+      if (!isPast(this.#nextReplyMs, nowMs)) return false;
+      this.#nextReplyMs = nowMs + heartbeatIntervalMs;
+      this.#sendPresence(other, term);
       return false;
     }
     const news = !this.present;
@@ -67,7 +65,7 @@ export class DuplicateId {
     return news;
   }
 
-  #tell(heard: Incarnation, term: Term): void {
+  #sendPresence(heard: Incarnation, term: Term): void {
     const { settings, incarnation, location, outbox } = this.#election;
     outbox.send(settings.id, { kind: 'presence', voter: settings.id, term, incarnation, heard, ...location });
   }
@@ -83,8 +81,8 @@ interface DuplicateIdDeps {
 }
 
 /**
- * Finds out whether more voters are alive than the cluster's size (rule 3, cluster). Where voters are listed this is
- * not needed, since their ids decide who counts.
+ * Detects more live voters than the cluster size (rule 3, cluster). Not needed if voters are listed, because their ids
+ * then decide who counts.
  */
 export class SurplusVoters {
   readonly #settings: Settings;
@@ -106,9 +104,9 @@ export class SurplusVoters {
     return this.#present;
   }
 
-  /** Notes that a voter was heard. @returns true when there are too many from now on. */
-  hear(voter: NodeId, nowMs: number): boolean {
-    if (!this.#recentVoters.hear(voter, nowMs)) return false;
+  /** Records a message from a voter. Returns true if a surplus has just been detected. */
+  observe(voter: NodeId, nowMs: number): boolean {
+    if (!this.#recentVoters.observe(voter, nowMs)) return false;
     this.#deadlines.set(DUE.surplusVoters, nowMs + this.#settings.timings.electionTimeoutMaxMs);
     if (this.#present) return false;
     this.#present = true;
@@ -123,29 +121,29 @@ export class SurplusVoters {
     return true;
   }
 
-  /** Looks whether the surplus voters are gone. */
-  look(nowMs: number): void {
+  /** Checks whether the surplus voters are gone. */
+  recheck(nowMs: number): void {
     this.#present = this.#recentVoters.hasSurplus(nowMs);
     if (this.#present) this.#deadlines.set(DUE.surplusVoters, nowMs + this.#settings.timings.heartbeatIntervalMs);
   }
 }
 
-/** The times at which a voter was heard. */
+/** When a voter was first and last seen. */
 interface Sighting {
   firstMs: number;
   lastMs: number;
 }
 
 /**
- * Remembers the voters that were heard lately, in a cluster that is known by its size alone. They are the evidence that
- * more voters are alive than the size (rule 3, cluster). Two voters count as alive together only when the older one was
- * heard again after the newer one was first heard. So a process and its replacement do not count as two.
+ * Tracks recently seen voters in a cluster configured by size, as evidence of a surplus (rule 3, cluster). Two voters
+ * count as alive together only if the older was seen again after the newer first appeared, so a process and its
+ * replacement do not count as two.
  */
 export class RecentVoters {
   readonly #self: string;
   readonly #size: number;
   readonly #windowMs: number;
-  readonly #heard = new Map<string, Sighting>();
+  readonly #seen = new Map<string, Sighting>();
 
   /** @param windowMs a voter that was silent for longer is forgotten. */
   constructor(self: string, size: number, windowMs: number) {
@@ -154,27 +152,27 @@ export class RecentVoters {
     this.#windowMs = windowMs;
   }
 
-  /** Notes that `voter` was heard. Returns true when more voters than the size are alive. */
-  hear(voter: string, nowMs: number): boolean {
+  /** Records a message from `voter`. Returns true if more voters than the size are alive. */
+  observe(voter: string, nowMs: number): boolean {
     if (voter === this.#self) return false;
-    const sighting = this.#heard.get(voter);
+    const sighting = this.#seen.get(voter);
     if (sighting !== undefined && nowMs - sighting.lastMs <= this.#windowMs) {
       sighting.lastMs = nowMs;
     } else {
-      this.#heard.delete(voter);
-      this.#heard.set(voter, { firstMs: nowMs, lastMs: nowMs });
+      this.#seen.delete(voter);
+      this.#seen.set(voter, { firstMs: nowMs, lastMs: nowMs });
       this.#bound();
     }
-    // Below the size even together with this voter itself: nothing to compare, and nothing allocated.
-    return this.#heard.size >= this.#size && this.hasSurplus(nowMs);
+    // Fast path: within the size, even counting this node.
+    return this.#seen.size >= this.#size && this.hasSurplus(nowMs);
   }
 
-  /** Tells whether more voters than the size, this node included, were alive at one instant within the window. */
+  /** Whether more voters than the size, including this node, were alive at the same instant within the window. */
   hasSurplus(nowMs: number): boolean {
-    for (const { firstMs: instantMs, lastMs } of this.#heard.values()) {
+    for (const { firstMs: instantMs, lastMs } of this.#seen.values()) {
       if (nowMs - lastMs > this.#windowMs) continue;
       let alive = 1;
-      for (const other of this.#heard.values()) {
+      for (const other of this.#seen.values()) {
         if (nowMs - other.lastMs <= this.#windowMs && other.firstMs <= instantMs && instantMs <= other.lastMs)
           alive += 1;
       }
@@ -183,15 +181,15 @@ export class RecentVoters {
     return false;
   }
 
-  /** The ids that were heard within the window. The one that was first heard longest ago comes first. */
+  /** The ids seen within the window, in order of first appearance. */
   alive(nowMs: number): string[] {
-    return [...this.#heard].filter(([, { lastMs }]) => nowMs - lastMs <= this.#windowMs).map(([voter]) => voter);
+    return [...this.#seen].filter(([, { lastMs }]) => nowMs - lastMs <= this.#windowMs).map(([voter]) => voter);
   }
 
-  /** Forgets the longest known voters first: a flood of made-up ids must not grow memory. */
+  /** Evicts the oldest voter, so that a flood of made-up ids cannot grow memory. */
   #bound(): void {
-    if (this.#heard.size <= this.#size * 2 + 8) return;
-    const oldest = this.#heard.keys().next();
-    if (!oldest.done) this.#heard.delete(oldest.value);
+    if (this.#seen.size <= this.#size * 2 + 8) return;
+    const oldest = this.#seen.keys().next();
+    if (!oldest.done) this.#seen.delete(oldest.value);
   }
 }

@@ -1,30 +1,30 @@
 import type { Instant } from '../../base/instants.js';
 import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
 import type { ElectionState } from './election-state.js';
-import type { LeaderDuties } from './leader-role.js';
+import type { LeaderRole } from './leader-role.js';
 
-/** The answer to a request for a vote or a pre-vote. */
+/** The decision on a vote or pre-vote request. */
 type Verdict = Pick<VoteResponse, 'granted'> & Partial<Pick<VoteResponse, 'retryAfterMs' | 'standsBy'>>;
 
-/** The duties of every voter, whatever its role: it gives its vote, or refuses it (rules 1, 6 and 7). */
-export class VoterDuties {
+/** Every voter, whatever its role, grants or rejects votes (rules 1, 6 and 7). */
+export class VoterRole {
   readonly state: ElectionState;
-  readonly #leader: LeaderDuties;
+  readonly #leader: LeaderRole;
 
-  constructor(state: ElectionState, leader: LeaderDuties) {
+  constructor(state: ElectionState, leader: LeaderRole) {
     this.state = state;
     this.#leader = leader;
   }
 
   /**
-   * The reason for which a request of one of this cluster's voters is refused at this instant; `undefined` when it is
-   * granted. Votes and traces both use this function, so the reported reason is the real one.
+   * Why a voter's request would be rejected at this instant; `undefined` if it would be granted. Voting and tracing
+   * both use this method, so the reported reason is the real one.
    */
   refusalOf(request: VoteRequest | PreVoteRequest, grantVote: boolean, at: Instant): VoteRefusal | undefined {
     const { voterState, leading, settings, isInDoubt } = this.state;
     if (isInDoubt) return 'inDoubt';
     if (leading && this.#leader.leaseHolds(at) && !settings.interop) return 'leads';
-    if (voterState.refusedForMs(request, at.nowMs) > 0) return 'promised';
+    if (voterState.blockedForMs(request, at.nowMs) > 0) return 'promised';
     if (request.term < voterState.term) return 'oldTerm';
     if (request.term < voterState.leastTerm) return 'newLog';
     if (!this.couldVoteFor(request)) return 'votedForOther';
@@ -32,22 +32,22 @@ export class VoterDuties {
   }
 
   /**
-   * Answers whether this voter would vote for a candidate (rule 6, pre-vote). Changes nothing, on the disk or here, so
-   * a node that asks in vain disturbs nobody. Plain graft has no such question.
+   * Responds whether this voter would vote for the candidate (rule 6, pre-vote). Changes no state, so a hopeless
+   * pre-vote disrupts nobody. Plain graft has no pre-vote.
    */
   onPreVoteRequest(request: PreVoteRequest, grantVote: boolean, at: Instant): void {
     const { settings, voterState } = this.state;
     if (settings.observer || settings.interop) return;
     const granted = this.refusalOf(request, grantVote, at) === undefined;
-    this.#answer(request, { granted, retryAfterMs: voterState.refusedForMs(request, at.nowMs) });
+    this.#respond(request, { granted, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
   }
 
   /**
-   * Gives this voter's one vote of a term, or refuses it (rule 1, term and vote).
+   * Grants or rejects this voter's one vote of a term (rule 1, term and vote).
    *
-   * A voter that has promised to stand by a leader refuses without taking over the candidate's newer term (rule 7,
-   * stickiness). Otherwise a node that was cut off could depose a healthy leader when it comes back. Without such a
-   * promise this voter takes the newer term over, even if it then refuses its vote.
+   * A voter that has granted a lease rejects without adopting the candidate's term (rule 7, stickiness). Otherwise a
+   * node returning from a partition could depose a healthy leader. Without such a grant, it adopts the newer term even
+   * if it then rejects the request.
    */
   onVoteRequest(request: VoteRequest, grantVote: boolean, at: Instant): void {
     const { state } = this;
@@ -57,41 +57,41 @@ export class VoterDuties {
     if (refusal === 'inDoubt' || refusal === 'promised' || refusal === 'leads') {
       // In interop mode, remember that term: the candidate has voted for itself there, so this node could not win it.
       if (settings.interop) voterState.skipTerm(request.term);
-      this.#answer(request, { granted: false, retryAfterMs: voterState.refusedForMs(request, at.nowMs) });
+      this.#respond(request, { granted: false, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
       return;
     }
     if (request.term > voterState.term) state.adoptTerm(request.term, at);
     if (refusal !== undefined) {
-      this.#answer(request, { granted: false });
+      this.#respond(request, { granted: false });
       return;
     }
-    const standsBy = voterState.grantOf(request)?.standsBy ?? (request.standBy && this.standByCandidate(at));
+    const standsBy = voterState.grantOf(request)?.standsBy ?? (request.standBy && this.grantLeaseWithVote(at));
     voterState.grant(request, standsBy);
     campaignDelay.forget();
     state.becomeFollower('votedForOther', at);
-    this.#answer(request, { granted: true, standsBy });
+    this.#respond(request, { granted: true, standsBy });
   }
 
   /**
-   * Makes the vote a promise too (rule 8, lease): no vote for anybody else for `electionTimeoutMinMs`, as after an
-   * answer to a heartbeat. A repeated request does not prolong the promise, since the lease counts from the first one.
+   * Grants a lease with the vote (rule 8, lease): no vote for anybody else for `electionTimeoutMinMs`, as after a
+   * heartbeat response. A retried request does not extend the grant, because the lease counts from the first request.
    *
-   * A witness does not promise. Until heartbeats are answered, a leader can hand over only to voters that have
-   * promised, and a witness never leads.
+   * A witness grants none. Until heartbeats are acknowledged, a leader can transfer only to voters that granted a
+   * lease, and a witness never leads.
    *
-   * @returns true when this voter promises.
+   * @returns whether a lease was granted.
    */
-  standByCandidate({ nowMs }: Instant): boolean {
+  grantLeaseWithVote({ nowMs }: Instant): boolean {
     const { settings, priority, voterState } = this.state;
-    if (settings.interop || priority === 0 || !voterState.mayPromise(nowMs)) return false;
-    voterState.standByLeader(nowMs);
+    if (settings.interop || priority === 0 || !voterState.mayGrantLease(nowMs)) return false;
+    voterState.grantLease(nowMs);
     return true;
   }
 
   /**
-   * Tells whether this voter has a vote left for `request`. It has none in a term whose leader it has heard. A request
-   * in such a term is late, or comes from that very leader after it has lost its log. Such a leader would count its
-   * heartbeats from 1 again, and would be taken for its former self (rule 7, stickiness).
+   * Whether this voter has a vote left for `request`. It has none in a term whose leader it has seen. Such a request is
+   * either late, or comes from that same leader after it lost its vote file. That leader would number its heartbeats
+   * from 1 again and be mistaken for its former self (rule 7, stickiness).
    */
   couldVoteFor(request: VoteRequest | PreVoteRequest): boolean {
     const { voterState, termLeader } = this.state;
@@ -99,7 +99,7 @@ export class VoterDuties {
     return voterState.couldVoteFor(request);
   }
 
-  #answer(request: VoteRequest | PreVoteRequest, { granted, retryAfterMs = 0, standsBy = false }: Verdict): void {
+  #respond(request: VoteRequest | PreVoteRequest, { granted, retryAfterMs = 0, standsBy = false }: Verdict): void {
     const { settings, voterState, incarnation, outbox } = this.state;
     outbox.send(request.candidate, {
       kind: 'voteResponse',

@@ -4,18 +4,18 @@ import type { Timings } from '../../base/timings.js';
 import type { Persist } from './effects.js';
 import type { Settings } from './options.js';
 
-/** The content of a log. */
+/** The hard state read from the vote file. */
 export interface Recovered {
   readonly term: Term;
   readonly votedFor: string | undefined;
   /**
-   * The log is new. It may replace one that was lost, together with the votes in it (rule 7, stickiness). True until
-   * its wait is over and a term is entered in which no lost log can have voted.
+   * The vote file is new, and may replace a lost one that held votes (rule 7, stickiness). True until the startup wait
+   * is over and the node has entered a term in which no lost file can have voted.
    */
   readonly isNew: boolean;
 }
 
-/** The question that got this voter's vote. `standsBy` is true when the vote was a promise too (rule 8, lease). */
+/** The request that received this voter's vote. `standsBy` is true if a lease was granted too (rule 8, lease). */
 interface Grant {
   readonly incarnation: Incarnation;
   readonly round: number;
@@ -23,8 +23,8 @@ interface Grant {
 }
 
 /**
- * The term of one voter, its vote, and its promises: to vote once in a term (rule 1), and to vote for nobody else for a
- * while after it has heard a leader (rule 7, stickiness).
+ * One voter's term, vote and lease grants. It votes once per term (rule 1), and for nobody else for a while after
+ * contact with a leader (rule 7, stickiness).
  */
 export class VoterState {
   readonly #timings: Timings;
@@ -34,20 +34,20 @@ export class VoterState {
   /** See {@link VoterState.leastTerm}. */
   #leastTerm: Term;
   #dirty = false;
-  /** The newest write that was asked for. */
+  /** The latest write requested. */
   #write: WriteNumber = 0;
-  /** The newest write that has ended. */
+  /** The latest write completed. */
   #written: WriteNumber = 0;
-  /** The greatest term in which a campaign of this voter could not be won; 0 before the first. */
+  /** The highest term known to be unwinnable for this voter; initially 0. */
   #skippedTerm: Term = 0;
   /** Set when this process has given the vote of this term to another node. */
   #grant: Grant | undefined;
-  /** End of the promise to the last leader that was heard. It outlives the term in which it was made. */
+  /** When the lease granted to the last leader expires. The grant outlives its term. */
   protected stickyUntilMs = Number.NEGATIVE_INFINITY;
-  /** End of all promises that this node can have made before it was restarted. */
+  /** When any lease granted before a restart expires. */
   protected waitUntilMs = Number.NEGATIVE_INFINITY;
-  /** End of all promises that a second process with this id can have made; undefined if there was none. */
-  protected twinUntilMs: number | undefined;
+  /** When any lease granted by a duplicate process expires; undefined if there was none. */
+  protected duplicateUntilMs: number | undefined;
 
   constructor({ timings, firstTerm }: Pick<Settings, 'timings' | 'firstTerm'>, { term, votedFor, isNew }: Recovered) {
     this.#timings = timings;
@@ -65,77 +65,74 @@ export class VoterState {
     return this.#votedFor;
   }
 
-  /** The term that a campaign of this voter enters. It is above every term that is known to be of no use. */
+  /** The term of this voter's next campaign, above every term known to be unwinnable. */
   get nextTerm(): Term {
     return Math.min(Math.max(this.#term, this.#skippedTerm, this.#leastTerm - 1) + 1, Number.MAX_SAFE_INTEGER);
   }
 
   /**
-   * The least term in which this voter votes while its log is new: in lower ones, a log that was lost may have voted
-   * (rule 7, stickiness). Greater than the present term; 0 where nothing can have been lost.
+   * The lowest term in which this voter votes while its vote file is new, because a lost file may have voted in lower
+   * ones (rule 7, stickiness). Higher than the current term, or 0 if nothing can have been lost.
    */
   get leastTerm(): Term {
     return this.#leastTerm;
   }
 
-  /** True from the first start with a new log until its wait is over. */
+  /** True from the first start with a new vote file until the startup wait is over. */
   get isNew(): boolean {
     return this.#isNew;
   }
 
-  /** True when term, vote or `isNew` differ from what was last given to be written. */
+  /** Whether term, vote or `isNew` have changed since the last requested write. */
   get dirty(): boolean {
     return this.#dirty;
   }
 
-  /** True while a write is under way. */
   get isWriting(): boolean {
     return this.#write > this.#written;
   }
 
-  /** The write that makes the present state durable; `0` when it is durable already. */
+  /** The write that will make the current state durable; `0` if it already is. */
   get pendingWrite(): WriteNumber {
     if (this.#dirty) return this.#write + 1;
     return this.isWriting ? this.#write : 0;
   }
 
-  /** End of the wait after a start. */
+  /** End of the startup wait. */
   get waitEndsAtMs(): number {
     return this.waitUntilMs;
   }
 
-  /** The earliest instant at which this voter may vote again, as far as its promises go. */
+  /** When all of this voter's lease grants have expired, so that it may vote again. */
   get freeAtMs(): number {
-    return Math.max(this.stickyUntilMs, this.waitUntilMs, this.twinUntilMs ?? Number.NEGATIVE_INFINITY);
+    return Math.max(this.stickyUntilMs, this.waitUntilMs, this.duplicateUntilMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  // ---------------------------------------------------------------- promises
+  // ---------------------------------------------------------------- lease grants
 
   /**
-   * Begins the wait after a start: this node may have promised something before it crashed, and more if it lost its
-   * log.
+   * Starts the startup wait: the node may have granted a lease before it crashed. The wait is longer with a new vote
+   * file, because it may also have lost a vote.
    */
-  awaitFormerPromises(nowMs: number): number {
+  awaitFormerGrants(nowMs: number): number {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.#timings;
     this.waitUntilMs = nowMs + (this.#isNew ? electionTimeoutMaxMs : electionTimeoutMinMs);
     return this.waitUntilMs;
   }
 
-  /**
-   * Begins a wait because another process had this id until now, and may have promised something in its name (rule 4).
-   */
-  awaitOtherPromises(nowMs: number): void {
-    this.twinUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
+  /** Waits out any lease that a duplicate process may have granted under this id (rule 4). */
+  awaitDuplicateGrants(nowMs: number): void {
+    this.duplicateUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
   }
 
-  /** Promises the leader to vote for nobody else for `electionTimeoutMinMs` (rule 7, stickiness). */
-  standByLeader(nowMs: number): void {
+  /** Grants a lease: no vote for anybody else for `electionTimeoutMinMs` (rule 7, stickiness). */
+  grantLease(nowMs: number): void {
     this.stickyUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
   }
 
   /**
-   * Ends the wait of a new log. On the disk it stays new until it has entered a term in which it may vote: the next
-   * process must not vote in the terms of the lost log either.
+   * Ends the startup wait of a new vote file. On disk the file stays marked as new until the node enters a term in
+   * which it may vote, because the next process must not vote in the lost file's terms either.
    */
   settle(): void {
     this.#isNew = false;
@@ -144,7 +141,7 @@ export class VoterState {
 
   // ---------------------------------------------------------------- term and vote
 
-  /** Enters a newer term, without a vote in it yet (diss. 3.3). Promises made in the old term still hold. */
+  /** Enters a newer term with no vote yet (diss. 3.3). Leases granted in the old term remain valid. */
   enterTerm(term: Term): void {
     this.#term = term;
     this.#votedFor = undefined;
@@ -153,20 +150,20 @@ export class VoterState {
     this.#dirty = true;
   }
 
-  /** Gives the one vote of this term. */
+  /** Casts the one vote of this term. */
   cast(candidate: string): void {
     if (this.#votedFor === candidate) return;
     this.#votedFor = candidate;
     this.#dirty = true;
   }
 
-  /** Gives the vote of this term in answer to `request`. */
+  /** Casts the vote of this term in response to `request`. */
   grant({ candidate, incarnation, round }: VoteRequest, standsBy: boolean): void {
     this.cast(candidate);
     this.#grant = { incarnation, round, standsBy };
   }
 
-  /** The answer that `request` has got before, if it repeats the request that got the vote of this term. */
+  /** The earlier grant, if `request` is a retry of the request that received this term's vote. */
   grantOf(request: VoteRequest | PreVoteRequest): Grant | undefined {
     const { kind, candidate, term, incarnation, round } = request;
     const grant = this.#grant;
@@ -174,7 +171,7 @@ export class VoterState {
     return grant?.incarnation === incarnation && grant.round === round ? grant : undefined;
   }
 
-  /** Returns the state that has to be made durable. */
+  /** Starts a write, and returns the hard state to persist. */
   takeForPersist(): Omit<Persist, 'kind'> {
     this.#dirty = false;
     this.#write += 1;
@@ -186,33 +183,32 @@ export class VoterState {
     };
   }
 
-  /** Notes that a write has ended, and with it all earlier ones. */
+  /** Records that a write has completed, and with it all earlier ones. */
   persisted(write: WriteNumber): void {
     this.#written = write;
   }
 
-  /** Notes that a write has failed. No other one is under way, and the state may not be durable. */
+  /** Records a failed write. No other write is in flight, and the state may not be durable. */
   persistFailed(): void {
     this.#written = this.#write;
     this.#dirty = true;
   }
 
-  /** Notes that a campaign of this voter in `term`, or in a lower one, could not be won. */
+  /** Records that this voter cannot win `term` or any lower term. */
   skipTerm(term: Term): void {
     this.#skippedTerm = Math.max(this.#skippedTerm, term);
   }
 
   // ---------------------------------------------------------------- decisions
 
-  /** Tells whether this voter is free to vote at this instant, for itself or for others. */
+  /** Whether this voter is free to vote at this instant, for itself or for others. */
   isFree(nowMs: number): boolean {
     return nowMs >= this.freeAtMs;
   }
 
   /**
-   * Tells whether this voter has a vote left for `request` (diss. 3.4): one in each term, and none in an old one. A
-   * second process with the winner's id gets none: the first one may lead by this vote, and may not have been heard
-   * yet.
+   * Whether this voter has a vote left for `request` (diss. 3.4): one per term, and none in an old term. A second
+   * process with the winner's id gets none, because the first may already lead on this vote without having been seen.
    */
   couldVoteFor({ candidate, term, incarnation }: VoteRequest | PreVoteRequest): boolean {
     if (term !== this.#term) return term > this.#term;
@@ -221,42 +217,39 @@ export class VoterState {
   }
 
   /**
-   * The time for which a promise still forbids to grant `request`, in milliseconds; 0 when none does.
+   * How long a lease grant still blocks `request`; 0 if none does.
    *
-   * A request on behalf of the outgoing leader passes the promise to that leader (rule 9, leadership transfer). It does
-   * not pass promises that a lost log, or a second process with this id, may have made. A request that this process has
-   * granted is granted again, since the answer may have been lost.
+   * A request on behalf of the outgoing leader bypasses the lease granted to that leader (rule 9, leadership transfer),
+   * but not leases that may have been granted before a disk loss or by a duplicate process. A request that this process
+   * has already granted is granted again, because the response may have been lost.
    */
-  refusedForMs(request: VoteRequest | PreVoteRequest, nowMs: number): number {
+  blockedForMs(request: VoteRequest | PreVoteRequest, nowMs: number): number {
     const transfer = request.kind === 'voteRequest' && this.isReleasedBy(request);
     const waitMs = transfer && !this.#isNew ? 0 : this.waitUntilMs - nowMs;
     const stickyMs = transfer || this.grantOf(request) !== undefined ? 0 : this.stickyUntilMs - nowMs;
-    const twinMs = this.twinUntilMs === undefined ? 0 : this.twinUntilMs - nowMs;
-    return Math.max(0, waitMs, stickyMs, twinMs);
+    const duplicateMs = this.duplicateUntilMs === undefined ? 0 : this.duplicateUntilMs - nowMs;
+    return Math.max(0, waitMs, stickyMs, duplicateMs);
   }
 
   /**
-   * Tells whether `request` shows that all leaders to which this voter can have promised have given up (rule 9,
-   * leadership transfer). In a later term than the outgoing leader's, this voter may stand by the next leader already.
+   * Whether `request` proves that every leader this voter may have granted a lease to has stepped down (rule 9,
+   * leadership transfer). In a later term than the outgoing leader's, it may already have granted one to the next
+   * leader.
    */
   protected isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
     return transferTerm > 0 && transferTerm >= this.#term && term > this.#term;
   }
 
   /**
-   * Tells whether this voter can promise anything. It cannot while its log is new: a lost log may have held a newer
-   * term, which would refuse the leader that asks. Nor can it just after a second process had this id (rules 4, 7 and
-   * 8).
+   * Whether this voter may grant a lease. Not while its vote file is new, because a lost file may have held a newer
+   * term that would reject this leader, and not right after a duplicate process had this id (rules 4, 7 and 8).
    */
-  mayPromise(nowMs: number): boolean {
-    return !this.#isNew && isPast(this.twinUntilMs, nowMs);
+  mayGrantLease(nowMs: number): boolean {
+    return !this.#isNew && isPast(this.duplicateUntilMs, nowMs);
   }
 
-  /**
-   * Tells whether this node can take over from a leader that asks it to. Only waits that do not concern that leader
-   * forbid it.
-   */
+  /** Whether this node can take over on a leader's request. Only waits unrelated to that leader prevent it. */
   mayTakeOver(nowMs: number): boolean {
-    return isPast(this.twinUntilMs, nowMs) && (!this.#isNew || nowMs >= this.waitUntilMs);
+    return isPast(this.duplicateUntilMs, nowMs) && (!this.#isNew || nowMs >= this.waitUntilMs);
   }
 }

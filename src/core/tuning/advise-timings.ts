@@ -2,9 +2,9 @@ import { leaseDurationMs } from '../../base/lease.js';
 import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../base/timings.js';
 import type { Measured } from './measured.js';
 
-/** The verdict on timings, by what was measured under them. */
+/** How well the timings suit the measurements. */
 export type TimingsVerdict =
-  /** Leaders will be lost, or elections will fail, although nothing is broken. */
+  /** Leaders will be lost, or elections will fail, even though nothing is broken. */
   | 'tooTight'
   | 'fits'
   /** Failover takes much longer than it has to. */
@@ -12,7 +12,7 @@ export type TimingsVerdict =
   /** Too little was measured for a verdict. */
   | 'notEnoughSamples';
 
-/** Timings for all nodes alike: options of `Node.start`, all in milliseconds. */
+/** Timings to use on every node, as options of `Node.start`. */
 export type RecommendedTimings = Pick<Timings, 'electionTimeoutMinMs' | 'electionTimeoutMaxMs' | 'heartbeatIntervalMs'>;
 
 /** One step of the calculation. */
@@ -35,9 +35,9 @@ export interface TimingsAdvice {
   readonly reasons: readonly TimingsReason[];
 }
 
-/** The least number of round trips from which one in a hundred can be told. */
+/** The minimum number of samples for a meaningful 99th percentile. */
 export const ENOUGH_ROUND_TRIPS = 200;
-/** Fewer are enough if half of them are too long. */
+/** Fewer samples are enough if even the median is too long. */
 const ENOUGH_WHEN_HOPELESS = 5;
 /** Round trips of an election: pre-vote, vote, first heartbeat. */
 export const ROUND_TRIPS_OF_ELECTION = 3;
@@ -54,11 +54,11 @@ export const ELECTIONS_PER_TIMEOUT = 2;
 export const HEARTBEATS_PER_LEASE = 4.5;
 /** The lease is this many times a round trip and a stall. */
 export const STALLS_PER_LEASE = 3;
-/** The shortest election timeout that the authors of Raft call conservative, whatever the network (paper, 9.3). */
-export const SHORTEST_TIMEOUT_MS = 150;
-/** Random waits are spread over as much again as the shortest, so that votes do not split (diss. 9.2, 9.3). */
+/** The lowest election timeout that the Raft paper calls conservative on any network (section 9.3). */
+export const MIN_TIMEOUT_MS = 150;
+/** The maximum timeout is twice the minimum, so that votes rarely split (diss. 9.2, 9.3). */
 const SPREAD = 2;
-/** Timings are slack beyond this many times the recommended ones, and this many times the defaults. */
+/** Timings are slack if they exceed both these multiples, of the recommended timings and of the defaults. */
 export const SLACK = { recommended: 20, default: 10 } as const;
 
 /**
@@ -66,30 +66,30 @@ export const SLACK = { recommended: 20, default: 10 } as const;
  * explains the calculation with an example.
  */
 export function adviseTimings(measured: Measured, timings: Timings): TimingsAdvice {
-  const { verdict, recommended, steps } = reckon(measured, timings);
+  const { verdict, recommended, steps } = calculate(measured, timings);
   return { verdict, recommended, reasons: steps.map(({ about, text }) => ({ about, text: text() })) };
 }
 
 /**
- * Does the same as {@link adviseTimings} without the reasons. To word them takes far longer than to calculate, and the
- * status of a node, which has none, is read many times at each scrape.
+ * Like {@link adviseTimings}, without the reasons. Formatting them costs far more than the calculation, and a node's
+ * status, which omits them, is read many times per scrape.
  */
 export function judgeTimings(measured: Measured, timings: Timings): Pick<TimingsAdvice, 'verdict' | 'recommended'> {
-  const { verdict, recommended } = reckon(measured, timings);
+  const { verdict, recommended } = calculate(measured, timings);
   return { verdict, recommended };
 }
 
-/** A {@link TimingsReason} that is worded only when somebody reads it. */
+/** A {@link TimingsReason} with lazily formatted text. */
 interface Step {
   readonly about: TimingsReason['about'];
   readonly text: () => string;
 }
 
-interface Reckoning extends Pick<TimingsAdvice, 'verdict' | 'recommended'> {
+interface Calculation extends Pick<TimingsAdvice, 'verdict' | 'recommended'> {
   readonly steps: readonly Step[];
 }
 
-function reckon(measured: Measured, timings: Timings): Reckoning {
+function calculate(measured: Measured, timings: Timings): Calculation {
   const { count } = measured.roundTrip;
   if (count < ENOUGH_ROUND_TRIPS && !isHopeless(measured, timings)) {
     const text = (): string =>
@@ -111,8 +111,8 @@ function reckon(measured: Measured, timings: Timings): Reckoning {
 }
 
 /**
- * Tells whether a few round trips are enough to see that the timings are too tight. Where they are far too tight,
- * leaders last for moments and measure little, and a round trip longer than the lease is not seen at all.
+ * Whether a few samples already show that the timings are too tight. If they are far too tight, leaders last only
+ * moments and collect few samples, and a round trip longer than the lease is never measured.
  */
 function isHopeless(measured: Measured, timings: Timings): boolean {
   const { count, p50Ms } = measured.roundTrip;
@@ -121,7 +121,7 @@ function isHopeless(measured: Measured, timings: Timings): boolean {
   return !checkLease(costs, timings).holds || !checkElection(costs, timings).holds;
 }
 
-/** Writes the timings as they stand in the options of `Node.start`, to be copied. */
+/** Formats the timings as options of `Node.start`, ready to paste. */
 export function timingsSetting({
   electionTimeoutMinMs,
   electionTimeoutMaxMs,
@@ -133,7 +133,7 @@ export function timingsSetting({
 const MISSING =
   'they are measured by a leader of two voters or more, at every heartbeat, and not in interop mode, where nobody answers';
 
-/** The times that the calculation goes by, in milliseconds. */
+/** The inputs of the calculation. */
 interface Costs {
   readonly roundTripMs: number;
   readonly stallMs: number;
@@ -145,14 +145,14 @@ interface Check extends Step {
 }
 
 /**
- * Stalls and long writes happen by accident, so only recurring ones count. Writes are never forgotten, and may be few:
- * one bad moment of a disk would count against the timings as long as the process lives.
+ * Only recurring stalls and slow writes count. Write samples never expire and may be few, so a single slow write would
+ * otherwise count against the timings for the life of the process.
  */
 function costsOf({ roundTrip, eventLoopDelay, persist }: Measured): Costs {
   return { roundTripMs: roundTrip.p99Ms, stallMs: eventLoopDelay.recurringMs, writeMs: persist.recurringMs };
 }
 
-/** One lost heartbeat must not end leadership. So the lease has room for the next one, its answer and a stall. */
+/** One lost heartbeat must not end leadership, so the lease needs room for the next one, its response and a stall. */
 function checkLease({ roundTripMs, stallMs }: Costs, timings: Timings): Check {
   const { electionTimeoutMinMs, heartbeatIntervalMs, maxClockDrift } = timings;
   const leaseMs = leaseDurationMs(electionTimeoutMinMs, maxClockDrift);
@@ -165,13 +165,13 @@ function checkLease({ roundTripMs, stallMs }: Costs, timings: Timings): Check {
     about: 'lease',
     holds,
     text: () =>
-      `2 heartbeat intervals of ${shown(heartbeatIntervalMs)} + round trip ${shown(roundTripMs)} + stall of the event loop ` +
-      `${shown(stallMs)} = ${shown(neededMs)}, ${holds ? 'within' : 'more than'} the lease of ${lease(leaseMs)}: ` +
+      `2 heartbeat intervals of ${formatMs(heartbeatIntervalMs)} + round trip ${formatMs(roundTripMs)} + stall of the event loop ` +
+      `${formatMs(stallMs)} = ${formatMs(neededMs)}, ${holds ? 'within' : 'more than'} the lease of ${lease(leaseMs)}: ` +
       `${survives()} survived (rule 8)`,
   };
 }
 
-/** An election that takes longer than the least election timeout is disturbed by the next candidate. */
+/** An election that takes longer than the minimum election timeout is disrupted by the next candidate. */
 function checkElection({ roundTripMs, writeMs }: Costs, { electionTimeoutMinMs }: Timings): Check {
   const neededMs = electionMs({ roundTripMs, writeMs });
   const holds = neededMs <= electionTimeoutMinMs;
@@ -179,9 +179,9 @@ function checkElection({ roundTripMs, writeMs }: Costs, { electionTimeoutMinMs }
     about: 'election',
     holds,
     text: () =>
-      `an election is ${ROUND_TRIPS_OF_ELECTION} round trips of ${shown(roundTripMs)} + ${WRITES_OF_ELECTION} writes of ` +
-      `${shown(writeMs)} = ${shown(neededMs)}, ${holds ? 'within' : 'more than'} electionTimeoutMinMs ` +
-      `${shown(electionTimeoutMinMs)}: ` +
+      `an election is ${ROUND_TRIPS_OF_ELECTION} round trips of ${formatMs(roundTripMs)} + ${WRITES_OF_ELECTION} writes of ` +
+      `${formatMs(writeMs)} = ${formatMs(neededMs)}, ${holds ? 'within' : 'more than'} electionTimeoutMinMs ` +
+      `${formatMs(electionTimeoutMinMs)}: ` +
       `${holds ? 'it is over before the next one campaigns' : 'the next one campaigns before it is over'} (diss. 3.9)`,
   };
 }
@@ -199,21 +199,21 @@ function recommend(
   const broadcast = ROUND_TRIPS_PER_TIMEOUT * roundTripMs;
   const election = ELECTIONS_PER_TIMEOUT * electionMs(costs);
   const stall = (STALLS_PER_LEASE * (roundTripMs + stallMs)) / leasePerTimeout;
-  const grounds: readonly (readonly [leastMs: number, text: () => string])[] = [
+  const lowerBounds: readonly (readonly [leastMs: number, text: () => string])[] = [
     [
       broadcast,
-      () => `${ROUND_TRIPS_PER_TIMEOUT} round trips of ${shown(roundTripMs)}, an order of magnitude (diss. 3.9)`,
+      () => `${ROUND_TRIPS_PER_TIMEOUT} round trips of ${formatMs(roundTripMs)}, an order of magnitude (diss. 3.9)`,
     ],
-    [election, () => `${ELECTIONS_PER_TIMEOUT} elections of ${shown(electionMs(costs))} (diss. 3.9)`],
+    [election, () => `${ELECTIONS_PER_TIMEOUT} elections of ${formatMs(electionMs(costs))} (diss. 3.9)`],
     [
       stall,
       () =>
-        `a lease of ${STALLS_PER_LEASE} times round trip ${shown(roundTripMs)} + stall ${shown(stallMs)}, so that two ` +
+        `a lease of ${STALLS_PER_LEASE} times round trip ${formatMs(roundTripMs)} + stall ${formatMs(stallMs)}, so that two ` +
         'heartbeats lost in a row are survived (rule 8)',
     ],
-    [SHORTEST_TIMEOUT_MS, () => 'the shortest that is called conservative, whatever the network (Raft paper, 9.3)'],
+    [MIN_TIMEOUT_MS, () => 'the shortest that is called conservative, whatever the network (Raft paper, 9.3)'],
   ];
-  const [leastMs, why] = grounds.reduce((greatest, each) => (each[0] > greatest[0] ? each : greatest));
+  const [leastMs, why] = lowerBounds.reduce((greatest, each) => (each[0] > greatest[0] ? each : greatest));
   const electionTimeoutMinMs = roundedUp(Math.min(leastMs, MAX_TIMING_MS / SPREAD));
   const electionTimeoutMaxMs = SPREAD * electionTimeoutMinMs;
   const leaseMs = electionTimeoutMinMs * leasePerTimeout;
@@ -221,27 +221,28 @@ function recommend(
   return {
     recommended: { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs },
     steps: [
-      { about: 'electionTimeoutMinMs', text: () => `${shown(electionTimeoutMinMs)}: ${why()}` },
+      { about: 'electionTimeoutMinMs', text: () => `${formatMs(electionTimeoutMinMs)}: ${why()}` },
       {
         about: 'electionTimeoutMaxMs',
-        text: () => `${shown(electionTimeoutMaxMs)}: ${SPREAD} times the least, so that votes do not split (diss. 9.3)`,
+        text: () =>
+          `${formatMs(electionTimeoutMaxMs)}: ${SPREAD} times the least, so that votes do not split (diss. 9.3)`,
       },
       {
         about: 'heartbeatIntervalMs',
         text: () =>
-          `${shown(heartbeatIntervalMs)}: ${HEARTBEATS_PER_LEASE} in each lease of ${lease(leaseMs)} (rule 8)`,
+          `${formatMs(heartbeatIntervalMs)}: ${HEARTBEATS_PER_LEASE} in each lease of ${lease(leaseMs)} (rule 8)`,
       },
     ],
   };
 }
 
-/** Rounds up to two digits, as people write timings. */
+/** Rounds up to two significant digits. */
 function roundedUp(ms: number): number {
   const step = 10 ** (Math.floor(Math.log10(ms)) - 1);
   return Math.ceil(ms / step) * step;
 }
 
-/** Rounds down to two digits. */
+/** Rounds down to two significant digits. */
 function roundedDown(ms: number): number {
   const step = 10 ** Math.max(0, Math.floor(Math.log10(ms)) - 1);
   return Math.floor(ms / step) * step;
@@ -251,7 +252,7 @@ function lease(ms: number): string {
   return `${Math.floor(ms)} ms`;
 }
 
-/** Rounds waits up and the lease down, so that the words never say that something fits when it does not. */
-function shown(ms: number): string {
+/** Durations are rounded up and the lease down, so that the text never suggests a fit where there is none. */
+function formatMs(ms: number): string {
   return `${ms < 10 ? Math.ceil(ms * 10) / 10 : Math.ceil(ms)} ms`;
 }

@@ -1,30 +1,27 @@
-/** The spread of one quantity, in milliseconds. All values are 0 where nothing was measured. */
+/** The distribution of one quantity, in milliseconds. All values are 0 if nothing was measured. */
 export interface Spread {
   /** The number of measurements. */
   readonly count: number;
-  /** Half of the values are no greater. Quantiles are rounded up, by a tenth at most. */
+  /** The median. Quantiles are rounded up, by at most 10 %. */
   readonly p50Ms: number;
-  /** 99 of 100 values are no greater. */
+  /** The 99th percentile. */
   readonly p99Ms: number;
-  /**
-   * The greatest value that was reached three times: an accident happens once, a habit again and again. The greatest of
-   * all, while there are fewer than three.
-   */
+  /** The third-highest value, which ignores one-off spikes. The maximum while there are fewer than three samples. */
   readonly recurringMs: number;
-  /** The greatest value. */
+  /** The maximum. */
   readonly longestMs: number;
 }
 
 /** The measurements of a node: its network, its event loop and its disk. */
 export interface Measured {
   /**
-   * The time from a heartbeat to each voter's answer, over all voters, in the past hour: any of them may be the one
-   * that the quorum needs tomorrow. Empty for a node that did not lead then.
+   * Heartbeat round-trip time in the past hour, over all voters, since the quorum may come to depend on any of them.
+   * Empty if the node did not lead during that time.
    */
   readonly roundTrip: Spread;
-  /** The delay with which the event loop served the node's timer, in the past hour. */
+  /** How late the node's timer fired, in the past hour. */
   readonly eventLoopDelay: Spread;
-  /** The time that term and vote took to become durable, or to fail to, since the node was started. */
+  /** Latency of writes of term and vote, including failed ones, since the node started. */
   readonly persist: Spread;
 }
 
@@ -49,34 +46,30 @@ export function worstOf(spreads: readonly Spread[]): Spread {
   );
 }
 
-/** The growth from the end of one bucket to the end of the next: a quantile is at most 9 % too great. */
+/** Buckets grow geometrically, so that a quantile is at most 9 % too high. */
 const BUCKETS_PER_OCTAVE = 8;
 /** The end of the first bucket. */
 const FIRST_END_MS = 0.01;
-/** The number of buckets: from a hundredth of a millisecond to ten minutes, the longest timing that is accepted. */
+/** Covers 0.01 ms to ten minutes, the longest accepted timing. */
 const BUCKETS = 26 * BUCKETS_PER_OCTAVE + 1;
-/**
- * The number of parts of the window. The oldest goes as a whole when a new one begins, so the histogram reaches back
- * for 3 to 4 of them.
- */
+/** The window is split into parts. The oldest is dropped when a new one begins, so 3 to 4 of them are covered. */
 const PARTS = 4;
-/** A value counts as a habit when it is reached this often. */
+/** A value counts as recurring once it is reached this often. */
 const RECURRING = 3;
 
-/** The greatest count that fits into 16 bits. */
-const MOST_SHORT = 0xffff;
+const MAX_UINT16 = 0xffff;
 
 /** One part of the window. */
 interface Part {
-  /** Counts of 16 bits, which take half the memory, until one of them is too great for that. */
+  /** 16-bit counts to save memory, widened when one would overflow. */
   counts: Uint16Array | Uint32Array;
   count: number;
   longestMs: number;
 }
 
 /**
- * The distribution of a quantity in the recent past. Each part of the window takes 0.6 kB from its first value on. A
- * process may have thousands of these, so no memory is taken in advance.
+ * The distribution of a quantity over a sliding window. Each part of the window takes 0.6 kB. A process may have
+ * thousands of histograms, so parts are allocated on first use.
  */
 export class SlidingHistogram {
   readonly #partMs: number;
@@ -84,7 +77,7 @@ export class SlidingHistogram {
   #newest = 0;
   #newestEndMs: number | undefined;
 
-  /** @param windowMs the time that it reaches back, in milliseconds; `Infinity` forgets nothing. */
+  /** @param windowMs the length of the window; `Infinity` keeps everything. */
   constructor(windowMs: number) {
     this.#partMs = windowMs / PARTS;
   }
@@ -94,7 +87,7 @@ export class SlidingHistogram {
     const part = this.#parts[this.#newest] ?? this.#begin();
     const bucket = bucketOf(valueMs);
     const count = (part.counts[bucket] ?? 0) + 1;
-    if (count > MOST_SHORT && part.counts instanceof Uint16Array) part.counts = new Uint32Array(part.counts);
+    if (count > MAX_UINT16 && part.counts instanceof Uint16Array) part.counts = new Uint32Array(part.counts);
     part.counts[bucket] = count;
     part.count += 1;
     part.longestMs = Math.max(part.longestMs, valueMs);
@@ -122,7 +115,6 @@ export class SlidingHistogram {
     };
   }
 
-  /** Begins the newest part of the window. */
   #begin(): Part {
     const part: Part = { counts: new Uint16Array(BUCKETS), count: 0, longestMs: 0 };
     this.#parts[this.#newest] = part;
@@ -132,7 +124,7 @@ export class SlidingHistogram {
   #slide(nowMs: number): void {
     this.#newestEndMs ??= nowMs + this.#partMs;
     if (nowMs < this.#newestEndMs) return;
-    // After a long silence each part is emptied, and none twice.
+    // After a long gap, clear each part once.
     const passed = Math.min(PARTS, Math.floor((nowMs - this.#newestEndMs) / this.#partMs) + 1);
     for (let each = 0; each < passed; each++) {
       this.#newest = (this.#newest + 1) % PARTS;

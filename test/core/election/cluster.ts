@@ -2,7 +2,7 @@ import type { Instant } from '../../../src/base/instants.js';
 import type { Message, Term } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import { type Effect, receiverOf, type Sending } from '../../../src/core/election/effects.js';
-import { Elector, type ElectorStart } from '../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import { type Cluster as ClusterOption, type ElectionOptions, settle } from '../../../src/core/election/options.js';
 import { Timeline } from '../../verification/simulation/cores/timeline.js';
@@ -82,7 +82,7 @@ export class Cluster {
   /** Starts a process; its log is what it was. */
   start(id: string): this {
     const member = this.#member(id);
-    const { make = (start: ElectorStart) => new Elector(start), draw = 0, writeMs = 0, ...options } = member.options;
+    const { make = (start: ElectorOptions) => new Elector(start), draw = 0, writeMs = 0, ...options } = member.options;
     member.starts += 1;
     this.transcript.tell(`${id} starts`);
     member.elector = make({

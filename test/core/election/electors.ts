@@ -17,7 +17,7 @@ import { parseNodeId } from '../../../src/base/names.js';
 import type { Rng } from '../../../src/base/random.js';
 import type { ChangeReason, State } from '../../../src/base/states.js';
 import type { Effect, Outcome } from '../../../src/core/election/effects.js';
-import { Elector, type ElectorStart } from '../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../src/core/election/elector.js';
 import type { Input, InputContext } from '../../../src/core/election/inputs.js';
 import { type Cluster, type ElectionOptions, settle } from '../../../src/core/election/options.js';
 
@@ -26,7 +26,7 @@ export const LEASE_MS = leaseDurationMs(500, 0.05);
 /** The wall time at which the monotonic clock stands at 0. */
 const WALL_ORIGIN_MS = 1_700_000_000_000;
 
-export type MakeElector = (start: ElectorStart) => Elector;
+export type MakeElector = (start: ElectorOptions) => Elector;
 
 export interface SubjectOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
   /** Default `a`. */

@@ -8,7 +8,7 @@ import { parseNodeId } from '../../../src/base/names.js';
 import type { State } from '../../../src/base/states.js';
 import type { Effect } from '../../../src/core/election/effects.js';
 import type { ElectionState } from '../../../src/core/election/election-state.js';
-import { ELECTOR_PARTS, Elector, type ElectorStart } from '../../../src/core/election/elector.js';
+import { ELECTOR_PARTS, Elector, type ElectorOptions } from '../../../src/core/election/elector.js';
 import { rounds } from '../../support/rounds.js';
 import {
   candidate,
@@ -92,7 +92,7 @@ type Step =
   /**
    * Random ids and terms hardly ever hit these: a leader of this very term, its TimeoutNow, a second owner of the id.
    */
-  | { readonly what: 'leader' | 'leader asks' | 'twin'; readonly round: number }
+  | { readonly what: 'leader' | 'leader asks' | 'duplicate'; readonly round: number }
   | { readonly what: 'next deadline' }
   | { readonly what: 'wait'; readonly forMs: number }
   | { readonly what: 'suspend'; readonly forMs: number }
@@ -105,7 +105,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 10, arbitrary: fc.record({ what: fc.constant('answer' as const), voter: fc.constantFrom('b', 'c') }) },
   {
     weight: 3,
-    arbitrary: fc.record({ what: fc.constantFrom('leader', 'leader', 'leader asks', 'twin'), round: fc.nat(100) }),
+    arbitrary: fc.record({ what: fc.constantFrom('leader', 'leader', 'leader asks', 'duplicate'), round: fc.nat(100) }),
   },
   { weight: 10, arbitrary: fc.constant({ what: 'next deadline' } as const) },
   {
@@ -283,7 +283,7 @@ function take(
       return { effects: subject.hears(heartbeat({ term, leader: 'b', round: next.round })), nowMs };
     case 'leader asks':
       return { effects: subject.hears(timeoutNow({ term, leader: 'b' })), nowMs };
-    case 'twin':
+    case 'duplicate':
       return { effects: subject.hears(wordToOwnId({ term, speaker: 2001, heard: 1001 })), nowMs };
     case 'next deadline': {
       const at = Math.max(nowMs, Math.min(subject.nextDeadlineMs, nowMs + 10_000));
@@ -356,7 +356,7 @@ test('none of that was idle', () => {
 describe('a flood of hostile ids', () => {
   /** The state of each elector that is made here. */
   const states = new WeakMap<Elector, ElectionState>();
-  const make = (start: ElectorStart): Elector => {
+  const make = (start: ElectorOptions): Elector => {
     let seen: ElectionState | undefined;
     const leader = (state: ElectionState) => {
       seen = state;

@@ -2,8 +2,8 @@
 //   GRAFT_SEED=123 npx vitest run test/core/election/worlds.test.ts                 one world
 //   GRAFT_SEED=1 GRAFT_SEEDS=20000 npx vitest run test/core/election/worlds.test.ts   many
 import { describe, expect, test } from 'vitest';
-import { CandidateDuties } from '../../../src/core/election/candidate-role.js';
-import type { Elector, ElectorStart } from '../../../src/core/election/elector.js';
+import { CandidateRole } from '../../../src/core/election/candidate-role.js';
+import type { Elector, ElectorOptions } from '../../../src/core/election/elector.js';
 import { rounds } from '../../support/rounds.js';
 import {
   electorWith,
@@ -77,12 +77,12 @@ describe('a world sees', () => {
   /** Asks for ever and never campaigns. */
   const Undecided = electorWith({
     candidate: (state, leader) =>
-      new (class extends CandidateDuties {
+      new (class extends CandidateRole {
         override campaign(): void {}
       })(state, leader),
   });
   const without =
-    (broken: new (start: ElectorStart) => Elector): MakeElector =>
+    (broken: new (start: ElectorOptions) => Elector): MakeElector =>
     (start) =>
       new broken(start);
 

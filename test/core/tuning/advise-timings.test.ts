@@ -79,7 +79,7 @@ describe('the verdict on', () => {
   test('writes goes by the ones that recur: one bad moment of a disk is not held against the timings for ever', () => {
     const accident = { ...measured({ roundTripMs: 1 }), persist: { ...steady(4, 30), longestMs: 900 } };
     expect(adviseTimings(accident, DEFAULTS).verdict).toBe('fits');
-    // Twin: while there were no others, it is all that is known.
+    // Mutant: while there were no others, it is all that is known.
     const first = { ...accident, persist: { ...steady(4, 2), recurringMs: 900, longestMs: 900 } };
     expect(adviseTimings(first, DEFAULTS).verdict).toBe('tooTight');
   });
@@ -94,7 +94,7 @@ describe('the verdict on', () => {
   test('few samples is tooTight all the same where half of them are too long: leaders of a moment measure no more', () => {
     const hopeless = { ...measured({ roundTripMs: 1 }), roundTrip: steady(440, 5) };
     expect(adviseTimings(hopeless, DEFAULTS).verdict).toBe('tooTight');
-    // Twin: one that took long among a few that did not is an accident.
+    // Mutant: one that took long among a few that did not is an accident.
     const accident = { ...hopeless, roundTrip: { ...steady(440, 5), p50Ms: 1 } };
     expect(adviseTimings(accident, DEFAULTS).verdict).toBe('notEnoughSamples');
   });

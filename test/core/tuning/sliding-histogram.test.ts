@@ -73,7 +73,7 @@ describe('the window', () => {
     expect(histogram.spread(1e9)).toEqual(NO_SPREAD);
   });
 
-  test('twin: without one, nothing is ever forgotten', () => {
+  test('mutant: without one, nothing is ever forgotten', () => {
     expect(histogramOf([5]).spread(1e12).count).toBe(1);
   });
 });

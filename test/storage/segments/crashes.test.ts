@@ -119,7 +119,7 @@ describe('every write that was reported as durable is there, and none is there i
     });
   });
 
-  test('twin: not if a write is reported before it is synced', async () => {
+  test('mutant: not if a write is reported before it is synced', async () => {
     let lost = 0;
     await everyCrash(
       async (crash) => {
@@ -140,7 +140,7 @@ test('what a start has read is still there after a power cut, though the process
   });
 });
 
-test('twin: a start is refused if old segments are removed without a sync after each', async () => {
+test('mutant: a start is refused if old segments are removed without a sync after each', async () => {
   let refused = 0;
   await everyCrash(
     async (crash) => {

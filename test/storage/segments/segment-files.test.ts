@@ -88,7 +88,7 @@ test.each([
   expect([directory.read(2).length, await directory.spares()]).toEqual([1, []]);
 });
 
-test('twin: if it were used, its old batches would come back', async () => {
+test('mutant: if it were used, its old batches would come back', async () => {
   const { directory, spare } = await withSpare(withFixedSeed('one'));
   const { fs } = directory;
   const file = { fs, path: pathOf(2), directory: await fs.open('/', 'r'), memory: new ReusedMemory() };

@@ -30,8 +30,8 @@ import type { MakeElector } from './opened-elector.js';
 
 /** A voter state that waits for its former self for ever. */
 class AbandonedVoterState extends VoterState {
-  override awaitFormerPromises(nowMs: number): number {
-    super.awaitFormerPromises(nowMs);
+  override awaitFormerGrants(nowMs: number): number {
+    super.awaitFormerGrants(nowMs);
     this.waitUntilMs = Number.POSITIVE_INFINITY;
     return this.waitUntilMs;
   }
@@ -67,7 +67,7 @@ export interface Bug {
   readonly configuration: string;
 }
 
-/** The deliberate bugs, each of which the model must find. */
+/** The mutants, each of which the model must find. */
 export const BUGS: readonly Bug[] = [
   {
     name: 'vote forgotten on restart',
@@ -199,9 +199,9 @@ export const BUGS: readonly Bug[] = [
   },
 ];
 
-/** The deliberate bug called `name`. */
+/** The mutant called `name`. */
 export function bugNamed(name: string): Bug {
   const bug = BUGS.find((one) => one.name === name);
   if (bug !== undefined) return bug;
-  throw new Error(`there is no deliberate bug ${name}: choose from ${BUGS.map((one) => one.name).join(', ')}`);
+  throw new Error(`there is no mutant ${name}: choose from ${BUGS.map((one) => one.name).join(', ')}`);
 }

@@ -30,7 +30,7 @@ import type { Story } from './story.js';
 
 const HELP = `npm run model -- --ci                  every small configuration, to the end
 npm run model -- --config NAME         one of them; may be repeated; see --list
-npm run model -- --bugs                the deliberate bugs: each must be found
+npm run model -- --bugs                the mutants: each must be found
 npm run model -- --bug NAME            one of them, with the run that shows it
 npm run model -- --replay FILE         a story that was printed, step by step
 npm run model -- --list                the configurations
@@ -160,7 +160,7 @@ function reachedOf({ configuration, reached, reachability }: Checked): string[] 
   ];
 }
 
-const FOUND = ['deliberate bug', 'rule', 'configuration', 'what it breaks', 'steps', 'states until found', 's'];
+const FOUND = ['mutant', 'rule', 'configuration', 'what it breaks', 'steps', 'states until found', 's'];
 
 /** @param told also prints the run that shows each. */
 function findBugs(bugs: readonly (Bug | PoolBug)[], { told = false } = {}): number {

@@ -50,7 +50,7 @@ test('an exploration that never gets to what its bounds allow is said to be idle
   expect(explore('return').unreached).toEqual([]);
 });
 
-describe('each deliberate bug is found, by a run that shows it again on the core as it ships', () => {
+describe('each mutant is found, by a run that shows it again on the core as it ships', () => {
   test.each(TRIED_BUGS.map(({ name }) => name))('%s', (name) => {
     const bug = opened.BUGS.find((one) => one.name === name);
     const sealed = BUGS.find((one) => one.name === name);

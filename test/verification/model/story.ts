@@ -6,7 +6,7 @@ import { MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRITTEN, type Write } from './m
 /** What happened, in order, in words that do not depend on how the model numbers things: a run to tell and to replay. */
 export interface Story {
   readonly configuration: string;
-  /** The deliberate bug that the electors have. */
+  /** The mutant that the electors have. */
   readonly bug?: string;
   readonly steps: readonly StoryStep[];
   /** `broken`: the last step breaks an invariant. `stuck`: no leader can come after it. */

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { configurationNamed } from './configurations.js';
 import * as opened from './opened-model.js';
 
-describe('with and without telling apart who is who, each deliberate bug takes as many steps', () => {
+describe('with and without telling apart who is who, each mutant takes as many steps', () => {
   const symmetric = opened.BUGS.filter(({ configuration }) => configurationNamed(configuration).symmetric);
   test.each(symmetric)('$name', ({ configuration: name, make }) => {
     const configuration = configurationNamed(name);

@@ -61,7 +61,7 @@ describe('VoteTally', () => {
         // Everything twice, as a network may.
         for (let times = 0; times < 2; times++) {
           if (answer === 'grants') tally.grant(`n${index}`);
-          if (answer === 'refuses') tally.refuse(`n${index}`);
+          if (answer === 'refuses') tally.reject(`n${index}`);
         }
       }
       expect([answers, tally.outcome()]).toEqual([answers, naiveOutcome(answers)]);
@@ -70,10 +70,10 @@ describe('VoteTally', () => {
 
   test('a grant that follows a refusal counts, a refusal that follows a grant does not', () => {
     const tally = new VoteTally(new Electorate({ voters: undefined, size: 3 }));
-    tally.refuse('b');
+    tally.reject('b');
     tally.grant('b');
     tally.grant('a');
-    tally.refuse('a');
+    tally.reject('a');
     expect([tally.grants, tally.outcome()]).toEqual([2, 'won']);
   });
 
@@ -107,9 +107,12 @@ describe('the newest round that a quorum has answered', () => {
       const settings = settle(parseNodeId('a'), { cluster: { name: 'test', voters } });
       for (const rounds of lists([0, 1, 2, 3, MOST_ROUNDS], others)) {
         const leader = new LeaderState(settings, settings.electorate);
-        for (let round = 1; round <= MOST_ROUNDS; round++) leader.beat({ nowMs: round, wallMs: round });
+        for (let round = 1; round <= MOST_ROUNDS; round++) leader.nextRound({ nowMs: round, wallMs: round });
         for (const [index, round] of rounds.entries()) {
-          leader.answer(heartbeatResponse({ term: 1, voter: voters[index + 1] ?? '', round }), { nowMs: 9, wallMs: 9 });
+          leader.recordResponse(heartbeatResponse({ term: 1, voter: voters[index + 1] ?? '', round }), {
+            nowMs: 9,
+            wallMs: 9,
+          });
         }
         expect([rounds, leader.quorumRound]).toEqual([rounds, naive(rounds)]);
       }

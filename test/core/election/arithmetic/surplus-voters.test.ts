@@ -45,7 +45,7 @@ describe('RecentVoters', () => {
           nowMs += waitMs;
           if (voter !== 'a') sightings.push({ voter, atMs: nowMs });
           const hasSurplus = naiveHasSurplus(sightings, size, nowMs);
-          expect(recent.hear(voter, nowMs)).toBe(voter === 'a' ? false : hasSurplus);
+          expect(recent.observe(voter, nowMs)).toBe(voter === 'a' ? false : hasSurplus);
           expect(recent.hasSurplus(nowMs)).toBe(hasSurplus);
         }
       }),
@@ -55,14 +55,14 @@ describe('RecentVoters', () => {
 
   test('a flood of made-up ids does not grow its memory', () => {
     const recent = new RecentVoters('a', 3, WINDOW_MS);
-    for (let voter = 0; voter < 10_000; voter++) recent.hear(`x${voter}`, 0);
+    for (let voter = 0; voter < 10_000; voter++) recent.observe(`x${voter}`, 0);
     expect(recent.alive(0)).toHaveLength(14);
   });
 
   test('a voter that was silent for longer than the window is not alive', () => {
     const recent = new RecentVoters('a', 3, WINDOW_MS);
-    recent.hear('b', 0);
-    recent.hear('c', 500);
+    recent.observe('b', 0);
+    recent.observe('c', 500);
     expect(recent.alive(1000)).toEqual(['b', 'c']);
     expect(recent.alive(1001)).toEqual(['c']);
   });

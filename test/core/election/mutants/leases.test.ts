@@ -1,7 +1,7 @@
 // Rules 6 to 9, 11: each protection of the one leader, taken away. Every harm has its sibling: same story, nothing
 // taken.
 import { describe, expect, test } from 'vitest';
-import { Elector, type ElectorStart } from '../../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../../src/core/election/elector.js';
 import { Cluster, type NodeOptions } from '../cluster.js';
 import {
   follower,
@@ -38,7 +38,7 @@ import {
   WithVotesTakenForPromises,
 } from './without.js';
 
-const real: MakeElector = (start: ElectorStart) => new Elector(start);
+const real: MakeElector = (start: ElectorOptions) => new Elector(start);
 
 /** a, b and c; a leads term 2 when this returns, at 600. */
 function ledByA(all: NodeOptions, own: Readonly<Record<string, NodeOptions>> = {}): Cluster {
@@ -389,6 +389,6 @@ describe('news to a stale leader that looks like an answer (rules 8, 11)', () =>
 });
 
 /** The elector under test for the followers b and c; a is one that no lease ends, so that only the news can. */
-function withoutLease(start: ElectorStart, make: MakeElector): Elector {
+function withoutLease(start: ElectorOptions, make: MakeElector): Elector {
   return start.settings.id === 'a' ? new WithoutLease(start) : make(start);
 }

@@ -1,7 +1,7 @@
 /** A voter whose disk was replaced has lost a vote and a term, and knows it (rules 7, 8). */
 import { describe, expect, test } from 'vitest';
 import type { Message, MessageKind } from '../../../../src/base/messages.js';
-import { CandidateDuties } from '../../../../src/core/election/candidate-role.js';
+import { CandidateRole } from '../../../../src/core/election/candidate-role.js';
 import type { Effect } from '../../../../src/core/election/effects.js';
 import { Elector } from '../../../../src/core/election/elector.js';
 import { VoterState } from '../../../../src/core/election/voter-state.js';
@@ -27,7 +27,7 @@ const real: MakeElector = (start) => new Elector(start);
 const PromisingTooSoon = electorWith({
   voterState: (settings, recovered) =>
     new (class extends VoterState {
-      override mayPromise(): boolean {
+      override mayGrantLease(): boolean {
         return true;
       }
     })(settings, recovered),
@@ -36,7 +36,7 @@ const PromisingTooSoon = electorWith({
 /** Stands for as long as the paper lets it: a whole election timeout by its own clock. */
 const StandingTooLong = electorWith({
   candidate: (state, leader) =>
-    new (class extends CandidateDuties {
+    new (class extends CandidateRole {
       override candidacyMs(): number {
         return this.state.settings.timings.electionTimeoutMaxMs;
       }

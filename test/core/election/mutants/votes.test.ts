@@ -1,7 +1,7 @@
 // Rules 1, 2, 3, 4, 6: each protection of the vote, taken away. Every harm has its sibling: same story, nothing taken.
 import { describe, expect, test } from 'vitest';
 import type { Effect } from '../../../../src/core/election/effects.js';
-import { Elector, type ElectorStart } from '../../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../../src/core/election/elector.js';
 import { Cluster } from '../cluster.js';
 import {
   candidate,
@@ -20,8 +20,8 @@ import {
   WithAnonymousVotes,
   WithOldAnswersCounted,
   WithoutNewLogWait,
+  WithoutSeeingDuplicateIds,
   WithoutSeeingSurplusVoters,
-  WithoutSeeingTwins,
   WithResponsesCounted,
   WithSecondLeaderIgnored,
   WithSendsBeforePersist,
@@ -31,7 +31,7 @@ import {
 } from './without.js';
 
 const FIVE = { cluster: { name: 'test', voters: ['a', 'b', 'c', 'd', 'e'] } };
-const real: MakeElector = (start: ElectorStart) => new Elector(start);
+const real: MakeElector = (start: ElectorOptions) => new Elector(start);
 
 /** The votes that these effects show, by term and candidate. */
 function votesIn(effects: readonly Effect[]): string[] {
@@ -233,7 +233,7 @@ describe('two processes with one id that are not noticed (rule 4)', () => {
   }
 
   test('give two votes in one name and term', () => {
-    expect(votesOfTwoProcesses((start) => new WithoutSeeingTwins(start))).toEqual(['b in 5', 'c in 5']);
+    expect(votesOfTwoProcesses((start) => new WithoutSeeingDuplicateIds(start))).toEqual(['b in 5', 'c in 5']);
   });
 
   test('that are noticed give none', () => {

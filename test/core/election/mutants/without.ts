@@ -11,29 +11,34 @@ import type { NodeId } from '../../../../src/base/names.js';
 import type { ChangeReason } from '../../../../src/base/states.js';
 import type { Candidacy } from '../../../../src/core/election/candidacy.js';
 import { VoteTally } from '../../../../src/core/election/candidacy.js';
-import { CandidateDuties } from '../../../../src/core/election/candidate-role.js';
+import { CandidateRole } from '../../../../src/core/election/candidate-role.js';
 import type { Outcome } from '../../../../src/core/election/effects.js';
 import type { ElectionState } from '../../../../src/core/election/election-state.js';
-import { ELECTOR_PARTS, Elector, type ElectorParts, type ElectorStart } from '../../../../src/core/election/elector.js';
-import { FollowerDuties } from '../../../../src/core/election/follower-role.js';
+import {
+  ELECTOR_PARTS,
+  Elector,
+  type ElectorOptions,
+  type ElectorParts,
+} from '../../../../src/core/election/elector.js';
+import { FollowerRole } from '../../../../src/core/election/follower-role.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
-import { LeaderDuties } from '../../../../src/core/election/leader-role.js';
-import type { AnswerFinding } from '../../../../src/core/election/leader-state.js';
+import { LeaderRole } from '../../../../src/core/election/leader-role.js';
+import type { ResponseResult } from '../../../../src/core/election/leader-state.js';
 import { LeaderState } from '../../../../src/core/election/leader-state.js';
 import type { Settings } from '../../../../src/core/election/options.js';
 import { SenderCheck } from '../../../../src/core/election/sender-check.js';
 import { DuplicateId, SurplusVoters } from '../../../../src/core/election/voter-conflicts.js';
-import { VoterDuties } from '../../../../src/core/election/voter-role.js';
+import { VoterRole } from '../../../../src/core/election/voter-role.js';
 import { VoterState } from '../../../../src/core/election/voter-state.js';
 import type { Electorate } from '../../../../src/core/membership/electorate.js';
 
 // Electors with one protection taken away each. Everything else is the real thing.
 
 /** An elector of which some parts are others. */
-export function electorWith(parts: Partial<ElectorParts>): new (start: ElectorStart) => Elector {
+export function electorWith(parts: Partial<ElectorParts>): new (start: ElectorOptions) => Elector {
   const all = Object.freeze({ ...ELECTOR_PARTS, ...parts });
   return class extends Elector {
-    constructor(start: ElectorStart) {
+    constructor(start: ElectorOptions) {
       super(start, all);
     }
   };
@@ -41,7 +46,7 @@ export function electorWith(parts: Partial<ElectorParts>): new (start: ElectorSt
 
 /** A voter state that stands by no leader. */
 class UnstickyVoterState extends VoterState {
-  override standByLeader(): void {}
+  override grantLease(): void {}
 }
 
 /** Rule 7: no stickiness. */
@@ -70,7 +75,7 @@ export const WithHintsForProof = electorWith({
   follower: (state, candidate) => new CredulousFollower(state, candidate),
 });
 
-class CredulousFollower extends FollowerDuties {
+class CredulousFollower extends FollowerRole {
   override onPeerGone(id: NodeId, at: Instant): void {
     const { voterState, isLed, termLeader } = this.state;
     if (isLed && id === termLeader && voterState instanceof RevocableVoterState) voterState.revoke();
@@ -85,7 +90,7 @@ export const WithStickinessOfOneTerm = electorWith({
 
 /** A voter state that waits for no former self. */
 class UnwaryVoterState extends VoterState {
-  override awaitFormerPromises(): number {
+  override awaitFormerGrants(): number {
     return Number.NEGATIVE_INFINITY;
   }
 }
@@ -125,7 +130,7 @@ export const WithTermsComparedLoosely = electorWith({
 /** Rule 7: a term whose leader was heard has votes left, for that leader. */
 export const WithVotesForALedTerm = electorWith({ voter: (state, leader) => new VoterOfLedTerms(state, leader) });
 
-class VoterOfLedTerms extends VoterDuties {
+class VoterOfLedTerms extends VoterRole {
   override couldVoteFor(request: VoteRequest | PreVoteRequest): boolean {
     return this.state.voterState.couldVoteFor(request);
   }
@@ -139,7 +144,7 @@ export const WithVoteClearedByHeartbeat = electorWith({
   follower: (state, candidate) => new ForgetfulFollower(state, candidate),
 });
 
-class ForgetfulFollower extends FollowerDuties {
+class ForgetfulFollower extends FollowerRole {
   override acceptLeader(at: Instant): void {
     this.state.voterState.enterTerm(this.state.voterState.term);
     super.acceptLeader(at);
@@ -158,8 +163,8 @@ class MeasuredLeadership extends LeaderState {
 
 /** A leadership that counts the lease from when an answer came. */
 class ReceiptLeadership extends MeasuredLeadership {
-  override standOn(won: Candidacy, nowMs: number): void {
-    super.standOn(won, nowMs);
+  override startLeaseFromVotes(won: Candidacy, nowMs: number): void {
+    super.startLeaseFromVotes(won, nowMs);
     const lateMs = nowMs + this.leaseLength - won.leaseEndMs;
     this.leaseEndMs += lateMs;
     this.leaseEndWallMs += lateMs;
@@ -183,8 +188,8 @@ export const WithLeaseFromReceipt = electorWith({
 /** Rules 7 and 8: votes are called promises, and are not kept. */
 export const WithVotesNotStoodBy = electorWith({
   voter: (state, leader) =>
-    new (class extends VoterDuties {
-      override standByCandidate(): boolean {
+    new (class extends VoterRole {
+      override grantLeaseWithVote(): boolean {
         return true;
       }
     })(state, leader),
@@ -193,8 +198,8 @@ export const WithVotesNotStoodBy = electorWith({
 /** Rule 8: as an older version, which knows votes that are no promises only. */
 export const WithoutVotesThatPromise = electorWith({
   voter: (state, leader) =>
-    new (class extends VoterDuties {
-      override standByCandidate(): boolean {
+    new (class extends VoterRole {
+      override grantLeaseWithVote(): boolean {
         return false;
       }
     })(state, leader),
@@ -216,7 +221,7 @@ export const WithVotesForAnyProcess = electorWith({
 /** Rule 8: every vote is taken for a promise. */
 export const WithVotesTakenForPromises = electorWith({
   candidate: (state, leader) =>
-    new (class extends CandidateDuties {
+    new (class extends CandidateRole {
       override onGrant(response: VoteResponse, at: Instant): void {
         super.onGrant({ ...response, standsBy: true }, at);
       }
@@ -225,8 +230,8 @@ export const WithVotesTakenForPromises = electorWith({
 
 /** Rule 8, lease: a node that was elected a round trip ago shows LEADER, however long that round trip is. */
 class HastyLeadership extends MeasuredLeadership {
-  override standOn(won: Candidacy): void {
-    super.standOn(won, won.leaseEndMs - this.leaseLength);
+  override startLeaseFromVotes(won: Candidacy): void {
+    super.startLeaseFromVotes(won, won.leaseEndMs - this.leaseLength);
   }
 }
 
@@ -237,8 +242,8 @@ export const WithHastyLeases = electorWith({
 /** Rule 8: everyone asks for votes that are promises, be there as many candidates as there are. */
 export const WithPromisesAskedByAll = electorWith({
   candidate: (state, leader) =>
-    new (class extends CandidateDuties {
-      override asksToStandBy(): boolean {
+    new (class extends CandidateRole {
+      override requestsLease(): boolean {
         return true;
       }
     })(state, leader),
@@ -268,9 +273,9 @@ export class WithoutWallClock extends electorWith({
 
 /** A leadership that is for ever. */
 class EndlessLeadership extends LeaderState {
-  override beat(at: Instant): number {
+  override nextRound(at: Instant): number {
     this.extendLease();
-    return super.beat(at);
+    return super.nextRound(at);
   }
 
   protected override extendLease(): void {
@@ -286,8 +291,8 @@ export const WithoutLease = electorWith({
 
 /** A leadership that takes an answer to an old heartbeat for one to the newest. */
 class RoundBlindLeadership extends LeaderState {
-  override answer(response: HeartbeatResponse, at: Instant): AnswerFinding {
-    return super.answer({ ...response, round: this.rounds.newest }, at);
+  override recordResponse(response: HeartbeatResponse, at: Instant): ResponseResult {
+    return super.recordResponse({ ...response, round: this.rounds.newest }, at);
   }
 }
 
@@ -297,7 +302,7 @@ export const WithStaleRoundsCounted = electorWith({
 });
 
 /** A leader that keeps its lease in mind when it hands over. */
-class ClingingLeader extends LeaderDuties {
+class ClingingLeader extends LeaderRole {
   /** The end of the lease that was given up; 0 once leadership was lost in another way. */
   keptUntilMs = 0;
 
@@ -306,9 +311,9 @@ class ClingingLeader extends LeaderDuties {
     super.begin(at);
   }
 
-  override handOver(to: NodeId | undefined, at: Instant, reason?: ChangeReason): void {
+  override transferLeadership(to: NodeId | undefined, at: Instant, reason?: ChangeReason): void {
     this.keptUntilMs = this.state.leaderState?.leaseEndMs ?? 0;
-    super.handOver(to, at, reason);
+    super.transferLeadership(to, at, reason);
   }
 }
 
@@ -316,9 +321,9 @@ class ClingingLeader extends LeaderDuties {
 export class WithLeaseDuringTransfer extends Elector {
   protected readonly clinging: { leader?: ClingingLeader };
 
-  constructor(start: ElectorStart) {
+  constructor(start: ElectorOptions) {
     const clinging: { leader?: ClingingLeader } = {};
-    const leader = (state: ElectionState): LeaderDuties => {
+    const leader = (state: ElectionState): LeaderRole => {
       clinging.leader = new ClingingLeader(state);
       return clinging.leader;
     };
@@ -339,10 +344,10 @@ export class WithLeaseDuringTransfer extends Elector {
 /** Rule 9: having sent TimeoutNow, it takes the lease up again when an answer comes in. */
 export const WithLeaseResumed = electorWith({
   leader: (state) =>
-    new (class extends LeaderDuties {
-      override handOver(to: NodeId | undefined, at: Instant, reason?: ChangeReason): void {
+    new (class extends LeaderRole {
+      override transferLeadership(to: NodeId | undefined, at: Instant, reason?: ChangeReason): void {
         const { leaderState } = this.state;
-        super.handOver(to, at, reason);
+        super.transferLeadership(to, at, reason);
         this.state.leaderState = leaderState;
         this.state.role = 'leader';
       }
@@ -352,7 +357,7 @@ export const WithLeaseResumed = electorWith({
 /** Rule 9: the flag of the transfer stays for every campaign that follows. */
 export const WithTransferFlagKept = electorWith({
   candidate: (state, leader) =>
-    new (class extends CandidateDuties {
+    new (class extends CandidateRole {
       protected transferred = false;
 
       override campaign({ transfer }: { readonly transfer: boolean }, reason: ChangeReason, at: Instant): void {
@@ -377,7 +382,7 @@ export const WithTransferPastLaterLeaders = electorWith({
 /** Rule 7: the answer of a voter that may have lost its log begins a lease, like any other. */
 export const WithLeaseBegunByNewLogs = electorWith({
   leader: (state) =>
-    new (class extends LeaderDuties {
+    new (class extends LeaderRole {
       override onHeartbeatResponse(response: HeartbeatResponse, at: Instant): void {
         super.onHeartbeatResponse({ ...response, newLog: false }, at);
       }
@@ -408,7 +413,7 @@ export const WithAnonymousVotes = electorWith({
 });
 
 /** A candidate for which any grant answers the question that is being asked. */
-class UndiscerningCandidate extends CandidateDuties {
+class UndiscerningCandidate extends CandidateRole {
   override onGrant(response: VoteResponse, at: Instant): void {
     const request = this.state.candidacy?.request;
     if (request === undefined) return;
@@ -480,24 +485,24 @@ export class WithRoundInNews extends Elector {
 /** Rule 14: a second leader of a term is followed like the first. */
 export const WithSecondLeaderIgnored = electorWith({
   follower: (state, candidate) =>
-    new (class extends FollowerDuties {
+    new (class extends FollowerRole {
       override onSecondLeader(): void {}
     })(state, candidate),
 });
 
 class BlindDuplicateId extends DuplicateId {
-  override hear(): boolean {
+  override observe(): boolean {
     return false;
   }
 }
 
 /** Rule 4: a second process with this id is not noticed. */
-export const WithoutSeeingTwins = electorWith({
+export const WithoutSeeingDuplicateIds = electorWith({
   duplicateId: (state) => new BlindDuplicateId(state),
 });
 
 class BlindSurplusVoters extends SurplusVoters {
-  override hear(): boolean {
+  override observe(): boolean {
     return false;
   }
 }

@@ -1,7 +1,7 @@
 // Rule 10, its last sentence: a node whose application cannot do a leader's work is a witness for as long.
 import { describe, expect, test } from 'vitest';
 import type { Outcome } from '../../../../src/core/election/effects.js';
-import { Elector, type ElectorStart } from '../../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../../src/core/election/elector.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
 import {
   broadcast,
@@ -24,13 +24,13 @@ import {
   voteRequest,
 } from '../electors.js';
 
-/** The twin: an elector that is told and does not care. */
+/** The mutant: an elector that is told and does not care. */
 class WithCanLeadIgnored extends Elector {
   override handle(input: Input): Outcome {
     return super.handle(input.kind === 'canLead' ? { ...input, canLead: true } : input);
   }
 }
-const make = (start: ElectorStart) => new WithCanLeadIgnored(start);
+const make = (start: ElectorOptions) => new WithCanLeadIgnored(start);
 
 function unfit(subject: Subject): Subject {
   subject.becomes({ canLead: false });
@@ -48,7 +48,7 @@ describe('rule 10: a node that is not fit to lead', () => {
     expect(chief.isLeader).toBe(false);
   });
 
-  test('twin: one that does not care leads on', () => {
+  test('mutant: one that does not care leads on', () => {
     const chief = leader({ make });
     expect(chief.becomes({ canLead: false })).toEqual([]);
     expect(chief.isLeader).toBe(true);
@@ -69,7 +69,7 @@ describe('rule 10: a node that is not fit to lead', () => {
     expect(unfit(follower({ heir: 'a' })).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('twin: one that does not care campaigns at TimeoutNow', () => {
+  test('mutant: one that does not care campaigns at TimeoutNow', () => {
     const heir = unfit(follower({ heir: 'a', make }));
     expect(heir.hears(timeoutNow({ term: 5, leader: 'b' })).map(({ kind }) => kind)).toContain('persist');
   });

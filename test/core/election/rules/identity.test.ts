@@ -24,7 +24,7 @@ import {
 
 const OWN = 1001;
 const OTHER = 2001;
-const TWIN_FOUND = report(
+const DUPLICATE_FOUND = report(
   'DUPLICATE_ID',
   'another live process has the id "a" in cluster test: neither votes or leads until one of them is gone. Another service ' +
     "may use this cluster's name: give each service a name of its own, and each of its nodes an id",
@@ -60,7 +60,7 @@ describe('rule 4: two live processes with one id are detected', () => {
 
   test('a word that repeats the present incarnation is proof: reported, and said back at once', () => {
     const node = follower();
-    expect(node.hears(proof(0))).toEqual([TWIN_FOUND]);
+    expect(node.hears(proof(0))).toEqual([DUPLICATE_FOUND]);
     expect(node.nextDeadlineMs).toBe(500);
     expect(node.wakes()).toEqual([send('a', wordToOwnId({ term: 5, speaker: OWN, heard: OTHER }))]);
   });
@@ -129,17 +129,17 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
   test('a leader stops leading', () => {
     expect(leader().hears(proof(5))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'duplicateId'),
-      TWIN_FOUND,
+      DUPLICATE_FOUND,
       leaderKnown(undefined, 5),
     ]);
   });
 
   test('one that has won gives up before its first lease', () => {
-    expect(elected().hears(proof(5))).toEqual([TWIN_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
+    expect(elected().hears(proof(5))).toEqual([DUPLICATE_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
   });
 
   test('a candidate gives up', () => {
-    expect(candidate().hears(proof(5))).toEqual([TWIN_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
+    expect(candidate().hears(proof(5))).toEqual([DUPLICATE_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
   });
 
   test('votes and pre-votes are refused, and the term is not taken over', () => {

@@ -125,7 +125,7 @@ describe('a leader lives, and everybody is told without end that it is gone', ()
   });
 });
 
-describe('the twin: who takes the hint for proof', () => {
+describe('mutant: who takes the hint for proof', () => {
   const credulous: MakeElector = (start) => new WithHintsForProof(start);
 
   function cutOffLeader(make?: MakeElector): Cluster {

@@ -2,7 +2,7 @@ import type { Instant } from '../../../../src/base/instants.js';
 import type { Message } from '../../../../src/base/messages.js';
 import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
 import type { Effect, Sending } from '../../../../src/core/election/effects.js';
-import { Elector, type ElectorStart } from '../../../../src/core/election/elector.js';
+import { Elector, type ElectorOptions } from '../../../../src/core/election/elector.js';
 import type { Input } from '../../../../src/core/election/inputs.js';
 import { type Settings, settle } from '../../../../src/core/election/options.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
@@ -14,7 +14,7 @@ import type { Network } from './network.js';
 import type { MachinePlan, WorldPlan } from './plan.js';
 
 /** Makes one elector: the real class, or one with a rule taken away. */
-export type MakeElector = (start: ElectorStart) => Elector;
+export type MakeElector = (start: ElectorOptions) => Elector;
 
 /** The parts of a world that its machines share. */
 export interface Surroundings {
@@ -91,7 +91,7 @@ export class Machine {
 
   #boot(): void {
     if (this.#elector !== undefined) return;
-    const { random, makeElector = (start: ElectorStart) => new Elector(start), forgetsDisk } = this.#surroundings;
+    const { random, makeElector = (start: ElectorOptions) => new Elector(start), forgetsDisk } = this.#surroundings;
     if (forgetsDisk) this.stored = { term: 0, votedFor: undefined, isNew: false };
     this.#invariants?.onStart(this);
     this.#elector = makeElector({
