@@ -12,7 +12,7 @@ const PARTS = [
 ];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [
-  ...['src/core/election', 'test/core/election/mutants', 'src/core/pool', 'test/core/pool/mutants'],
+  ...['src/base', 'src/core/election', 'test/core/election/mutants', 'src/core/pool', 'test/core/pool/mutants'],
   ...['src/core/replication', 'test/core/replication/mutants'],
 ];
 

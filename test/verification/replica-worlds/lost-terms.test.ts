@@ -1,6 +1,6 @@
 // Rule 22, lost disk: a replica with an empty directory has forgotten its term too.
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderDuties } from '../../../src/core/election/leader-role.js';
+import { LeaderRole } from '../../../src/core/election/leader-role.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -11,7 +11,7 @@ async function suspendWinner(world: SimulatedReplicas) {
   world.network.partition(['a'], ['b'], ['c']);
   for (const machine of [...world.replicas]) await world.restart(machine);
   world.network.heal();
-  const wins = vi.spyOn(LeaderDuties.prototype, 'begin');
+  const wins = vi.spyOn(LeaderRole.prototype, 'begin');
   await world.until(() => wins.mock.calls.length > 0);
   const winner = world.replicas.find(({ replica }) => replica.election.state === 'CANDIDATE');
   if (winner === undefined) throw new Error('nobody waits for a lease');
@@ -44,8 +44,8 @@ test('a replica that has lost its directory helps no winner of an older term to 
 });
 
 test('twin: if its answer counts like any other, the fencing token falls', async () => {
-  const { onHeartbeatResponse } = LeaderDuties.prototype;
-  vi.spyOn(LeaderDuties.prototype, 'onHeartbeatResponse').mockImplementation(function (this: LeaderDuties, answer, at) {
+  const { onHeartbeatResponse } = LeaderRole.prototype;
+  vi.spyOn(LeaderRole.prototype, 'onHeartbeatResponse').mockImplementation(function (this: LeaderRole, answer, at) {
     const round = this.state.leaderState?.rounds.newest ?? 0;
     onHeartbeatResponse.call(
       this,

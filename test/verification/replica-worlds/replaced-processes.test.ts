@@ -2,7 +2,7 @@
 // must never act for their id at once, one for the leader's lease and the other for a new election.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Elector } from '../../../src/core/election/elector.js';
-import { LeaderDuties } from '../../../src/core/election/leader-role.js';
+import { LeaderRole } from '../../../src/core/election/leader-role.js';
 import { ReplicaProcesses } from './replica-processes.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -11,7 +11,7 @@ const counts = ({ replica }) => replica.election.status().replica.counts;
 
 /** Leaders count every heartbeat response by its voter's id, as in release 03c27d7. */
 function useOldLeaders(): void {
-  vi.spyOn(LeaderDuties.prototype, 'countsForLease').mockReturnValue(true);
+  vi.spyOn(LeaderRole.prototype, 'countsForLease').mockReturnValue(true);
 }
 
 /** Followers promise without a seat, and do not name their directory, as in release 03c27d7. */
