@@ -1,11 +1,11 @@
 /** Rule 4: a log file has one owner process, and a lock left behind by a crash never blocks a restart. */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { lstat, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { describeSelf, formatOwner } from '../../src/storage/lock/lock-owner.js';
 import { FileLog } from '../../src/storage/vote-file/file-log.js';
@@ -235,17 +235,18 @@ function guardOf(link: string, record: string): string {
 /** A process that opens the log, below a parent that never asks for its exit code. Resolves to its pid. */
 async function startUnreaped(path: string): Promise<number> {
   const program = `
-    import { pathToFileURL } from 'node:url';
-    const { FileLog } = await import(pathToFileURL(process.argv[1] + '/storage/file-log.js').href);
+    const { FileLog } = await import(process.argv[1]);
     await new FileLog(process.argv[2]).open();
     console.log(process.pid);
     setInterval(() => {}, 1_000);`;
-  const script = '"$0" --input-type=module -e "$@" & exec sleep 600';
-  const args = ['-c', script, process.execPath, program, await compiledSourceDir(), path];
+  // The parent closes its own stdout, so that the pipe ends if the child dies before it has printed its pid.
+  const script = '"$0" --input-type=module -e "$@" & exec sleep 600 >&-';
+  const module = pathToFileURL(join(await compiledSourceDir(), 'storage/vote-file/file-log.js')).href;
+  const args = ['-c', script, process.execPath, program, module, path];
   const parent = spawn('sh', args, { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => {
     parent.kill('SIGKILL');
   });
-  const [line] = await once(createInterface({ input: parent.stdout }), 'line');
-  return Number(line);
+  for await (const line of createInterface({ input: parent.stdout })) return Number(line);
+  throw new Error('the child ended before it had opened the log');
 }
