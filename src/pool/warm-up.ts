@@ -1,8 +1,8 @@
 import { parseNodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
 import { parseElectionName, parsePoolName, type Session } from '../core/pool/ids.js';
-import type { MemberEffect, MemberInput } from '../core/pool/member/member-io.js';
 import { MemberRules } from '../core/pool/member/member-rules.js';
+import type { MemberEffect, MemberInput } from '../core/pool/member-io.js';
 import type { PoolMessage } from '../core/pool/messages.js';
 import { settleVoter } from '../core/pool/options.js';
 import { VoterDurableState } from '../core/pool/voter/journal.js';

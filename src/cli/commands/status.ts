@@ -3,8 +3,13 @@ import type { ClusterStatus } from '../../client/cluster-status.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { openInquirer } from '../../pool/client/open-inquirer.js';
-import { isDegraded, lacksLeader } from '../../pool/client/pool-health.js';
-import { missingOf, type PoolOverview, poolTroublesOf } from '../../pool/client/pool-overview.js';
+import {
+  isDegraded,
+  lacksLeader,
+  missingOf,
+  type PoolOverview,
+  poolTroublesOf,
+} from '../../pool/client/pool-overview.js';
 import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';

@@ -1,7 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
-import { isDegraded } from '../../pool/client/pool-health.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import { isDegraded, isShardOf, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import { spreadText } from '../text/pool-text.js';
 import { elapsed } from '../text/time-text.js';
 import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';

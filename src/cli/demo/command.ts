@@ -2,7 +2,7 @@ import { Node } from '../../node/node.js';
 import { Pool } from '../../pool/member/pool.js';
 import { Voter } from '../../pool/voter/voter.js';
 import { pause } from '../../runtime/timeouts.js';
-import { MemoryJournal } from '../../storage/journal/memory-journal.js';
+import { MemoryJournal } from '../../storage/journal/voter-journal.js';
 import { MemoryLog } from '../../storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../testing/network/memory-network.js';
 import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';

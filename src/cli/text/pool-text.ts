@@ -1,5 +1,5 @@
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import { isShardOf, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import type { Terminal } from '../output/terminal.js';
 import { table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';

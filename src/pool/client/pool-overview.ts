@@ -1,11 +1,12 @@
+import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { ElectionName } from '../../core/pool/ids.js';
+import type { ElectionName, Session } from '../../core/pool/ids.js';
+import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
+import { shardOf } from '../../core/pool/shards.js';
+import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
-import type { ElectionReport, Report } from '../../wire/pool/control.js';
-import { bucketTroubleOf, conflictsOf } from './conflicts.js';
-import { notInStepOf, type VoterLag } from './not-in-step.js';
-import { isShardOf, type SpreadOverview, spreadsOf, spreadsOfMembers } from './spread-overview.js';
+import type { ElectionReport, PoolReport, Report } from '../../wire/pool/control.js';
 
 /** The state of a pool, put together from the answers of all voters; or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -173,4 +174,149 @@ function electionOf(election: ElectionName, said: readonly ElectionReport[], quo
     promiseLeftMs: leftMs[quorum - 1] ?? 0,
     standingBy: followed.length,
   };
+}
+
+/** Tells whether some work of the pool has no leader. A pool without members has no elections to show for that. */
+export function lacksLeader(overview: PoolOverview): boolean {
+  return overview.memberCount === 0 || !isAllLed(overview);
+}
+
+/** Tells whether something needs an operator, even if every election has a leader. */
+export function isDegraded({ missing, troubles, notInStep }: PoolOverview): boolean {
+  return missing.length + troubles.length + notInStep.length > 0;
+}
+
+/** Returns the voters of other sets that any of these reports names (rule P13, voter sets). */
+export function foreignVotersOf(reports: readonly Report[]): readonly NodeId[] {
+  return [...new Set(reports.flatMap(({ foreignVoters = [] }) => foreignVoters))].sort();
+}
+
+/** Describes foreign voters and clones, with the remedy. */
+export function conflictsOf(reports: readonly Report[]): readonly string[] {
+  const foreign = foreignVotersOf(reports);
+  const clones = reports
+    .filter(({ isDuplicate }) => isDuplicate)
+    .map(
+      ({ voter }) => `DUPLICATE_ID: two processes run with the directory of ${voter}, and neither votes: stop the copy`,
+    );
+  if (foreign.length === 0) return clones;
+  return [
+    `FOREIGN_VOTER: another voter set uses this NATS account (${foreign.join(', ')}): stop the one that does not belong here`,
+    ...clones,
+  ];
+}
+
+/** Returns one problem that members have with their bucket, if there is any. Usually all of them have the same. */
+export function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
+  const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
+  if (reported !== undefined) return [reported];
+  // Members report a second bucket only after a promise.
+  const users = reports.flatMap(({ member, bucket }) => (bucket === undefined ? [] : [{ member, bucket }]));
+  const [one] = users.sort((a, b) => a.bucket.id - b.bucket.id);
+  const other = one && users.find(({ bucket }) => !isSameBucket(bucket, one.bucket));
+  if (one === undefined || other === undefined) return [];
+  return [
+    `${one.member} uses ${describeBucket(one.bucket)}, but ${other.member} uses ${describeBucket(other.bucket)}: give ` +
+      'all members the same bucket and JetStream domain (jetstreamDomain, --js-domain)',
+  ];
+}
+
+/** A voter that answers and votes, and yet knows less than the others. */
+export interface VoterLag {
+  readonly voter: string;
+  readonly reason: string;
+}
+
+/** Finds the voters that are not in step. A leader that one of them does not stand by has one voter less to lose. */
+export function notInStepOf(
+  reports: readonly Report[],
+  spreads: readonly SpreadOverview[],
+  quorum: number,
+): readonly VoterLag[] {
+  const ledOf = ({ pools }: Report) => pools.reduce((sum, { ledCount }) => sum + ledCount, 0);
+  const led = reports.map(ledOf).sort((one, other) => other - one)[quorum - 1] ?? 0;
+  const newest = Math.max(...reports.map(({ listNumber }) => listNumber));
+  // Voters answer at slightly different instants, so they may differ by the shards that are on their way.
+  const moving = spreads.reduce((sum, { leaderless, toMove }) => sum + leaderless + toMove, 0);
+  return reports.flatMap((report) => {
+    const { voter, votes, listNumber } = report;
+    if (!votes) return [];
+    if (ledOf(report) + moving < led) {
+      return [
+        { voter, reason: `stands by ${ledOf(report).toLocaleString('en')} of ${led.toLocaleString('en')} leaders` },
+      ];
+    }
+    return listNumber < newest ? [{ voter, reason: 'has an older list of voters' }] : [];
+  });
+}
+
+/** The spread of a shard group over its members, put together from the answers of all voters or members. */
+export interface SpreadOverview extends ShardSpread {
+  /** The members, sorted by name. `share` is the number that each leads once the spread is even. */
+  readonly holders: readonly (ShardHolder & { readonly share: number })[];
+  /** The number of shards that nobody leads. */
+  readonly leaderless: number;
+  /** The number of shards that still have to change their leader until the spread is even. */
+  readonly toMove: number;
+}
+
+/** @param quorum the number of voters that have to stand by a leader. */
+export function spreadsOf(reports: readonly PoolReport[], quorum: number): readonly SpreadOverview[] {
+  const all = reports.flatMap(({ spreads }) => spreads);
+  const groups = [...new Set(all.map(({ group }) => group))].sort();
+  return groups.map((group) => {
+    const said = all.filter((each) => each.group === group);
+    const shards = Math.max(...said.map((each) => each.shards));
+    return spreadOf({ group, shards, holders: holdersOf(said, quorum) });
+  });
+}
+
+/** Counts the shards of members on JetStream, by the session that leads each election. */
+export function spreadsOfMembers(
+  reports: readonly MemberReport[],
+  elections: readonly { readonly election: ElectionName; readonly session: Session | undefined }[],
+): readonly SpreadOverview[] {
+  const all = reports.flatMap(({ groups }) => groups);
+  return [...new Set(all.map(({ group }) => group))].sort().map((group) => {
+    const shards = Math.max(...all.filter((each) => each.group === group).map((each) => each.shards));
+    const ofGroup = elections.filter(({ election }) => isShardOf([{ group, shards }], election));
+    const holders = reports.flatMap(({ member, session, groups }) => {
+      const led = ofGroup.filter((each) => each.session === session).length;
+      // A member that has left the group leads its shards until their work has ended.
+      return led > 0 || groups.some((each) => each.group === group) ? [{ member, session, led }] : [];
+    });
+    return spreadOf({ group, shards, holders });
+  });
+}
+
+/** Tells whether one of these spreads counts the election. */
+export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
+  const place = shardOf(election);
+  return spreads.some(({ group, shards }) => place?.group === group && place.shard < shards);
+}
+
+/** A member leads as many shards as a quorum says. One voter alone may have just restarted. */
+function holdersOf(said: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
+  const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
+  for (const { member, session, led } of said.flatMap(({ holders }) => holders)) {
+    const known = counts.get(session) ?? { member, led: [] };
+    known.led.push(led);
+    counts.set(session, known);
+  }
+  return [...counts].map(([session, { member, led }]) => {
+    return { member, session, led: led.sort((one, other) => other - one)[quorum - 1] ?? 0 };
+  });
+}
+
+function spreadOf({ group, shards, holders: unsorted }: ShardSpread): SpreadOverview {
+  const sorted = unsorted.toSorted(
+    (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
+  );
+  const least = Math.floor(shards / sorted.length);
+  // Some members lead one more than the others. It is for those that lead most already.
+  const fuller = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
+  const holders = sorted.map((holder) => ({ ...holder, share: fuller.has(holder) ? least + 1 : least }));
+  const allLed = holders.reduce((sum, { led }) => sum + led, 0);
+  const toMove = holders.reduce((sum, { led, share }) => sum + Math.max(0, led - share), 0);
+  return { group, shards, holders, leaderless: Math.max(0, shards - allLed), toMove };
 }

@@ -2,7 +2,7 @@ import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { OptionNames } from '../../base/options.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member/member-io.js';
+import type { LossReason } from '../../core/pool/member-io.js';
 
 /** The events of a pool, each with its data. */
 export interface PoolEvents {

@@ -1,6 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import type { MemberEffect } from '../../core/pool/member/member-io.js';
+import type { MemberEffect } from '../../core/pool/member-io.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';

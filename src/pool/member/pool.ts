@@ -4,7 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
-import type { MemberEffect } from '../../core/pool/member/member-io.js';
+import type { MemberEffect } from '../../core/pool/member-io.js';
 import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
 import { GuardedEvents, type Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { FrameNumber, PoolName } from '../../core/pool/ids.js';
-import type { VoterLink } from '../../core/pool/voter/voter-links.js';
+import type { VoterLink } from '../../core/pool/member/voter-links.js';
 
 /** Milliseconds between two checks, and the length of a silence that is reported. */
 const INTERVAL_MS = 1_000;

@@ -4,7 +4,7 @@ import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import type { PoolMessage, VoterPresence } from '../../core/pool/messages.js';
-import { introductionOf } from '../../core/pool/reconfiguration/seats.js';
+import { introductionOf } from '../../core/pool/reconfiguration/voter-sets.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';

@@ -1,14 +1,18 @@
 import { realpath } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { GraftError } from '../../base/errors.js';
+import { dirname, join, resolve } from 'node:path';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
-import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
-import type { LogFileSystem } from '../files/log-file-system.js';
+import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
+import type { LogFileHandle, LogFileSystem } from '../files/log-file-system.js';
 import { makeDirectory } from '../files/make-directory.js';
 import { nodeFileSystem } from '../files/node-file-system.js';
+import { readIfThere } from '../files/read-if-there.js';
 import { FileLock } from '../lock/lock.js';
 import { logFailure } from '../log-failure.js';
-import { OpenJournal } from './open-journal.js';
+import { BatchFile } from '../wal/batch-file.js';
+import { type Damage, readBatches } from '../wal/batches.js';
+import { GroupCommit } from '../wal/group-commit.js';
+import { decodeRecords, encodeRecords } from './records.js';
 import type { JournalPorts, VoterJournal } from './voter-journal.js';
 
 /** The name of the file in a voter's directory. */
@@ -91,5 +95,212 @@ async function release({ journal, lock }: OwnedJournal): Promise<void> {
     await journal.close();
   } finally {
     await lock.release();
+  }
+}
+
+/** The room for further writes in a new file: 256 writes of a few votes each. */
+const DEFAULT_ROOM_BYTES = 1_048_576;
+
+/** The arguments of {@link JournalFile.open}. */
+export interface JournalFileStart {
+  readonly fs: LogFileSystem;
+  /** The path of the file. Its directory must exist. */
+  readonly path: string;
+  /** Makes the identity of a new journal, if there is no file yet. */
+  readonly create: () => JournalHeader;
+  /** The least room for further writes in a new file, in bytes. Default: 1 MiB. */
+  readonly roomBytes?: number | undefined;
+}
+
+/**
+ * The file of a voter's journal. Each write goes after the one before, into room that the file already has (see
+ * `BatchFile`). When the room is used up, or after any error, the next write makes a new file. That file begins with
+ * everything that the voter remembers. It gets the old file's name when it is durable, so after a crash there is one of
+ * the two.
+ */
+export class JournalFile {
+  /** Everything that is remembered. The voter changes this object, and every new file begins with it. */
+  readonly durable: VoterDurableState;
+  readonly #start: JournalFileStart;
+  readonly #directory: LogFileHandle;
+  #file: BatchFile | undefined;
+
+  private constructor(start: JournalFileStart, directory: LogFileHandle, durable: VoterDurableState) {
+    this.#start = start;
+    this.#directory = directory;
+    this.durable = durable;
+  }
+
+  /**
+   * Reads the file, or makes a new journal. Rejects with the system's error, or a GraftError `LOG_CORRUPT`.
+   *
+   * The content is written to a new file before anybody relies on it. The last owner may have died before its sync, or
+   * after one that failed. On Linux, another sync would then succeed although nothing is on the disk.
+   */
+  static async open(start: JournalFileStart): Promise<JournalFile> {
+    const directory = await start.fs.open(dirname(start.path), 'r');
+    try {
+      const file = new JournalFile(start, directory, (await read(start)) ?? new VoterDurableState(start.create()));
+      await file.#replace();
+      return file;
+    } catch (error) {
+      await directory.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Resolves when `records` would survive a crash; {@link durable} contains them already. Rejects with the system's
+   * error, and then it is unknown whether they are on the disk. Calls of this and of {@link rewrite} must not overlap.
+   */
+  async append(records: readonly JournalRecord[]): Promise<void> {
+    const file = this.#file;
+    // The file is kept only if the write succeeds. After a failure nobody knows its content.
+    this.#file = undefined;
+    if (file === undefined) return await this.#replace();
+    const payload = encodeRecords({ header: undefined, records });
+    if (file.hasRoomFor(payload.length) && (await file.append(payload))) {
+      this.#file = file;
+      return;
+    }
+    await file.close();
+    await this.#replace();
+  }
+
+  /** Does the same as {@link append} for everything in {@link durable}, in a new file. */
+  async rewrite(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
+    await this.#replace();
+  }
+
+  /**
+   * Closes the file. Call it once, and not during a write. It adds an empty batch, so that the one before is no longer
+   * the last. Otherwise damage to that one could be taken for a write that a crash has cut short.
+   */
+  async close(): Promise<void> {
+    // An error is ignored: everything that matters is in the file already.
+    if (this.#file !== undefined) await this.append([]).catch(() => undefined);
+    try {
+      await this.#file?.close();
+    } finally {
+      await this.#directory.close();
+    }
+  }
+
+  async #replace(): Promise<void> {
+    const { fs, path, roomBytes } = this.#start;
+    const payload = encodeEverything(this.durable);
+    this.#file = await BatchFile.create({
+      fs,
+      path,
+      temporaryFile: `${path}.tmp`,
+      directory: this.#directory,
+      payload,
+      // The file has at least as much free room as content. So the more it contains, the more rarely it has to be
+      // written again.
+      roomBytes: Math.max(payload.length, roomBytes ?? DEFAULT_ROOM_BYTES),
+    });
+  }
+}
+
+/** Encodes everything in `durable`, as the first batch of a file. */
+export function encodeEverything(durable: VoterDurableState): Uint8Array {
+  return encodeRecords({ header: durable.journal, records: [...durable.records()] });
+}
+
+/**
+ * Reads the bytes of the journal file at `path`.
+ * @throws GraftError `LOG_CORRUPT`.
+ */
+export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableState {
+  const { batches, damage } = readBatches(bytes);
+  if (damage !== undefined) throw damaged(path, damage);
+  let durable: VoterDurableState | undefined;
+  for (const { payload } of batches) {
+    const { header, records } = decode(payload, path);
+    durable ??= new VoterDurableState(header ?? noHeader(path));
+    for (const record of records) durable.apply(record);
+  }
+  return durable ?? noHeader(path);
+}
+
+/** Reads the file; `undefined` if there is none. */
+async function read({ fs, path }: JournalFileStart): Promise<VoterDurableState | undefined> {
+  const bytes = await readIfThere(fs, path);
+  return bytes && decodeJournal(bytes, path);
+}
+
+/** Decodes the records in a batch. The checksum was correct, so if this fails, another version has written them. */
+function decode(payload: Uint8Array, path: string): ReturnType<typeof decodeRecords> {
+  try {
+    return decodeRecords(payload);
+  } catch (cause) {
+    const reason = causeText(cause);
+    const text = `journal ${path} cannot be read by this version: ${reason}. Start the version that wrote it`;
+    throw new GraftError('LOG_CORRUPT', text, { cause });
+  }
+}
+
+function damaged(path: string, { expected, found }: Damage): GraftError {
+  return new GraftError(
+    'LOG_CORRUPT',
+    `journal ${path} is damaged: expected ${expected}, found ${found}. The file is left as it is, and this voter does ` +
+      'not start, since it could vote twice',
+  );
+}
+
+function noHeader(path: string): never {
+  throw new GraftError('LOG_CORRUPT', `journal ${path} does not say whose it is: it was not written by a voter`);
+}
+
+/** An open journal file, with one write to it at a time. The caller makes sure that nobody else has it open. */
+export class OpenJournal {
+  readonly durable: VoterDurableState;
+  readonly #file: JournalFile;
+  readonly #commits: GroupCommit<JournalRecord>;
+
+  private constructor(file: JournalFile, commits: GroupCommit<JournalRecord>) {
+    this.durable = file.durable;
+    this.#file = file;
+    this.#commits = commits;
+  }
+
+  /**
+   * Opens the file, and reads it.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+   */
+  static async open(start: Omit<JournalFileStart, 'create'>, ports: JournalPorts): Promise<OpenJournal> {
+    const { create, written, failed } = ports;
+    const file = await JournalFile.open({ ...start, create }).catch((error: unknown) => {
+      throw logFailure('LOG_READ_FAILED', `journal ${start.path} could not be opened`, error);
+    });
+    const commits = new GroupCommit<JournalRecord>({
+      append: (records) => file.append(records),
+      rewrite: () => file.rewrite(),
+      written,
+      failed: (error) => failed(logFailure('LOG_WRITE_FAILED', `journal ${start.path} could not be written`, error)),
+    });
+    return new OpenJournal(file, commits);
+  }
+
+  /** The newest write that is durable together with all before it; 0 if there is none. */
+  get written(): WriteNumber {
+    return this.#commits.written;
+  }
+
+  write(write: WriteNumber, records: readonly JournalRecord[]): void {
+    this.#commits.write(write, records);
+  }
+
+  retry(): void {
+    this.#commits.retry();
+  }
+
+  /** Waits for a write that is under way. Otherwise it could land in a file that another process owns by then. */
+  async close(): Promise<void> {
+    await this.#commits.settled();
+    await this.#file.close();
   }
 }

@@ -1,5 +1,5 @@
 import type { JournalId, Session } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member/member-io.js';
+import type { LossReason } from '../../core/pool/member-io.js';
 import type { PoolMessage } from '../../core/pool/messages.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';

@@ -1,5 +1,5 @@
 import type { Instant } from '../../../src/base/instants.js';
-import type { MemberInput } from '../../../src/core/pool/member/member-io.js';
+import type { MemberInput } from '../../../src/core/pool/member-io.js';
 import type { VoterInput } from '../../../src/core/pool/voter/voter-io.js';
 
 /** An input without its instant, which the runner of the machine adds. */

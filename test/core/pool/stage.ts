@@ -8,8 +8,8 @@ import {
   type Session,
   type WriteNumber,
 } from '../../../src/core/pool/ids.js';
-import type { MemberEffect, MemberStart } from '../../../src/core/pool/member/member-io.js';
 import { MemberRules } from '../../../src/core/pool/member/member-rules.js';
+import type { MemberEffect, MemberStart } from '../../../src/core/pool/member-io.js';
 import type { VoterList } from '../../../src/core/pool/messages.js';
 import { DEFAULT_VOTER_OPTIONS, settleVoter, type VoterOptions } from '../../../src/core/pool/options.js';
 import { type ChangedList, ListChange, type SeatChange } from '../../../src/core/pool/reconfiguration/list-change.js';

@@ -8,8 +8,8 @@ import {
   parsePoolName,
   type WriteNumber,
 } from '../../../src/core/pool/ids.js';
-import type { MemberEffect } from '../../../src/core/pool/member/member-io.js';
 import { MemberRules } from '../../../src/core/pool/member/member-rules.js';
+import type { MemberEffect } from '../../../src/core/pool/member-io.js';
 import type {
   Answer,
   Claim,

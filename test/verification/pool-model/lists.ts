@@ -2,7 +2,7 @@ import { parseNodeId } from '../../../src/base/names.js';
 import { quorumSize } from '../../../src/base/quorum.js';
 import type { Introduction, ListMessage, VoterList } from '../../../src/core/pool/messages.js';
 import { settleVoter } from '../../../src/core/pool/options.js';
-import { isSameList } from '../../../src/core/pool/reconfiguration/seats.js';
+import { isSameList } from '../../../src/core/pool/reconfiguration/voter-sets.js';
 import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import type { VoterInput } from '../../../src/core/pool/voter/voter-io.js';
 import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';

@@ -1,4 +1,4 @@
-import type { MemberEffect } from '../../../src/core/pool/member/member-io.js';
+import type { MemberEffect } from '../../../src/core/pool/member-io.js';
 import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
 import type { VoterSettings } from '../../../src/core/pool/options.js';
 import type { VoterEffect } from '../../../src/core/pool/voter/voter-io.js';

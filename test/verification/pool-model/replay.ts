@@ -1,6 +1,6 @@
 import type { Instant } from '../../../src/base/instants.js';
-import type { MemberEffect } from '../../../src/core/pool/member/member-io.js';
 import type { MemberRules } from '../../../src/core/pool/member/member-rules.js';
+import type { MemberEffect } from '../../../src/core/pool/member-io.js';
 import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
 import type { VoterSettings } from '../../../src/core/pool/options.js';
 import type { JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';

@@ -1,6 +1,6 @@
 import type { Term } from '../../../base/messages.js';
 import type { ElectionName, Session } from '../ids.js';
-import type { OpenRequest } from './bucket-requests.js';
+import type { OpenRequest } from './bucket-member-io.js';
 import type { ElectionRecord, Revision } from './records.js';
 
 /**

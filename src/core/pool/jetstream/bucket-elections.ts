@@ -1,17 +1,15 @@
 import type { Instant } from '../../../base/instants.js';
 import type { ElectionName } from '../ids.js';
-import type { LossReason } from '../member/member-io.js';
+import type { LossReason } from '../member-io.js';
 import { MAX_CLAIMS } from '../messages.js';
 import { electionOf, type ShardGroup } from '../shards.js';
 import type { MemberElectionStatus } from '../status.js';
 import { BucketElection, type ElectionClaim, type ElectionEntry, type Turn } from './bucket-election.js';
-import type { BucketIdentity } from './bucket-identity.js';
-import type { BucketOutbox } from './bucket-outbox.js';
+import type { BucketIdentity, OtherBuckets } from './bucket-identity.js';
+import type { BucketOutbox, MemberParts } from './bucket-member-io.js';
 import { BucketShares } from './bucket-shares.js';
-import { Holders, type MemberParts } from './holders.js';
-import type { OtherBuckets } from './other-buckets.js';
-import type { OtherSession } from './other-session.js';
-import type { OtherSessions } from './other-sessions.js';
+import type { OtherSession, OtherSessions } from './other-sessions.js';
+import { Holders } from './other-sessions.js';
 import { type OwnSession, renewEveryMs } from './own-session.js';
 import type { HeardWrite, ReleasedElection, ShardCount } from './records.js';
 

@@ -1,8 +1,9 @@
 import type { GraftErrorCode } from '../../../base/errors.js';
 import type { Instant } from '../../../base/instants.js';
+import type { Term } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName } from '../ids.js';
-import type { MemberEffect } from '../member/member-io.js';
+import type { LossReason, MemberEffect } from '../member-io.js';
 import type { ShardGroup } from '../shards.js';
 import type { BucketAction, BucketAnswer, HeardWrite, Notice } from './records.js';
 
@@ -55,4 +56,191 @@ export interface BucketMemberOutcome {
   readonly effects: readonly BucketMemberEffect[];
   /** The time for a `deadline` if no other input comes earlier; `Infinity` for never. */
   readonly nextDeadlineMs: number;
+}
+
+/** Collects the effects of one input, and puts them into the order of {@link BucketMemberEffect}. */
+export class BucketOutbox {
+  #losses: BucketMemberEffect[] = [];
+  #words: BucketMemberEffect[] = [];
+  #gains: BucketMemberEffect[] = [];
+
+  lose(election: ElectionName, term: Term, reason: LossReason): void {
+    this.#losses.push({ kind: 'lost', election, term, reason });
+  }
+
+  report(code: GraftErrorCode, text: string): void {
+    this.#words.push({ kind: 'report', code, text });
+  }
+
+  ask(number: RequestNumber, action: BucketAction): void {
+    this.#words.push({ kind: 'ask', number, action });
+  }
+
+  tell(notice: Notice): void {
+    this.#words.push({ kind: 'tell', notice });
+  }
+
+  win(election: ElectionName, term: Term): void {
+    this.#gains.push({ kind: 'won', election, term });
+  }
+
+  /** Asks for the end of the work on a shard that others should lead (rule J9, fair share). */
+  handOver(election: ElectionName): void {
+    this.#gains.push({ kind: 'handOver', election });
+  }
+
+  close(): void {
+    this.#gains.push({ kind: 'closed' });
+  }
+
+  /** Removes and returns the effects, in order. */
+  drain(): readonly BucketMemberEffect[] {
+    const effects = [...this.#losses, ...this.#words, ...this.#gains];
+    this.#losses = [];
+    this.#words = [];
+    this.#gains = [];
+    return effects;
+  }
+}
+
+/** The earliest of the times at which something is due. */
+export class WakeTime {
+  #ms = Number.POSITIVE_INFINITY;
+
+  /** `Infinity` for never. */
+  get ms(): number {
+    return this.#ms;
+  }
+
+  clear(): void {
+    this.#ms = Number.POSITIVE_INFINITY;
+  }
+
+  note(ms: number): void {
+    this.#ms = Math.min(this.#ms, ms);
+  }
+}
+
+/** The objects that all parts of a member use. */
+export interface MemberParts {
+  readonly settings: BucketMemberSettings;
+  readonly requests: BucketRequests;
+  readonly wake: WakeTime;
+}
+
+/** The greatest number of requests under way, besides urgent ones. A thousand elections may need one each at a time. */
+const MOST_WAITING = 32;
+
+/** The state of one request. */
+export interface OpenRequest {
+  /** True until the answer has come, or has taken too long to go on waiting. */
+  readonly isWaiting: boolean;
+}
+
+interface SentRequest {
+  isWaiting: boolean;
+  readonly isUrgent: boolean;
+  readonly sentMs: number;
+  readonly take: (answer: BucketAnswer, at: Instant) => void;
+}
+
+/** Sends requests to the bucket, and hands each answer to the part of the member that has asked. */
+export class BucketRequests {
+  readonly #outbox: BucketOutbox;
+  /** The longest wait for an answer, and the age from which a late answer is of no use. */
+  readonly #patienceMs: number;
+  readonly #forgetMs: number;
+  readonly #sent = new Map<RequestNumber, SentRequest>();
+  #newest: RequestNumber = 0;
+  #waiting = 0;
+  #heardMs = Number.NEGATIVE_INFINITY;
+  /** True if a request was not answered, and nothing was since. The server that leads the stream may have died. */
+  #isSilent = false;
+  #resumedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(outbox: BucketOutbox, options: { readonly patienceMs: number; readonly forgetMs: number }) {
+    this.#outbox = outbox;
+    this.#patienceMs = options.patienceMs;
+    this.#forgetMs = options.forgetMs;
+  }
+
+  /** The time of the first answer after the last silence of the bucket; `-Infinity` if it was never silent. */
+  get resumedMs(): number {
+    return this.#resumedMs;
+  }
+
+  /** True while the bucket does not answer this member. */
+  get isSilent(): boolean {
+    return this.#isSilent;
+  }
+
+  /**
+   * Tells whether another request may be sent that is not urgent. While the bucket is silent, one at a time is enough.
+   */
+  get hasRoom(): boolean {
+    return this.#waiting < (this.#isSilent ? 1 : MOST_WAITING);
+  }
+
+  /**
+   * @param isUrgent a request that does not count for {@link hasRoom}: the renewal of a session must not wait for
+   * others.
+   */
+  ask(
+    action: BucketAction,
+    { nowMs }: Instant,
+    take: (answer: BucketAnswer, at: Instant) => void,
+    { isUrgent = false } = {},
+  ): OpenRequest {
+    const request = { isWaiting: true, isUrgent, sentMs: nowMs, take };
+    this.#newest += 1;
+    this.#sent.set(this.#newest, request);
+    if (!isUrgent) this.#waiting += 1;
+    this.#outbox.ask(this.#newest, action);
+    return request;
+  }
+
+  /** Hands over an answer, even a late one. */
+  answer(number: RequestNumber, answer: BucketAnswer, at: Instant): void {
+    this.#heardMs = at.nowMs;
+    if (this.#isSilent) this.#resume(at);
+    const request = this.#sent.get(number);
+    if (request === undefined) return;
+    this.#sent.delete(number);
+    this.#endWaiting(request);
+    request.take(answer, at);
+  }
+
+  /** Ends all waiting: requests that were sent while the bucket was silent are most likely lost. */
+  #resume({ nowMs }: Instant): void {
+    this.#isSilent = false;
+    this.#resumedMs = nowMs;
+    for (const request of this.#sent.values()) this.#endWaiting(request);
+  }
+
+  /** Drops all requests. Their answers are ignored, since they may come from a bucket that is gone. */
+  clear(): void {
+    for (const request of this.#sent.values()) this.#endWaiting(request);
+    this.#sent.clear();
+  }
+
+  /** Ends the waiting of requests that have taken too long. */
+  expire(nowMs: number): void {
+    for (const [number, request] of this.#sent) {
+      if (nowMs < request.sentMs + this.#patienceMs) return;
+      if (request.isWaiting && request.sentMs >= this.#heardMs) this.#isSilent = true;
+      this.#endWaiting(request);
+      if (nowMs >= request.sentMs + this.#forgetMs) this.#sent.delete(number);
+    }
+  }
+
+  /** The time at which the next request will have taken too long; `Infinity` if none waits. */
+  get nextMs(): number {
+    for (const { isWaiting, sentMs } of this.#sent.values()) if (isWaiting) return sentMs + this.#patienceMs;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  #endWaiting(request: SentRequest): void {
+    if (request.isWaiting && !request.isUrgent) this.#waiting -= 1;
+    request.isWaiting = false;
+  }
 }

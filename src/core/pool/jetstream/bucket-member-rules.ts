@@ -3,16 +3,12 @@ import type { Rng } from '../../../base/random.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { MemberStatus } from '../status.js';
 import { BucketElections, type BucketElectionsStart } from './bucket-elections.js';
-import { BucketIdentity, type BucketIdentityStart } from './bucket-identity.js';
-import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
-import { BucketOutbox } from './bucket-outbox.js';
-import { BucketRequests } from './bucket-requests.js';
-import type { MemberParts } from './holders.js';
-import { describeBucket, OtherBuckets } from './other-buckets.js';
+import { BucketIdentity, type BucketIdentityStart, describeBucket, OtherBuckets } from './bucket-identity.js';
+import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings, MemberParts } from './bucket-member-io.js';
+import { BucketOutbox, BucketRequests, WakeTime } from './bucket-member-io.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
 import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
-import { WakeTime } from './wake-time.js';
 
 /** The longest wait for an answer before a request is repeated. It is a third of the promise if that is shorter. */
 const LONGEST_PATIENCE_MS = 1_000;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../member/invitation-order.js';
+import { placeInOrder } from '../ids.js';
 import { type ShardGroup, shardOf } from '../shards.js';
 
 interface OwnGroup {

@@ -2,8 +2,7 @@ import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import type { Session } from '../ids.js';
-import type { OpenRequest } from './bucket-requests.js';
-import type { MemberParts } from './holders.js';
+import type { MemberParts, OpenRequest } from './bucket-member-io.js';
 import type { BucketAnswer, ReadValue, Revision } from './records.js';
 
 const LARGEST_ID = 2 ** 48 - 1;

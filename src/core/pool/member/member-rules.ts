@@ -2,19 +2,16 @@ import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
+import type { LossReason, MemberInput, MemberOutcome, MemberStart } from '../member-io.js';
+import { MemberOutbox } from '../member-io.js';
 import { type Answer, type ClaimKind, type Invitation, MAX_CLAIMS } from '../messages.js';
 import type { MemberSettings } from '../options.js';
 import type { MemberStatus } from '../status.js';
-import { quorumEnd, type VoterLink, VoterLinks } from '../voter/voter-links.js';
-import { type ClaimNeed, ClaimQueue } from './claim-queue.js';
-import { type FrameNeeds, FrameSchedule } from './frame-schedule.js';
-import { Invitations } from './invitations.js';
-import type { LossReason, MemberInput, MemberOutcome, MemberStart } from './member-io.js';
-import { MemberOutbox } from './member-outbox.js';
-import { NEVER, Participation } from './participation.js';
-import { PendingEnds } from './pending-ends.js';
+import { type ClaimNeed, ClaimQueue, type FrameNeeds, FrameSchedule } from './heartbeats.js';
+import { Invitations, NEVER, Participation, PendingEnds } from './participation.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
+import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
 
 /** The most elections whose term a member remembers after it has left them. The oldest is forgotten first. */
 const MAX_LEFT_TERMS = 20_000;

@@ -3,7 +3,7 @@ import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Term } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, FrameNumber } from '../ids.js';
-import type { Claim, ClaimKind, Stance } from '../messages.js';
+import type { Claim, ClaimKind, InvitedElection, Stance } from '../messages.js';
 import type { MemberElectionStatus } from '../status.js';
 
 /** The end of something that has not begun. */
@@ -135,5 +135,106 @@ export class Participation {
       leaseLeftMs: leads ? leaseLeftMs(lease, at) : 0,
       standingBy: [...standingBy],
     };
+  }
+}
+
+/**
+ * Sorts the elections of a member by what ends them. Elections in which the same voters stand by the member have the
+ * same lease. So one look is enough for thousands of them, and one answer prolongs them all (rule P5, lease). The same
+ * is true for candidacies for shards that began together.
+ */
+export class PendingEnds {
+  readonly #elections = new Map<string, Set<ElectionName>>();
+
+  /** The elections in which the member stands, group by group. In each group, the same voters stand by it. */
+  *standing(): Iterable<ReadonlySet<ElectionName>> {
+    for (const [reason, elections] of this.#elections) if (reason.startsWith(STANDS)) yield elections;
+  }
+
+  get isStanding(): boolean {
+    return this.#has(STANDS);
+  }
+
+  get isLeading(): boolean {
+    return this.#has(LEADS);
+  }
+
+  #has(kind: string): boolean {
+    for (const reason of this.#elections.keys()) if (reason.startsWith(kind)) return true;
+    return false;
+  }
+
+  /** Returns the elections whose end has the same reason, group by group. */
+  groups(): Iterable<ReadonlySet<ElectionName>> {
+    return this.#elections.values();
+  }
+
+  /** Notes that the participation may end for another reason from now on. */
+  sort(participation: Participation): void {
+    const reason = reasonOf(participation);
+    const { election, endsWith } = participation;
+    if (reason === endsWith) return;
+    this.remove(participation);
+    participation.endsWith = reason;
+    if (reason === '') return;
+    const same = this.#elections.get(reason);
+    if (same === undefined) this.#elections.set(reason, new Set([election]));
+    else same.add(election);
+  }
+
+  remove(participation: Participation): void {
+    const same = this.#elections.get(participation.endsWith);
+    same?.delete(participation.election);
+    if (same?.size === 0) this.#elections.delete(participation.endsWith);
+    participation.endsWith = '';
+  }
+}
+
+/** The beginning of the reason for the end of a leadership or a candidacy. */
+const LEADS = 'leads ';
+const STANDS = 'stands ';
+
+function reasonOf({ kind, isShard, standingBy, returnMs, endMs }: Participation): string {
+  if (kind === 'leads') return LEADS + namesOf(standingBy);
+  if (kind === 'stands') return `${STANDS}${isShard ? endMs : ''} ${namesOf(standingBy)}`;
+  return returnMs === Number.POSITIVE_INFINITY ? '' : 'returns';
+}
+
+function namesOf(voters: ReadonlySet<NodeId>): string {
+  return voters.size < 2 ? [...voters].join() : [...voters].sort().join(' ');
+}
+
+/** The invitations to one election since the member last stood there. */
+export interface OpenInvitations {
+  readonly voters: readonly NodeId[];
+  /** The newest term that any of them has named. */
+  readonly term: Term;
+}
+
+/**
+ * The invitations that a member has not used yet (rule P7, invitations).
+ *
+ * They do not expire. Each voter invites one member after the other, from the instant at which it finds the election
+ * free. Two voters that began a second apart never invite the same member at the same time.
+ */
+export class Invitations {
+  readonly #open = new Map<ElectionName, OpenInvitations>();
+
+  /** Notes an invitation, and returns all for that election. */
+  add(voter: NodeId, { election, term }: InvitedElection): OpenInvitations {
+    const known = this.#open.get(election);
+    const others = known?.voters.filter((other) => other !== voter) ?? [];
+    const open = { voters: [...others, voter], term: Math.max(term, known?.term ?? 0) };
+    this.#open.set(election, open);
+    return open;
+  }
+
+  delete(election: ElectionName): void {
+    this.#open.delete(election);
+  }
+
+  /** Forgets the invitations to all elections that the member no longer wants. */
+  keepOnly(isWanted: (election: ElectionName) => boolean): void {
+    for (const election of this.#open.keys()) if (!isWanted(election)) this.#open.delete(election);
   }
 }

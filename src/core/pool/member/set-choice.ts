@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
+import type { MemberOutbox } from '../member-io.js';
 import type { Answer } from '../messages.js';
 import { describeSet, type HeardSet, HeardSets } from '../reconfiguration/voter-sets.js';
-import type { MemberOutbox } from './member-outbox.js';
 
 /** After two sets have answered, one has to be alone for this many promises. The other may only be reconnecting. */
 const PROMISES_AFTER_CONTEST = 4;

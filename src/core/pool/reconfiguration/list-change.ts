@@ -3,8 +3,7 @@ import { quorumSize } from '../../../base/quorum.js';
 import type { JournalId } from '../ids.js';
 import type { ListReply, ListRequest, VoterList } from '../messages.js';
 import { rhythmOf } from '../options.js';
-import { journalOf, sortSeats } from './seats.js';
-import { isSameSet, setIdOf } from './voter-sets.js';
+import { isSameSet, journalOf, setIdOf, sortSeats } from './voter-sets.js';
 
 /** A change of the list of voters. Only one seat changes at a time (rule P9, change of the list). */
 export type SeatChange =

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/names.js';
 import type { VoterList } from '../messages.js';
 import { rhythmOf, type VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
-import type { VoterOutbox } from '../voter/voter-outbox.js';
+import type { VoterOutbox } from '../voter/voter-io.js';
 import { describeSet, type HeardSet, HeardSets, isSameSet } from './voter-sets.js';
 
 /** The evidence that a set is the one that a new directory was meant for. The strongest wins. */

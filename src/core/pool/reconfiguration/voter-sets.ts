@@ -1,7 +1,8 @@
 import type { NodeId } from '../../../base/names.js';
 import { quorumSize } from '../../../base/quorum.js';
-import type { VoterSetId } from '../ids.js';
-import type { VoterList } from '../messages.js';
+import type { JournalId, VoterSetId } from '../ids.js';
+import type { Introduction, Seat, VoterList } from '../messages.js';
+import type { VoterDurableState } from '../voter/journal.js';
 
 /** The most sets that one process tracks (rule P11, limits). The one that was heard longest ago makes room. */
 const MAX_SETS = 8;
@@ -93,4 +94,27 @@ export class HeardSets {
     this.#sets = [...this.#sets.filter((each) => this.#sets.length < MAX_SETS || each !== oldest), set];
     return set;
   }
+}
+
+/** Returns the journal that has the seat of this voter; `undefined` if there is no such seat. */
+export function journalOf({ seats }: VoterList, voter: NodeId): JournalId | undefined {
+  return seats.find((seat) => seat.voter === voter)?.journal;
+}
+
+export function isSameList(a: VoterList | undefined, b: VoterList): boolean {
+  if (a?.number !== b.number || a.seats.length !== b.seats.length) return false;
+  return a.seats.every(({ voter, journal }, index) => {
+    const seat = b.seats[index];
+    return seat?.voter === voter && seat.journal === journal;
+  });
+}
+
+/** Makes the message with which a voter says which list it knows. */
+export function introductionOf(voter: NodeId, { journal, list, hasBegun }: VoterDurableState): Introduction {
+  return { kind: 'introduction', voter, journal: journal.id, createdMs: journal.createdMs, list, hasBegun };
+}
+
+/** Sorts seats by the names of their voters, as in every list. */
+export function sortSeats(seats: readonly Seat[]): readonly Seat[] {
+  return [...seats].sort((a, b) => (a.voter < b.voter ? -1 : 1));
 }

@@ -1,5 +1,5 @@
 import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../member/invitation-order.js';
+import { placeInOrder } from '../ids.js';
 import type { GroupShare } from '../messages.js';
 import { type Rhythm, rhythmOf, type VoterSettings } from '../options.js';
 import { electionOf, type ShardGroup } from '../shards.js';

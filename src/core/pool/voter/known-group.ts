@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../member/invitation-order.js';
+import { placeInOrder } from '../ids.js';
 
 /** A session that takes part in a shard group. */
 export interface SharingMember {

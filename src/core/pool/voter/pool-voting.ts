@@ -7,7 +7,7 @@ import { Elections } from './elections.js';
 import type { KnownElection } from './free-elections.js';
 import type { VoterDurableState } from './journal.js';
 import { type KnownSession, Sessions } from './sessions.js';
-import type { VoterOutbox } from './voter-outbox.js';
+import type { VoterOutbox } from './voter-io.js';
 
 /** The part of an answer that is the same in all answers to one frame. */
 type Relation = Pick<Answer, 'epoch' | 'shares'>;

@@ -2,16 +2,15 @@ import type { NodeId } from '../../../base/names.js';
 import type { PoolName } from '../ids.js';
 import type { Introduction, ListMessage } from '../messages.js';
 import type { VoterSettings } from '../options.js';
-import { FirstStart } from '../reconfiguration/first-start.js';
-import { ListKeeper } from '../reconfiguration/list-keeper.js';
-import { Newcomer, type NewcomerStart } from '../reconfiguration/newcomer.js';
-import { introductionOf } from '../reconfiguration/seats.js';
+import { FirstStart, Newcomer, type NewcomerStart } from '../reconfiguration/first-start.js';
+import { ListKeeper } from '../reconfiguration/list-acceptor.js';
 import { SetGuard } from '../reconfiguration/set-guard.js';
+import { introductionOf } from '../reconfiguration/voter-sets.js';
 import type { VoterMembershipKind, VoterStatus } from '../status.js';
 import type { VoterDurableState } from './journal.js';
 import { PoolVoting, type VoterMemory } from './pool-voting.js';
 import type { VoterInput, VoterOutcome, VoterStart } from './voter-io.js';
-import { VoterOutbox } from './voter-outbox.js';
+import { VoterOutbox } from './voter-io.js';
 
 /** The most pools that one voter serves at a time (rule P11, limits). */
 const MAX_POOLS = 10_000;

@@ -3,13 +3,22 @@ import type { Rng } from '../../../../src/base/random.js';
 import type { ElectionName } from '../../../../src/core/pool/ids.js';
 import type { ElectionClaim } from '../../../../src/core/pool/jetstream/bucket-election.js';
 import { BucketElections, type BucketElectionsStart } from '../../../../src/core/pool/jetstream/bucket-elections.js';
-import { BucketIdentity, type BucketIdentityStart } from '../../../../src/core/pool/jetstream/bucket-identity.js';
-import type { BucketMemberInput, BucketMemberOutcome } from '../../../../src/core/pool/jetstream/bucket-member-io.js';
+import {
+  BucketIdentity,
+  type BucketIdentityStart,
+  OtherBuckets,
+} from '../../../../src/core/pool/jetstream/bucket-identity.js';
+import type {
+  BucketMemberInput,
+  BucketMemberOutcome,
+  MemberParts,
+} from '../../../../src/core/pool/jetstream/bucket-member-io.js';
 import { BucketMemberRules } from '../../../../src/core/pool/jetstream/bucket-member-rules.js';
-import type { MemberParts } from '../../../../src/core/pool/jetstream/holders.js';
-import { OtherBuckets } from '../../../../src/core/pool/jetstream/other-buckets.js';
-import { OtherSession, type OtherSessionStart } from '../../../../src/core/pool/jetstream/other-session.js';
-import { OtherSessions } from '../../../../src/core/pool/jetstream/other-sessions.js';
+import {
+  OtherSession,
+  type OtherSessionStart,
+  OtherSessions,
+} from '../../../../src/core/pool/jetstream/other-sessions.js';
 import { OwnSession } from '../../../../src/core/pool/jetstream/own-session.js';
 import type { ReadValue, SessionRecord } from '../../../../src/core/pool/jetstream/records.js';
 

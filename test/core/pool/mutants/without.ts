@@ -1,22 +1,20 @@
 import type { Instant } from '../../../../src/base/instants.js';
 import type { Term } from '../../../../src/base/messages.js';
 import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../../../../src/core/pool/ids.js';
-import type { MemberInput, MemberOutcome } from '../../../../src/core/pool/member/member-io.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
 import type { Participation } from '../../../../src/core/pool/member/participation.js';
+import { type Pace, type VoterLink, VoterLinks } from '../../../../src/core/pool/member/voter-links.js';
+import type { MemberInput, MemberOutcome } from '../../../../src/core/pool/member-io.js';
 import type { Answer, VoterList } from '../../../../src/core/pool/messages.js';
-import { FirstStart } from '../../../../src/core/pool/reconfiguration/first-start.js';
+import { FirstStart, Newcomer, type NewcomerStart } from '../../../../src/core/pool/reconfiguration/first-start.js';
+import { ListKeeper } from '../../../../src/core/pool/reconfiguration/list-acceptor.js';
 import { ListChange, type ListChangeStart } from '../../../../src/core/pool/reconfiguration/list-change.js';
-import { ListKeeper } from '../../../../src/core/pool/reconfiguration/list-keeper.js';
-import { Newcomer, type NewcomerStart } from '../../../../src/core/pool/reconfiguration/newcomer.js';
 import { SetGuard } from '../../../../src/core/pool/reconfiguration/set-guard.js';
 import type { MemberStatus } from '../../../../src/core/pool/status.js';
 import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
 import { PoolVoting, type VoterMemory } from '../../../../src/core/pool/voter/pool-voting.js';
 import type { KnownSession } from '../../../../src/core/pool/voter/sessions.js';
-import type { VoterStart } from '../../../../src/core/pool/voter/voter-io.js';
-import { type Pace, type VoterLink, VoterLinks } from '../../../../src/core/pool/voter/voter-links.js';
-import type { VoterOutbox } from '../../../../src/core/pool/voter/voter-outbox.js';
+import type { VoterOutbox, VoterStart } from '../../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
 
 // Voters and members without one of their protections. Everything else is the real code.

@@ -1,8 +1,7 @@
 // Rules P7, P8 and P11 of a voter: the members that it invites, and its limits.
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../../src/base/names.js';
-import { parsePoolName } from '../../../../src/core/pool/ids.js';
-import { placeInOrder } from '../../../../src/core/pool/member/invitation-order.js';
+import { parsePoolName, placeInOrder } from '../../../../src/core/pool/ids.js';
 import {
   answers,
   BEGIN,

@@ -1,6 +1,6 @@
 // Rules P5 to P8 of a member: how it becomes leader, how long it leads, and what it sends.
 import { describe, expect, test } from 'vitest';
-import type { MemberEffect } from '../../../../src/core/pool/member/member-io.js';
+import type { MemberEffect } from '../../../../src/core/pool/member-io.js';
 import { MAX_CLAIMS } from '../../../../src/core/pool/messages.js';
 import {
   answer,

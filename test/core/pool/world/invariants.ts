@@ -1,6 +1,6 @@
 import type { Term } from '../../../../src/base/messages.js';
 import type { ElectionName } from '../../../../src/core/pool/ids.js';
-import type { MemberEffect } from '../../../../src/core/pool/member/member-io.js';
+import type { MemberEffect } from '../../../../src/core/pool/member-io.js';
 
 /** A member that can be asked at any instant of true time. */
 export interface WatchedMachine {

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../../src/base/names.js';
 import type { ElectionName, PoolName, Session } from '../../../../src/core/pool/ids.js';
-import type { MemberEffect, MemberStart } from '../../../../src/core/pool/member/member-io.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
+import type { MemberEffect, MemberStart } from '../../../../src/core/pool/member-io.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
 import type { MemberCommand } from '../commands.js';
 import type { Surroundings } from './surroundings.js';

@@ -1,8 +1,8 @@
 import type { ListRequest, VoterList } from '../messages.js';
 import { rhythmOf, type VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
-import type { VoterOutbox } from '../voter/voter-outbox.js';
-import { introductionOf, journalOf } from './seats.js';
+import type { VoterOutbox } from '../voter/voter-io.js';
+import { introductionOf, journalOf } from './voter-sets.js';
 
 /**
  * The part of a voter in changes of the list (rule P9, change of the list): gives rounds, accepts the next list, and takes

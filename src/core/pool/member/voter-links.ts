@@ -5,7 +5,7 @@ import { quorumSize } from '../../../base/quorum.js';
 import type { Epoch, FrameNumber, JournalId } from '../ids.js';
 import type { Answer, VoterEpoch, VoterList } from '../messages.js';
 import { DEFAULT_VOTER_OPTIONS, type Rhythm, rhythmOf } from '../options.js';
-import { journalOf } from '../reconfiguration/seats.js';
+import { journalOf } from '../reconfiguration/voter-sets.js';
 
 /** The number of frames whose sending times are remembered: more than a member sends during a lease. */
 const FRAMES_KEPT = 64;
