@@ -66,9 +66,9 @@ test.each<Partial<Report>>([{ listNumber: 4 }, { membership: 'replaced' }])(
   (old) => {
     const reports = new VoterReports();
     const present = ['v1', 'v2', 'v3'].map((voter) => voterReport(voter, EVEN));
-    for (const report of [voterReport('v3', EVEN, old), ...present.slice(0, 2)]) reports.take(report);
+    for (const report of [voterReport('v3', EVEN, old), ...present.slice(0, 2)]) reports.add(report);
     expect(reports.isComplete).toBe(false);
-    for (const report of [...present.slice(2), voterReport('v3', EVEN, old)]) reports.take(report);
+    for (const report of [...present.slice(2), voterReport('v3', EVEN, old)]) reports.add(report);
     expect([reports.isComplete, reports.all]).toEqual([true, present]);
   },
 );

@@ -14,7 +14,7 @@ function setOf(voters, number, led, more = {}) {
 
 function taken(...answers) {
   const reports = new VoterReports();
-  for (const report of answers.flat()) reports.take(report);
+  for (const report of answers.flat()) reports.add(report);
   return reports;
 }
 

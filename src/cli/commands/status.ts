@@ -2,7 +2,7 @@ import { type CallLimit, type ClusterClient, STATUS_LIMIT_MS } from '../../clien
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parsePoolName } from '../../core/pool/ids.js';
-import { openInquirer } from '../../pool/client/open-inquirer.js';
+import { VoterClient } from '../../pool/client/pool-client.js';
 import {
   isDegraded,
   lacksLeader,
@@ -10,12 +10,18 @@ import {
   type PoolOverview,
   poolTroublesOf,
 } from '../../pool/client/pool-overview.js';
-import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
-import { askingPoolFlags, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from '../flags/pool-flags.js';
+import {
+  askingPoolFlags,
+  createQueryDriver,
+  openPoolClient,
+  POOL_TRANSPORT_FLAGS,
+  readTimeoutFlag,
+  TIMEOUT_FLAG,
+} from '../flags/pool-flags.js';
 import { statusLines } from '../text/cluster-text.js';
 import { overviewLines, voterLines } from '../text/pool-text.js';
 
@@ -79,8 +85,8 @@ export const poolStatusCommand: Command = {
   exits: ['noLeader', 'degraded', 'unreachable'],
   async run(call) {
     const pool = parsePoolName(call.given.required('pool'));
-    await using inquirer = await openInquirer(call, pool);
-    const overview = await inquirer.look(pool, { limitMs: readTimeoutFlag(call.given), signal: call.signal });
+    await using poolClient = await openPoolClient(call, pool);
+    const overview = await poolClient.overview(pool, { timeoutMs: readTimeoutFlag(call.given), signal: call.signal });
     if (call.terminal.json) call.terminal.value(overview);
     else for (const line of overviewLines(overview, call.terminal)) call.terminal.line(line);
     return poolExitCodeFor(overview);
@@ -98,8 +104,8 @@ export const votersStatusCommand: Command = {
   exits: ['degraded', 'unreachable'],
   async run(call) {
     const { given, terminal, signal } = call;
-    await using inquirer = await VoterInquirer.open(call, undefined);
-    const reports = await inquirer.ask({ limitMs: readTimeoutFlag(given), signal });
+    await using poolClient = await VoterClient.open(await createQueryDriver(call), undefined, call.signal);
+    const reports = await poolClient.reports({ timeoutMs: readTimeoutFlag(given), signal });
     const [missing, troubles] = [missingOf(reports), poolTroublesOf(reports)];
     const voters = reports.map(({ kind: _kind, asker: _asker, ...voter }) => voter);
     if (terminal.json) terminal.value({ voters, missing, troubles });

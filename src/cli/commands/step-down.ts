@@ -1,13 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import { STEP_DOWN_LIMIT_MS } from '../../client/cluster-client.js';
 import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
-import { openInquirer } from '../../pool/client/open-inquirer.js';
 import type { ElectionOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
-import { JETSTREAM_FLAGS, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
+import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
 import { durationText } from '../text/time-text.js';
 
 export const stepDownCommand: Command = {
@@ -77,9 +76,9 @@ export const poolStepDownCommand: Command = {
     const election = named === undefined ? undefined : parseElectionName(named);
     if (election === undefined) given.required('member');
     const limitMs = given.durationMs('timeout') ?? POOL_TIMEOUT_MS;
-    await using inquirer = await openInquirer(call, pool);
+    await using poolClient = await openPoolClient(call, pool);
     const look = async () =>
-      (await inquirer.look(pool, { limitMs: Math.min(limitMs, ANSWER_LIMIT_MS), signal }, election)).elections;
+      (await poolClient.overview(pool, { timeoutMs: Math.min(limitMs, ANSWER_LIMIT_MS), signal }, election)).elections;
     const isMeant = (each: ElectionOverview) =>
       each.leader !== undefined &&
       (member === undefined || each.leader === member) &&
@@ -89,7 +88,7 @@ export const poolStepDownCommand: Command = {
       throw new GraftError('NO_LEADER', `${member ?? 'nobody'} leads ${election ?? 'no election'} in pool ${pool}`);
     }
     const begunMs = performance.now();
-    for (const { session = 0, election: name } of asked) inquirer.askToStepDown(pool, session, name);
+    for (const { session = 0, election: name } of asked) poolClient.requestStepDown(pool, session, name);
     for (;;) {
       const now = await look();
       const successors = asked.flatMap(({ election: name, session }) =>
@@ -104,7 +103,7 @@ export const poolStepDownCommand: Command = {
         }
         return EXIT.done;
       }
-      if (inquirer.refusal !== undefined) throw inquirer.refusal;
+      if (poolClient.refusal !== undefined) throw poolClient.refusal;
       if (tookMs > limitMs) {
         throw new GraftError(
           'NO_ANSWER',

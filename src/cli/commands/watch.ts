@@ -2,14 +2,13 @@ import { GraftError } from '../../base/errors.js';
 import type { ClusterStatus } from '../../client/cluster-status.js';
 import { changesBetween } from '../../client/cluster-status.js';
 import { parsePoolName } from '../../core/pool/ids.js';
-import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
 import { INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.js';
-import { askingPoolFlags, readTimeoutFlag } from '../flags/pool-flags.js';
+import { askingPoolFlags, openPoolClient, readTimeoutFlag } from '../flags/pool-flags.js';
 import { changeText, statusLines } from '../text/cluster-text.js';
 import { overviewLines } from '../text/pool-text.js';
 import { clockTime } from '../text/time-text.js';
@@ -134,7 +133,7 @@ export const poolWatchCommand: Command = {
     const { given, terminal } = call;
     const pool = parsePoolName(given.required('pool'));
     const [intervalMs, limitMs, forMs] = [readIntervalFlag(given), readTimeoutFlag(given), given.durationMs('for')];
-    await using inquirer = await openInquirer(call, pool);
+    await using poolClient = await openPoolClient(call, pool);
     const over = new AbortController();
     const signal = AbortSignal.any([call.signal, over.signal]);
     if (forMs !== undefined) void pause(forMs, signal).then(() => over.abort());
@@ -142,7 +141,7 @@ export const poolWatchCommand: Command = {
     terminal.enterScreen();
     try {
       while (!signal.aborted) {
-        const overview = await inquirer.look(pool, { limitMs, signal }).catch((error: unknown) => {
+        const overview = await poolClient.overview(pool, { timeoutMs: limitMs, signal }).catch((error: unknown) => {
           // Somebody has answered before, so there will be answers again. The first question has to succeed.
           if (signal.aborted || (screen.hasSeen && error instanceof GraftError)) return overviewOf(pool, []);
           throw error;

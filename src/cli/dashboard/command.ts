@@ -1,7 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/cluster-client.js';
 import { parsePoolName } from '../../core/pool/ids.js';
-import { openInquirer } from '../../pool/client/open-inquirer.js';
 import { pause } from '../../runtime/timeouts.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import type { Command } from '../command.js';
@@ -9,7 +8,7 @@ import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 import { INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.js';
-import { askingPoolFlags, readTimeoutFlag } from '../flags/pool-flags.js';
+import { askingPoolFlags, openPoolClient, readTimeoutFlag } from '../flags/pool-flags.js';
 import type { Terminal } from '../output/terminal.js';
 import { readAssets } from './assets.js';
 import { DashboardServer, type DashboardServerStart } from './dashboard-server.js';
@@ -121,8 +120,8 @@ export const poolDashboardCommand: Command = {
     const pool = parsePoolName(given.required('pool'));
     const page = { ...readPageFlags(given), cluster: pool, stepDownClient: undefined };
     const [intervalMs, limitMs] = [readIntervalFlag(given), readTimeoutFlag(given)];
-    await using inquirer = await openInquirer(call, pool);
-    const look = () => inquirer.look(pool, { limitMs, signal });
+    await using poolClient = await openPoolClient(call, pool);
+    const look = () => poolClient.overview(pool, { timeoutMs: limitMs, signal });
     // Asks once before it serves the page, so that a wrong command line fails at once and does not show an empty page.
     const observation = new PoolObservation(await look(), Date.now());
     await using server = await servePage({ ...page, shown: 'pool', roundMs: intervalMs + limitMs }, terminal);

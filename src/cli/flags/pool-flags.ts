@@ -1,4 +1,6 @@
 import { MAX_TIMER_MS } from '../../base/instants.js';
+import type { PoolName } from '../../core/pool/ids.js';
+import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
@@ -37,6 +39,21 @@ export async function createPoolDriver({ given, env }: CommandCall, name: string
 export async function createBucketDriver({ given, env }: CommandCall, name: string): Promise<JetstreamBucketDriver> {
   const limits = { openTimeoutMs: MAX_TIMER_MS, closeTimeoutMs: 1_000 };
   return new JetstreamBucketDriver(await natsSource(given, env, name), limits, await jetstreamApiPrefix(given, env));
+}
+
+/** Creates the driver of a one-off query, which fails if NATS cannot be reached. */
+export async function createQueryDriver({ given, env }: CommandCall): Promise<NatsRpcDriver> {
+  return new NatsRpcDriver(await natsSource(given, env, 'graft'));
+}
+
+/** Opens a client for a pool on voters or, with `--jetstream`, on a bucket. */
+export async function openPoolClient(call: CommandCall, pool: PoolName): Promise<PoolClient> {
+  const { given, env, signal } = call;
+  if (!given.switch('jetstream')) return VoterClient.open(await createQueryDriver(call), pool, signal);
+  const apiPrefix = await jetstreamApiPrefix(given, env);
+  const timeouts = { openTimeoutMs: 5_000, closeTimeoutMs: 1_000 };
+  const driver = new JetstreamBucketDriver(await natsSource(given, env, 'graft'), timeouts, apiPrefix);
+  return BucketClient.open(driver, { pool, bucket: given.text('bucket') ?? DEFAULT_BUCKET }, signal);
 }
 
 const DEFAULT_TIMEOUT_MS = 1_000;

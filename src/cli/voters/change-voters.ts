@@ -2,14 +2,14 @@ import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { VoterList } from '../../core/pool/messages.js';
-import { changeVoters } from '../../pool/client/list-changer.js';
+import { changeVoters } from '../../pool/client/change-voters.js';
+import { VoterClient } from '../../pool/client/pool-client.js';
 import { foreignVotersOf, votersOf } from '../../pool/client/pool-overview.js';
-import { VoterInquirer } from '../../pool/client/voter-inquirer.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Report } from '../../wire/pool/control.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
-import { POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from '../flags/pool-flags.js';
+import { createQueryDriver, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from '../flags/pool-flags.js';
 import type { Terminal } from '../output/terminal.js';
 import { durationText } from '../text/time-text.js';
 
@@ -43,9 +43,9 @@ export const removeVoterCommand: Command = {
     const change = { kind: 'remove', voter } as const;
     sayVoters(
       await changeVoters(
-        call,
+        await createQueryDriver(call),
         { change, promiseMs: longestPromise(reports), within: listOf(reports) },
-        { limitMs, signal: call.signal },
+        { timeoutMs: limitMs, signal: call.signal },
       ),
       call,
     );
@@ -102,10 +102,14 @@ export const beginAnewCommand: Command = {
     }
     const change = { kind: 'goOnWithout', voters: lost } as const;
     const promiseMs = longestPromise(reports);
-    const limits = { limitMs: DEFAULT_LIMIT_MS + 2 * promiseMs, signal };
+    const limits = { timeoutMs: DEFAULT_LIMIT_MS + 2 * promiseMs, signal };
     // Tokens go on to rise, also if those that are lost had a newer list.
     sayVoters(
-      await changeVoters(call, { change, promiseMs, leastNumber: Date.now(), within: listOf(reports) }, limits),
+      await changeVoters(
+        await createQueryDriver(call),
+        { change, promiseMs, leastNumber: Date.now(), within: listOf(reports) },
+        limits,
+      ),
       call,
     );
     return EXIT.done;
@@ -125,8 +129,8 @@ function costOf(left: string, lost: readonly NodeId[]): readonly string[] {
 
 /** @throws GraftError `FOREIGN_VOTER` while two voter sets answer: a change cannot be undone, so it must not guess the set. */
 async function ask(call: CommandCall, limitMs: number): Promise<readonly Report[]> {
-  await using inquirer = await VoterInquirer.open(call, undefined);
-  const reports = await inquirer.ask({ limitMs, signal: call.signal });
+  await using poolClient = await VoterClient.open(await createQueryDriver(call), undefined, call.signal);
+  const reports = await poolClient.reports({ timeoutMs: limitMs, signal: call.signal });
   const foreign = foreignVotersOf(reports);
   if (foreign.length === 0) return reports;
   throw new GraftError(

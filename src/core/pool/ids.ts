@@ -38,6 +38,9 @@ export type JournalId = number;
 /** The id of a voter set, which stays the same when voters are replaced (rule P13, voter sets). */
 export type VoterSetId = number;
 
+/** The upper bound of randomly drawn ids. */
+export const MAX_RANDOM_ID = 2 ** 48 - 1;
+
 /**
  * Checks the name of a pool.
  * @throws GraftError `INVALID_OPTION`.

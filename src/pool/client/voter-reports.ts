@@ -48,7 +48,7 @@ export class VoterReports {
     );
   }
 
-  take(report: Report): void {
+  add(report: Report): void {
     if (this.#reports.length < MAX_REPORTS) this.#reports.push(report);
   }
 

@@ -1,11 +1,10 @@
 import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
-import type { Session } from '../ids.js';
+import { MAX_RANDOM_ID, type Session } from '../ids.js';
 import type { MemberParts, OpenRequest } from './bucket-member-io.js';
 import type { BucketAnswer, ReadValue, Revision } from './records.js';
 
-const LARGEST_ID = 2 ** 48 - 1;
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
 
 /**
@@ -23,7 +22,7 @@ export function retryAfterMs(promiseMs: number): number {
 
 /** Draws the random number that names a session or a bucket. */
 export function drawId(rng: Rng): number {
-  return 1 + Math.floor(rng.next() * LARGEST_ID);
+  return 1 + Math.floor(rng.next() * MAX_RANDOM_ID);
 }
 
 /** A renewal that the bucket has not confirmed yet. */

@@ -1,0 +1,73 @@
+import { randomInt } from 'node:crypto';
+import { GraftError } from '../../base/errors.js';
+import { parseNodeId } from '../../base/names.js';
+import { MAX_RANDOM_ID } from '../../core/pool/ids.js';
+import type { VoterList } from '../../core/pool/messages.js';
+import { ListChange, type ListChangeStart } from '../../core/pool/reconfiguration/list-change.js';
+import { pause } from '../../runtime/timeouts.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
+import { PoolChannel } from '../transport/pool-channel.js';
+import { AMONG_VOTERS } from '../transport/subjects.js';
+import type { QueryOptions } from './pool-client.js';
+
+/**
+ * Changes the voter list on behalf of an operator (rule P10, replacing voters). If it is interrupted, the next change
+ * completes it first.
+ *
+ * @throws GraftError `INVALID_CLUSTER` if a voter that was declared lost responds; `NO_ANSWER` after the timeout; and
+ *   the driver's errors.
+ */
+export async function changeVoters(
+  driver: ChannelDriver,
+  options: Omit<ListChangeStart, 'proposer'>,
+  { timeoutMs, signal }: QueryOptions,
+): Promise<VoterList> {
+  const listChange = new ListChange({ ...options, proposer: randomInt(1, MAX_RANDOM_ID) });
+  let changed: VoterList | undefined;
+  let driverError: GraftError | undefined;
+  let wake = new AbortController();
+  const onError = (error: GraftError): void => {
+    driverError = error;
+  };
+  const channel = await PoolChannel.open({
+    driver,
+    id: parseNodeId('graft'),
+    subjects: [AMONG_VOTERS],
+    receive: (message) => {
+      if (message.kind === 'listReply') changed ??= listChange.hear(message, performance.now())?.list;
+      wake.abort();
+      return true;
+    },
+    report: onError,
+    ended: onError,
+    signal,
+  });
+  try {
+    const endMs = performance.now() + timeoutMs;
+    while (changed === undefined) {
+      signal.throwIfAborted();
+      const { contradicting } = listChange;
+      if (contradicting !== undefined) {
+        const text = `${contradicting} answers, so it is not lost, and nothing was changed: stop it first, or let it vote`;
+        throw new GraftError('INVALID_CLUSTER', text);
+      }
+      if (performance.now() >= endMs) throw driverError ?? timeoutError(timeoutMs, listChange.waitsFor);
+      wake = new AbortController();
+      const request = listChange.ask(performance.now());
+      if (request !== undefined) channel.say(AMONG_VOTERS, request);
+      const delayMs = Math.min(listChange.nextDeadlineMs, endMs) - performance.now();
+      await pause(Math.max(1, delayMs), AbortSignal.any([wake.signal, signal]));
+    }
+    return changed;
+  } finally {
+    await channel.close();
+  }
+}
+
+function timeoutError(timeoutMs: number, waitsFor: readonly string[]): GraftError {
+  const silent = waitsFor.length > 0 ? `; ${waitsFor.join(', ')} did not answer` : '';
+  return new GraftError(
+    'NO_ANSWER',
+    `the list of voters has not changed within ${timeoutMs} ms, since a majority of them has to agree${silent}`,
+  );
+}

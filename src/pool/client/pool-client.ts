@@ -1,0 +1,180 @@
+import { randomInt, randomUUID } from 'node:crypto';
+import { GraftError } from '../../base/errors.js';
+import { parseNodeId } from '../../base/names.js';
+import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
+import { pause } from '../../runtime/timeouts.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
+import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
+import type { Report } from '../../wire/pool/control.js';
+import { PoolChannel } from '../transport/pool-channel.js';
+import { AMONG_VOTERS, toMember, toVoters } from '../transport/subjects.js';
+import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
+import { VoterReports } from './voter-reports.js';
+
+/** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
+const QUIET_MS = 50;
+
+export interface QueryOptions {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Queries a pool from outside, without being a member or a voter. */
+export interface PoolClient extends AsyncDisposable {
+  /**
+   * Resolves once everyone has responded, or after the timeout. Rejects with `DRIVER_*` if nobody can be reached.
+   * @param election is listed even if there are too many to list them all.
+   */
+  overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview>;
+  /** The server's error, if this user lacks a permission. */
+  readonly refusal: GraftError | undefined;
+  /** Asks a member to step down. There is no response: poll {@link overview} for the result. */
+  requestStepDown(pool: PoolName, session: Session, election: ElectionName): void;
+}
+
+/** Queries the voters, about one pool or about themselves. */
+export class VoterClient implements PoolClient {
+  readonly #pool: PoolName | undefined;
+  /** Tells the responses to this client from those to others on the same subject. */
+  readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
+  #channel: PoolChannel | undefined;
+  #onReport: (report: Report) => void = () => undefined;
+  #driverError: GraftError | undefined;
+
+  private constructor(pool: PoolName | undefined) {
+    this.#pool = pool;
+  }
+
+  /**
+   * Rejects with `DRIVER_*` if the channel cannot be opened.
+   * @param pool `undefined` to query the voters about themselves.
+   */
+  static async open(driver: ChannelDriver, pool: PoolName | undefined, signal: AbortSignal): Promise<VoterClient> {
+    const client = new VoterClient(pool);
+    const onError = (error: GraftError): void => {
+      client.#driverError = error;
+    };
+    client.#channel = await PoolChannel.open({
+      driver,
+      id: parseNodeId('graft'),
+      subjects: [pool === undefined ? AMONG_VOTERS : toMember(pool, client.#asker)],
+      receive: (message) => {
+        if (message.kind === 'report' && message.asker === client.#asker) client.#onReport(message);
+        return true;
+      },
+      report: onError,
+      ended: onError,
+      signal,
+    });
+    return client;
+  }
+
+  /**
+   * Resolves once all voters have responded, or after the timeout.
+   * @throws GraftError `DRIVER_FAILED` if none has.
+   */
+  async reports({ timeoutMs, signal }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
+    const reports = new VoterReports();
+    const complete = new AbortController();
+    this.#onReport = (report) => {
+      reports.add(report);
+      if (reports.isComplete) complete.abort();
+    };
+    const subject = this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool);
+    this.#channel?.say(subject, { kind: 'question', asker: this.#asker, election });
+    await pause(timeoutMs, AbortSignal.any([complete.signal, signal]));
+    signal.throwIfAborted();
+    if (reports.all.length > 0) return reports.all;
+    throw new GraftError(
+      'DRIVER_FAILED',
+      this.#driverError?.message ??
+        `no voter has answered within ${timeoutMs} ms: check that they are running and use these NATS servers. If the ` +
+          'pool runs on JetStream, add --jetstream',
+    );
+  }
+
+  async overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview> {
+    return overviewOf(pool, await this.reports(options, election));
+  }
+
+  get refusal(): GraftError | undefined {
+    return this.#driverError?.code === 'DRIVER_FAILED' ? this.#driverError : undefined;
+  }
+
+  requestStepDown(pool: PoolName, session: Session, election: ElectionName): void {
+    this.#channel?.say(toMember(pool, session), { kind: 'stepDown', election });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#channel?.close();
+  }
+}
+
+/** Queries the members of a pool on JetStream, and the servers that hold its bucket. */
+export class BucketClient implements PoolClient {
+  readonly #inbox = randomUUID();
+  readonly #reports = new Map<Session, MemberReport>();
+  #bucket: ObservedBucket | undefined;
+  #refusal: GraftError | undefined;
+
+  /** Rejects with `DRIVER_*` if the connection cannot be opened. */
+  static async open(
+    driver: JetstreamBucketDriver,
+    { pool, bucket }: { readonly pool: PoolName; readonly bucket: string },
+    signal: AbortSignal,
+  ): Promise<BucketClient> {
+    const client = new BucketClient();
+    const onError = (error: GraftError): void => {
+      if (error.code === 'DRIVER_FAILED') client.#refusal = error;
+    };
+    client.#bucket = await driver.observeBucket(
+      {
+        id: parseNodeId('graft'),
+        bucket: parseNodeId(bucket, 'bucket'),
+        scope: pool,
+        subject: `graft-pool.${pool}`,
+        ear: client.#inbox,
+        answered: () => undefined,
+        heard: () => undefined,
+        told: (payload) => {
+          const report = decodeMemberReport(payload);
+          if (report !== undefined) client.#reports.set(report.session, report);
+        },
+        report: onError,
+        ended: onError,
+      },
+      signal,
+    );
+    return client;
+  }
+
+  async overview(pool: PoolName, { timeoutMs, signal }: QueryOptions): Promise<PoolOverview> {
+    this.#reports.clear();
+    const endMs = performance.now() + timeoutMs;
+    const describing = this.#bucket?.describe();
+    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'rollCall', asker: this.#inbox }));
+    const bucket = (await describing) ?? { servers: [], trouble: undefined };
+    for (;;) {
+      const received = this.#reports.size;
+      await pause(QUIET_MS, signal);
+      signal.throwIfAborted();
+      if (this.#refusal !== undefined) throw this.#refusal;
+      const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket);
+      const isLed = overview.elections.length > 0 && isAllLed(overview);
+      if (performance.now() >= endMs || (isLed && received === this.#reports.size)) return overview;
+    }
+  }
+
+  get refusal(): GraftError | undefined {
+    return this.#refusal;
+  }
+
+  requestStepDown(_pool: PoolName, session: Session, election: ElectionName): void {
+    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'stepDown', session, election }));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#bucket?.close();
+  }
+}
