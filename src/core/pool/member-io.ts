@@ -7,92 +7,87 @@ import type { Answer, Frame, Invitation } from './messages.js';
 import type { MemberSettings } from './options.js';
 import type { ShardGroup } from './shards.js';
 
-/** The arguments of {@link MemberRules}. */
+/** A call of the application. It means the same with voters and on JetStream. */
+export type MemberCall =
+  /** The first input, given once. */
+  | { readonly kind: 'start' }
+  | { readonly kind: 'join'; readonly election: ElectionName }
+  /**
+   * Leaves the election, and ends this member's leadership of it immediately. The runtime drains the work first, while
+   * the lease still holds (rule P8, handover).
+   */
+  | { readonly kind: 'leave'; readonly election: ElectionName }
+  /** Joins every election of the group, to lead a fair share of them (rule P12, fair share). */
+  | { readonly kind: 'joinGroup'; readonly group: ShardGroup }
+  /** Accepts no further shards of the group. Those that this member leads are unaffected. */
+  | { readonly kind: 'leaveGroup'; readonly group: ElectionName }
+  /** Like `leave`, but rejoins once the other members have had their turn (rule P8). */
+  | { readonly kind: 'stepDown'; readonly election: ElectionName }
+  /** Leaves every election. `closed` follows once others can take over, or after a timeout. */
+  | { readonly kind: 'close' };
+
+/** Why a leadership ended. */
+export type LossReason =
+  /** The lease was not renewed in time. */
+  | 'leaseExpired'
+  /** This member left the election, stepped down or closed. */
+  | 'gaveUp';
+
+/** The effects that members on voters and on JetStream have in common. `won` and `lost` are never dropped. */
+export type LeadershipEffect =
+  | { readonly kind: 'lost'; readonly election: ElectionName; readonly term: Term; readonly reason: LossReason }
+  | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
+  /** `term` is the fencing token. */
+  | { readonly kind: 'won'; readonly election: ElectionName; readonly term: Term }
+  /** This member leads more than its share: drain the shard's work, then give `stepDown` (rule P12, fair share). */
+  | { readonly kind: 'handOver'; readonly election: ElectionName }
+  /** The member sends nothing more, so its transport may be closed. */
+  | { readonly kind: 'closed' };
+
+/** A heartbeat to all voters. It may be lost. The runtime must not retry it: the member resends what is needed. */
+export interface Broadcast {
+  readonly kind: 'broadcast';
+  readonly frame: Frame;
+}
+
+/** An input of `MemberRules`. An early `deadline` is harmless. */
+export type MemberInput = Instant &
+  (
+    | MemberCall
+    | { readonly kind: 'answer'; readonly answer: Answer }
+    | { readonly kind: 'invitation'; readonly invitation: Invitation }
+    | { readonly kind: 'deadline' }
+  );
+
+export type MemberEffect = LeadershipEffect | Broadcast;
+
+export interface MemberOutcome<Effect = MemberEffect> {
+  readonly effects: readonly Effect[];
+  /** When to give `deadline` if no other input comes first; `Infinity` for never. */
+  readonly nextDeadlineMs: number;
+}
+
 export interface MemberStart {
   readonly settings: MemberSettings;
-  /** A number from 1 to 2^48 - 1, drawn at random at every start. */
   readonly session: Session;
   readonly rng: Rng;
 }
 
 /**
- * The inputs of a member. Each has the instant at which it is taken, by both clocks. `start` comes first, and only
- * once.
+ * Collects the effects of one input and orders them: **lost leadership first**, before any message can let another
+ * member take over; then reports and messages; then gains. No effect waits for a write (rule P3, members have no disk).
  */
-export type MemberInput = Instant &
-  (
-    | { readonly kind: 'start' }
-    /** Take part in this election, and lead it when it is this member's turn. */
-    | { readonly kind: 'join'; readonly election: ElectionName }
-    /**
-     * Leave this election. If this member leads it, that ends now. The runtime lets the work end before it gives this
-     * input, while the lease still holds (rule P8, handover).
-     */
-    | { readonly kind: 'leave'; readonly election: ElectionName }
-    /** Take part in the elections of this group, and lead a fair share of them (rule P12, fair share). */
-    | { readonly kind: 'joinGroup'; readonly group: ShardGroup }
-    /** Take no further elections of this group. Those that this member leads go on. */
-    | { readonly kind: 'leaveGroup'; readonly group: ElectionName }
-    /** Give this election up as `leave` does, and take part again after the others have had their turn (rule P8). */
-    | { readonly kind: 'stepDown'; readonly election: ElectionName }
-    | { readonly kind: 'answer'; readonly answer: Answer }
-    | { readonly kind: 'invitation'; readonly invitation: Invitation }
-    /** The time that the last outcome has named is here. Coming too early does no harm. */
-    | { readonly kind: 'deadline' }
-    /** Leave every election. `closed` follows when the voters know it, or when they no longer have to be told. */
-    | { readonly kind: 'close' }
-  );
-
-/** The reason for the end of a leadership. */
-export type LossReason =
-  /** No quorum of voters has renewed the lease in time. */
-  | 'leaseExpired'
-  /** This member was asked to `leave`, `stepDown` or `close`. */
-  | 'gaveUp';
-
-/**
- * The effects that the runtime performs for a member, in this order: **loss of leadership first**, before anything is
- * sent; then reports, the frame, and all other changes. No effect waits for a disk, since a member has none (rule P3,
- * members have no disk).
- */
-export type MemberEffect =
-  /** This member does not lead the election any more. Never dropped. */
-  | { readonly kind: 'lost'; readonly election: ElectionName; readonly term: Term; readonly reason: LossReason }
-  | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
-  /**
-   * Send a frame to all voters. It may get lost. The runtime must not repeat it, since the member repeats what is
-   * necessary.
-   */
-  | { readonly kind: 'broadcast'; readonly frame: Frame }
-  /** This member leads the election, with `term` as its fencing token. Never dropped. */
-  | { readonly kind: 'won'; readonly election: ElectionName; readonly term: Term }
-  /**
-   * This member leads more than its share. Let the work of this election end, and then give `stepDown` (rule P12, fair
-   * share).
-   */
-  | { readonly kind: 'handOver'; readonly election: ElectionName }
-  /** The member has closed and sends nothing more, so the transport may be closed. */
-  | { readonly kind: 'closed' };
-
-/** The result of one input. */
-export interface MemberOutcome {
-  readonly effects: readonly MemberEffect[];
-  /** The time at which to give the input `deadline`, if nothing else happens before; `Infinity` for never. */
-  readonly nextDeadlineMs: number;
-}
-
-/** Collects the effects of one input of a member, and puts them into the right order (see {@link MemberEffect}). */
-export class MemberOutbox {
-  #losses: MemberEffect[] = [];
-  #reportsAndFrames: MemberEffect[] = [];
-  #gains: MemberEffect[] = [];
+export class MemberOutbox<Message = Broadcast> {
+  #losses: LeadershipEffect[] = [];
+  #messages: (LeadershipEffect | Message)[] = [];
+  #gains: LeadershipEffect[] = [];
   readonly #reported = new Set<GraftErrorCode>();
 
   lose(election: ElectionName, term: Term, reason: LossReason): void {
     this.#losses.push({ kind: 'lost', election, term, reason });
   }
 
-  /** Reports an error once. The same error would otherwise come with every answer or invitation. */
+  /** For errors that would otherwise recur with every message. */
   reportOnce(code: GraftErrorCode, text: string): void {
     if (this.#reported.has(code)) return;
     this.#reported.add(code);
@@ -100,11 +95,11 @@ export class MemberOutbox {
   }
 
   report(code: GraftErrorCode, text: string): void {
-    this.#reportsAndFrames.push({ kind: 'report', code, text });
+    this.#messages.push({ kind: 'report', code, text });
   }
 
-  broadcast(frame: Frame): void {
-    this.#reportsAndFrames.push({ kind: 'broadcast', frame });
+  send(message: Message): void {
+    this.#messages.push(message);
   }
 
   win(election: ElectionName, term: Term): void {
@@ -119,11 +114,10 @@ export class MemberOutbox {
     this.#gains.push({ kind: 'closed' });
   }
 
-  /** Returns the effects since the last call, in order. */
-  drain(): readonly MemberEffect[] {
-    const effects = [...this.#losses, ...this.#reportsAndFrames, ...this.#gains];
+  drain(): readonly (LeadershipEffect | Message)[] {
+    const effects = [...this.#losses, ...this.#messages, ...this.#gains];
     this.#losses = [];
-    this.#reportsAndFrames = [];
+    this.#messages = [];
     this.#gains = [];
     return effects;
   }

@@ -96,7 +96,7 @@ export class BucketMembership implements Membership {
         answered: (number, reply) => this.#hearAnswer(number, reply),
         heard: (key, value) => {
           const write = decodeHeardWrite(key.slice(scope.length), value);
-          if (write !== undefined) this.#postIfOpen({ kind: 'heard', write });
+          if (write !== undefined) this.#postIfOpen({ kind: 'observed', write });
         },
         told: (payload) => this.#hearNotice(payload),
         report,
@@ -227,10 +227,10 @@ export class BucketMembership implements Membership {
       case 'report':
         this.#ports.report(new GraftError(effect.code, effect.text));
         return;
-      case 'ask':
+      case 'request':
         this.#ask(effect.number, effect.action);
         return;
-      case 'tell':
+      case 'notify':
         this.#bucket?.tell(MEMBERS_EAR, encodeRecord(effect.notice));
         return;
       case 'won':

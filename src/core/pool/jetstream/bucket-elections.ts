@@ -249,7 +249,10 @@ export class BucketElections {
       released.push({ election: one.election, revision, record, ...(one.isDrained && { isDrained: true }) });
     }
     for (let from = 0; from < released.length; from += RELEASED_AT_ONCE) {
-      outbox.tell({ kind: 'released', elections: released.slice(from, from + RELEASED_AT_ONCE) });
+      outbox.send({
+        kind: 'notify',
+        notice: { kind: 'released', elections: released.slice(from, from + RELEASED_AT_ONCE) },
+      });
     }
   }
 

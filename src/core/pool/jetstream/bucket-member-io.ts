@@ -1,10 +1,6 @@
-import type { GraftErrorCode } from '../../../base/errors.js';
 import type { Instant } from '../../../base/instants.js';
-import type { Term } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
-import type { ElectionName } from '../ids.js';
-import type { LossReason, MemberEffect } from '../member-io.js';
-import type { ShardGroup } from '../shards.js';
+import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
 import type { BucketAction, BucketAnswer, HeardWrite, Notice } from './records.js';
 
 /** The settings of a member of a pool on JetStream. */
@@ -24,84 +20,22 @@ export interface BucketMemberSettings {
 /** Counts the requests of a member, from 1. */
 export type RequestNumber = number;
 
-/**
- * An input of a member, with the instant by both clocks. `start` comes first, and once. The calls of the application
- * mean the same as to a member that voters elect (`MemberInput`).
- */
-export type BucketMemberInput = Instant &
-  (
-    | { readonly kind: 'start' }
-    | { readonly kind: 'join' | 'leave' | 'stepDown'; readonly election: ElectionName }
-    | { readonly kind: 'joinGroup'; readonly group: ShardGroup }
-    | { readonly kind: 'leaveGroup'; readonly group: ElectionName }
-    | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
-    | { readonly kind: 'heard'; readonly write: HeardWrite }
-    | { readonly kind: 'notice'; readonly notice: Notice }
-    | { readonly kind: 'deadline' }
-    | { readonly kind: 'close' }
-  );
+/** A message to this member, from the bucket or from another member. */
+export type BucketEvent =
+  | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
+  | { readonly kind: 'observed'; readonly write: HeardWrite }
+  | { readonly kind: 'notice'; readonly notice: Notice };
 
-/** An effect that the runtime performs for a member, in this order: loss of leadership first. */
-export type BucketMemberEffect =
-  | Extract<MemberEffect, { readonly kind: 'lost' }>
-  | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
-  /** Send a request to the bucket. It may get lost: the member repeats it if necessary. */
-  | { readonly kind: 'ask'; readonly number: RequestNumber; readonly action: BucketAction }
-  /** Send a notice to all members. */
-  | { readonly kind: 'tell'; readonly notice: Notice }
-  | Extract<MemberEffect, { readonly kind: 'won' | 'handOver' | 'closed' }>;
+export type BucketMemberInput = Instant & (MemberCall | BucketEvent | { readonly kind: 'deadline' });
 
-/** The answer to one input. */
-export interface BucketMemberOutcome {
-  readonly effects: readonly BucketMemberEffect[];
-  /** The time for a `deadline` if no other input comes earlier; `Infinity` for never. */
-  readonly nextDeadlineMs: number;
-}
+/** A request to the bucket, or a notice to all members. Either may be lost; the member retries where it matters. */
+export type BucketMessage =
+  | { readonly kind: 'request'; readonly number: RequestNumber; readonly action: BucketAction }
+  | { readonly kind: 'notify'; readonly notice: Notice };
 
-/** Collects the effects of one input, and puts them into the order of {@link BucketMemberEffect}. */
-export class BucketOutbox {
-  #losses: BucketMemberEffect[] = [];
-  #words: BucketMemberEffect[] = [];
-  #gains: BucketMemberEffect[] = [];
-
-  lose(election: ElectionName, term: Term, reason: LossReason): void {
-    this.#losses.push({ kind: 'lost', election, term, reason });
-  }
-
-  report(code: GraftErrorCode, text: string): void {
-    this.#words.push({ kind: 'report', code, text });
-  }
-
-  ask(number: RequestNumber, action: BucketAction): void {
-    this.#words.push({ kind: 'ask', number, action });
-  }
-
-  tell(notice: Notice): void {
-    this.#words.push({ kind: 'tell', notice });
-  }
-
-  win(election: ElectionName, term: Term): void {
-    this.#gains.push({ kind: 'won', election, term });
-  }
-
-  /** Asks for the end of the work on a shard that others should lead (rule J9, fair share). */
-  handOver(election: ElectionName): void {
-    this.#gains.push({ kind: 'handOver', election });
-  }
-
-  close(): void {
-    this.#gains.push({ kind: 'closed' });
-  }
-
-  /** Removes and returns the effects, in order. */
-  drain(): readonly BucketMemberEffect[] {
-    const effects = [...this.#losses, ...this.#words, ...this.#gains];
-    this.#losses = [];
-    this.#words = [];
-    this.#gains = [];
-    return effects;
-  }
-}
+export type BucketMemberEffect = LeadershipEffect | BucketMessage;
+export type BucketMemberOutcome = MemberOutcome<BucketMemberEffect>;
+export type BucketOutbox = MemberOutbox<BucketMessage>;
 
 /** The earliest of the times at which something is due. */
 export class WakeTime {
@@ -195,7 +129,7 @@ export class BucketRequests {
     this.#newest += 1;
     this.#sent.set(this.#newest, request);
     if (!isUrgent) this.#waiting += 1;
-    this.#outbox.ask(this.#newest, action);
+    this.#outbox.send({ kind: 'request', number: this.#newest, action });
     return request;
   }
 

@@ -1,11 +1,12 @@
 import type { Instant } from '../../../base/instants.js';
 import type { Rng } from '../../../base/random.js';
 import type { ElectionName, Session } from '../ids.js';
+import { MemberOutbox } from '../member-io.js';
 import type { MemberStatus } from '../status.js';
 import { BucketElections, type BucketElectionsStart } from './bucket-elections.js';
 import { BucketIdentity, type BucketIdentityStart, describeBucket, OtherBuckets } from './bucket-identity.js';
 import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings, MemberParts } from './bucket-member-io.js';
-import { BucketOutbox, BucketRequests, WakeTime } from './bucket-member-io.js';
+import { type BucketOutbox, BucketRequests, WakeTime } from './bucket-member-io.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
 import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
@@ -27,7 +28,7 @@ export interface BucketMemberStart {
  */
 export class BucketMemberRules {
   readonly #settings: BucketMemberSettings;
-  readonly #outbox = new BucketOutbox();
+  readonly #outbox: BucketOutbox = new MemberOutbox();
   readonly #wake = new WakeTime();
   readonly #requests: BucketRequests;
   readonly #own: OwnSession;
@@ -164,7 +165,7 @@ export class BucketMemberRules {
       case 'answer':
         this.#takeAnswer(input);
         break;
-      case 'heard':
+      case 'observed':
         this.#hear(input.write, input);
         break;
       case 'notice':
@@ -183,7 +184,8 @@ export class BucketMemberRules {
     const before = this.#own.confirmed;
     this.#requests.answer(input.number, input.answer, input);
     const { confirmed: renewal } = this.#own;
-    if (renewal > before) this.#outbox.tell({ kind: 'confirmed', session: this.session, renewal });
+    if (renewal > before)
+      this.#outbox.send({ kind: 'notify', notice: { kind: 'confirmed', session: this.session, renewal } });
   }
 
   /** Takes in that somebody writes to a key. The write may be refused. */
@@ -226,7 +228,7 @@ export class BucketMemberRules {
   /** Starts over in a new bucket (rule J12, new bucket). */
   #restart(): void {
     this.#elections.restart();
-    this.#outbox.tell({ kind: 'absent', session: this.session });
+    this.#outbox.send({ kind: 'notify', notice: { kind: 'absent', session: this.session } });
     this.#own.restart();
     this.#others.clear();
     this.#requests.clear();
@@ -243,7 +245,7 @@ export class BucketMemberRules {
     if (this.#closeMs !== Number.POSITIVE_INFINITY) return;
     this.#closeMs = at.nowMs + this.#settings.promiseMs;
     this.#elections.close(at);
-    this.#outbox.tell({ kind: 'absent', session: this.session });
+    this.#outbox.send({ kind: 'notify', notice: { kind: 'absent', session: this.session } });
     this.#own.end(at);
   }
 
@@ -302,7 +304,7 @@ export class BucketMemberRules {
     const { name: member, promiseMs } = this.#settings;
     const { session } = this;
     this.#announced = { kind: 'bucket', session, member, bucket, isLeading, promiseMs, everyMs: this.#everyMs };
-    this.#outbox.tell(this.#announced);
+    this.#outbox.send({ kind: 'notify', notice: this.#announced });
   }
 
   #goOnClosing(at: Instant): void {
@@ -324,6 +326,6 @@ export class BucketMemberRules {
     this.#announced = undefined;
     if (!aloud) return;
     const { groups } = this.#elections;
-    this.#outbox.tell({ kind: 'present', session: this.session, member, everyMs, groups });
+    this.#outbox.send({ kind: 'notify', notice: { kind: 'present', session: this.session, member, everyMs, groups } });
   }
 }

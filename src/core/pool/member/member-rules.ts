@@ -4,7 +4,7 @@ import type { Rng } from '../../../base/random.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
 import type { LossReason, MemberInput, MemberOutcome, MemberStart } from '../member-io.js';
 import { MemberOutbox } from '../member-io.js';
-import { type Answer, type ClaimKind, type Invitation, MAX_CLAIMS } from '../messages.js';
+import { type Answer, type ClaimKind, type Frame, type Invitation, MAX_CLAIMS } from '../messages.js';
 import type { MemberSettings } from '../options.js';
 import type { MemberStatus } from '../status.js';
 import { type ClaimNeed, ClaimQueue, type FrameNeeds, FrameSchedule } from './heartbeats.js';
@@ -499,7 +499,7 @@ export class MemberRules {
     const mostRepeated = this.#isHeard(this.#claimsIn) ? this.mostRepeated() : this.mostRepeatedUnheard();
     const elections = this.#claims.take({ most: MAX_CLAIMS, mostRepeated }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
-    this.#outbox.broadcast({
+    const frame: Frame = {
       kind: 'frame',
       session: this.session,
       member: this.settings.name,
@@ -509,7 +509,8 @@ export class MemberRules {
       groups: this.isContested()
         ? this.#shares.claims?.map((group) => ({ ...group, isPaused: true }))
         : this.#shares.claims,
-    });
+    };
+    this.#outbox.send({ kind: 'broadcast', frame });
     this.#schedule.sent(at.nowMs, this.#claims.hasUnsaid);
   }
 

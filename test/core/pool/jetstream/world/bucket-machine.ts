@@ -157,7 +157,7 @@ export class BucketMachine {
         if (this.#surroundings.mayReport?.includes(effect.code)) invariants.note(effect.code);
         else invariants.fail(`nothing to report: ${name} says ${effect.code}, ${effect.text}`);
         break;
-      case 'ask': {
+      case 'request': {
         const { action, number } = effect;
         const sentMs = timeline.nowMs;
         const reply = (answer: BucketAnswer) => {
@@ -168,10 +168,11 @@ export class BucketMachine {
         links.carry(name, 'bucket', () => bucket.take(action, reply, sentMs));
         if (action.kind !== 'writeSession' && action.kind !== 'writeElection') break;
         // All members hear a write when it is published, also one that the bucket refuses.
-        for (const other of machines) links.carry(name, other.name, () => other.take({ kind: 'heard', write: action }));
+        for (const other of machines)
+          links.carry(name, other.name, () => other.take({ kind: 'observed', write: action }));
         break;
       }
-      case 'tell': {
+      case 'notify': {
         const { notice } = effect;
         for (const other of machines) links.carry(name, other.name, () => other.take({ kind: 'notice', notice }));
         break;
