@@ -15,61 +15,79 @@ import { GroupCommit } from '../wal/group-commit.js';
 import { decodeRecords, encodeRecords } from './records.js';
 import type { JournalPorts, VoterJournal } from './voter-journal.js';
 
-/** The name of the file in a voter's directory. */
-const FILE_NAME = 'journal';
+/** The path of a journal file, reserved for this process. */
+export interface JournalLocation {
+  readonly path: string;
+  readonly lock?: FileLock;
+}
 
-interface OwnedJournal {
-  readonly journal: OpenJournal;
-  readonly lock: FileLock;
+interface OpenJournal extends JournalLocation {
+  readonly file: JournalFile;
+  readonly commits: GroupCommit<JournalRecord>;
+}
+
+export interface DirectoryJournalOptions {
+  /** For simulating crashes and faults. Default: the machine's file system. */
+  readonly fs?: LogFileSystem | undefined;
+  /** The minimum free space in a new file, in bytes. Default: 1 MiB. */
+  readonly roomBytes?: number | undefined;
 }
 
 /**
- * A journal in a directory: the file `journal`, and its lock beside it while it is open (see `FileLock`). It needs a
- * POSIX file system, as a node's log does.
+ * A journal on disk: the file `journal` in a directory, with a `FileLock` beside it while it is open. Writes are batched
+ * by group commit. It needs a POSIX file system, as a node's vote file does.
  */
 export class DirectoryJournal implements VoterJournal {
   readonly #directory: string;
   readonly #fs: LogFileSystem;
-  #open: OwnedJournal | undefined;
+  readonly #roomBytes: number | undefined;
+  #open: OpenJournal | undefined;
   #closing: Promise<void> = Promise.resolve();
 
-  /**
-   * @param directory is made if it is missing, but its parent directory must exist.
-   * @param options `fs` lets tests simulate crashes and faults. The default is the machine's file system.
-   */
-  constructor(directory: string, options: { readonly fs?: LogFileSystem | undefined } = {}) {
+  /** @param directory is created if it is missing, but its parent must exist. */
+  constructor(directory: string, { fs, roomBytes }: DirectoryJournalOptions = {}) {
     this.#directory = resolve(directory);
-    this.#fs = options.fs ?? nodeFileSystem(process.platform);
+    this.#fs = fs ?? nodeFileSystem(process.platform);
+    this.#roomBytes = roomBytes;
   }
 
-  /** {@inheritDoc VoterJournal.open} */
-  async open(ports: JournalPorts): Promise<VoterDurableState> {
+  async open({ create, written, failed }: JournalPorts): Promise<VoterDurableState> {
     if (this.#open !== undefined) {
       throw new GraftError('LOG_LOCKED', `the journal in ${this.#directory} is already open: give every voter its own`);
     }
-    try {
-      this.#open = await this.#take(ports);
-      return this.#open.journal.durable;
-    } catch (error) {
+    const location = await this.acquire().catch((error: unknown) => {
       throw logFailure('LOG_READ_FAILED', `the journal in ${this.#directory} could not be opened`, error);
+    });
+    const { path, lock } = location;
+    try {
+      const file = await JournalFile.open({ fs: this.#fs, path, create, roomBytes: this.#roomBytes });
+      const commits = new GroupCommit<JournalRecord>({
+        append: (records) => file.append(records),
+        rewrite: () => file.rewrite(),
+        written,
+        failed: (error) => failed(logFailure('LOG_WRITE_FAILED', `journal ${path} could not be written`, error)),
+      });
+      this.#open = { ...location, file, commits };
+      return file.durable;
+    } catch (error) {
+      // The reason why the journal could not be opened matters more than a lock that is left behind.
+      await lock?.release().catch(() => undefined);
+      throw logFailure('LOG_READ_FAILED', `journal ${path} could not be opened`, error);
     }
   }
 
   get written(): WriteNumber {
-    return this.#open?.journal.written ?? 0;
+    return this.#open?.commits.written ?? 0;
   }
 
-  /** {@inheritDoc VoterJournal.write} */
   write(write: WriteNumber, records: readonly JournalRecord[]): void {
-    this.#open?.journal.write(write, records);
+    this.#open?.commits.write(write, records);
   }
 
-  /** {@inheritDoc VoterJournal.retry} */
   retry(): void {
-    this.#open?.journal.retry();
+    this.#open?.commits.retry();
   }
 
-  /** {@inheritDoc VoterJournal.close} */
   close(): Promise<void> {
     const open = this.#open;
     this.#open = undefined;
@@ -77,24 +95,21 @@ export class DirectoryJournal implements VoterJournal {
     return this.#closing;
   }
 
-  async #take(ports: JournalPorts): Promise<OwnedJournal> {
+  /** Creates the directory and locks the file. The simulator overrides this, since its disks have no locks. */
+  protected async acquire(): Promise<JournalLocation> {
     await makeDirectory(this.#directory);
-    const path = join(await realpath(this.#directory), FILE_NAME);
-    const lock = await FileLock.acquire(path, { what: 'journal', user: 'voter' });
-    try {
-      return { journal: await OpenJournal.open({ fs: this.#fs, path }, ports), lock };
-    } catch (error) {
-      await lock.release();
-      throw error;
-    }
+    const path = join(await realpath(this.#directory), 'journal');
+    return { path, lock: await FileLock.acquire(path, { what: 'journal', user: 'voter' }) };
   }
 }
 
-async function release({ journal, lock }: OwnedJournal): Promise<void> {
+async function release({ file, commits, lock }: OpenJournal): Promise<void> {
   try {
-    await journal.close();
+    // A write in flight could otherwise land in a file that another process owns by then.
+    await commits.settled();
+    await file.close();
   } finally {
-    await lock.release();
+    await lock?.release();
   }
 }
 
@@ -253,54 +268,4 @@ function damaged(path: string, { expected, found }: Damage): GraftError {
 
 function noHeader(path: string): never {
   throw new GraftError('LOG_CORRUPT', `journal ${path} does not say whose it is: it was not written by a voter`);
-}
-
-/** An open journal file, with one write to it at a time. The caller makes sure that nobody else has it open. */
-export class OpenJournal {
-  readonly durable: VoterDurableState;
-  readonly #file: JournalFile;
-  readonly #commits: GroupCommit<JournalRecord>;
-
-  private constructor(file: JournalFile, commits: GroupCommit<JournalRecord>) {
-    this.durable = file.durable;
-    this.#file = file;
-    this.#commits = commits;
-  }
-
-  /**
-   * Opens the file, and reads it.
-   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
-   */
-  static async open(start: Omit<JournalFileStart, 'create'>, ports: JournalPorts): Promise<OpenJournal> {
-    const { create, written, failed } = ports;
-    const file = await JournalFile.open({ ...start, create }).catch((error: unknown) => {
-      throw logFailure('LOG_READ_FAILED', `journal ${start.path} could not be opened`, error);
-    });
-    const commits = new GroupCommit<JournalRecord>({
-      append: (records) => file.append(records),
-      rewrite: () => file.rewrite(),
-      written,
-      failed: (error) => failed(logFailure('LOG_WRITE_FAILED', `journal ${start.path} could not be written`, error)),
-    });
-    return new OpenJournal(file, commits);
-  }
-
-  /** The newest write that is durable together with all before it; 0 if there is none. */
-  get written(): WriteNumber {
-    return this.#commits.written;
-  }
-
-  write(write: WriteNumber, records: readonly JournalRecord[]): void {
-    this.#commits.write(write, records);
-  }
-
-  retry(): void {
-    this.#commits.retry();
-  }
-
-  /** Waits for a write that is under way. Otherwise it could land in a file that another process owns by then. */
-  async close(): Promise<void> {
-    await this.#commits.settled();
-    await this.#file.close();
-  }
 }

@@ -1,15 +1,19 @@
 import { parseNodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import type { JournalId, Session, WriteNumber } from '../../core/pool/ids.js';
+import type { JournalId, Session } from '../../core/pool/ids.js';
 import type { VoterStatus } from '../../core/pool/status.js';
-import { type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
+import { VoterDurableState } from '../../core/pool/voter/journal.js';
 import { Pool } from '../../pool/member/pool.js';
 import type { MembershipStatus } from '../../pool/member/status.js';
 import { Voter } from '../../pool/voter/voter.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { LogFileSystem } from '../../storage/files/log-file-system.js';
-import { decodeJournal, encodeEverything, OpenJournal } from '../../storage/journal/directory-journal.js';
-import type { JournalPorts, VoterJournal } from '../../storage/journal/voter-journal.js';
+import {
+  DirectoryJournal,
+  decodeJournal,
+  encodeEverything,
+  type JournalLocation,
+} from '../../storage/journal/directory-journal.js';
 import { encodeBatchFile } from '../../storage/wal/batches.js';
 import { SimulatedDisk, type WriteStep } from '../disk/simulated-disk.js';
 import { WriteFaults } from '../disk/write-faults.js';
@@ -289,38 +293,14 @@ export const JOURNAL_PATH = '/journal';
 /** The size of the journal. It has room for four writes only, so that worlds also test how a new file is made. */
 export const JOURNAL_ROOM_BYTES = 16_384;
 
-/**
- * The journal of a simulated voter. The bytes and steps of a write are those of a `DirectoryJournal`, since they share
- * their code. It has no lock, since a simulated machine runs one process at a time.
- */
-export class SimulatedJournal implements VoterJournal {
-  readonly #fs: LogFileSystem;
-  #journal: OpenJournal | undefined;
-
+/** The production journal on a simulated disk. It has no lock, since a simulated machine runs one process at a time. */
+export class SimulatedJournal extends DirectoryJournal {
   constructor(fs: LogFileSystem) {
-    this.#fs = fs;
+    super('/', { fs, roomBytes: JOURNAL_ROOM_BYTES });
   }
 
-  async open(ports: JournalPorts): Promise<VoterDurableState> {
-    const start = { fs: this.#fs, path: JOURNAL_PATH, roomBytes: JOURNAL_ROOM_BYTES };
-    this.#journal = await OpenJournal.open(start, ports);
-    return this.#journal.durable;
-  }
-
-  get written(): WriteNumber {
-    return this.#journal?.written ?? 0;
-  }
-
-  write(write: WriteNumber, records: readonly JournalRecord[]): void {
-    this.#journal?.write(write, records);
-  }
-
-  retry(): void {
-    this.#journal?.retry();
-  }
-
-  async close(): Promise<void> {
-    await this.#journal?.close();
+  protected override async acquire(): Promise<JournalLocation> {
+    return { path: JOURNAL_PATH };
   }
 }
 
