@@ -6,8 +6,7 @@ import type { VoterList } from '../../core/pool/messages.js';
 import { ListChange, type ListChangeStart } from '../../core/pool/reconfiguration/list-change.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { PoolChannel } from '../transport/pool-channel.js';
-import { AMONG_VOTERS } from '../transport/subjects.js';
+import { AMONG_VOTERS, openPoolChannel } from '../channel.js';
 import type { QueryOptions } from './pool-client.js';
 
 /**
@@ -29,7 +28,7 @@ export async function changeVoters(
   const onError = (error: GraftError): void => {
     driverError = error;
   };
-  const channel = await PoolChannel.open({
+  const channel = await openPoolChannel({
     driver,
     id: parseNodeId('graft'),
     subjects: [AMONG_VOTERS],
@@ -54,7 +53,7 @@ export async function changeVoters(
       if (performance.now() >= endMs) throw driverError ?? timeoutError(timeoutMs, listChange.waitsFor);
       wake = new AbortController();
       const request = listChange.ask(performance.now());
-      if (request !== undefined) channel.say(AMONG_VOTERS, request);
+      if (request !== undefined) channel.send(AMONG_VOTERS, request);
       const delayMs = Math.min(listChange.nextDeadlineMs, endMs) - performance.now();
       await pause(Math.max(1, delayMs), AbortSignal.any([wake.signal, signal]));
     }

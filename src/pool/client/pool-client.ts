@@ -7,8 +7,7 @@ import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
 import type { Report } from '../../wire/pool/control.js';
-import { PoolChannel } from '../transport/pool-channel.js';
-import { AMONG_VOTERS, toMember, toVoters } from '../transport/subjects.js';
+import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { VoterReports } from './voter-reports.js';
 
@@ -55,7 +54,7 @@ export class VoterClient implements PoolClient {
     const onError = (error: GraftError): void => {
       client.#driverError = error;
     };
-    client.#channel = await PoolChannel.open({
+    client.#channel = await openPoolChannel({
       driver,
       id: parseNodeId('graft'),
       subjects: [pool === undefined ? AMONG_VOTERS : toMember(pool, client.#asker)],
@@ -82,7 +81,7 @@ export class VoterClient implements PoolClient {
       if (reports.isComplete) complete.abort();
     };
     const subject = this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool);
-    this.#channel?.say(subject, { kind: 'question', asker: this.#asker, election });
+    this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election });
     await pause(timeoutMs, AbortSignal.any([complete.signal, signal]));
     signal.throwIfAborted();
     if (reports.all.length > 0) return reports.all;
@@ -103,7 +102,7 @@ export class VoterClient implements PoolClient {
   }
 
   requestStepDown(pool: PoolName, session: Session, election: ElectionName): void {
-    this.#channel?.say(toMember(pool, session), { kind: 'stepDown', election });
+    this.#channel?.send(toMember(pool, session), { kind: 'stepDown', election });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -9,7 +9,7 @@ import { isNatsConnection } from '../../transport/nats/connection-like.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
-import { parseDriver } from '../transport/parse-driver.js';
+import { parseDriver } from '../channel.js';
 
 /** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */
 export interface KeeperOptions {

@@ -14,8 +14,7 @@ import { StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { ControlMessage } from '../../wire/pool/control.js';
-import { PoolChannel } from '../transport/pool-channel.js';
-import { toMember, toVoters } from '../transport/subjects.js';
+import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { describeBlock } from './event-loop-block.js';
 import type { Membership, MembershipPorts } from './membership.js';
@@ -147,7 +146,7 @@ export class VoterMembership implements Membership {
   async #listen(): Promise<void> {
     const { pool, member, signal } = this.#settings;
     const { report, ended } = this.#ports;
-    this.#channel = await PoolChannel.open({
+    this.#channel = await openPoolChannel({
       driver: this.#driver,
       id: member.name,
       subjects: [toMember(pool, this.#rules.session)],
@@ -196,7 +195,7 @@ export class VoterMembership implements Membership {
         this.#ports.report(new GraftError(effect.code, effect.text));
         return;
       case 'broadcast':
-        this.#channel?.say(toVoters(this.#settings.pool), effect.frame);
+        this.#channel?.send(toVoters(this.#settings.pool), effect.frame);
         this.#silence.look(this.#settings.clock.nowMs(), effect.frame.number, this.#rules.links);
         return;
       case 'won':

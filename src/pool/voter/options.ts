@@ -8,7 +8,7 @@ import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logge
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { parseDriver } from '../transport/parse-driver.js';
+import { parseDriver } from '../channel.js';
 
 /** The options of `Voter.start`. */
 export interface VoterStartOptions extends VoterOptions {

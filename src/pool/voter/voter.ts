@@ -16,8 +16,7 @@ import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ControlMessage, PoolQuestion } from '../../wire/pool/control.js';
-import { PoolChannel } from '../transport/pool-channel.js';
-import { AMONG_VOTERS, OF_ALL_POOLS, poolOf, toMember } from '../transport/subjects.js';
+import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { DuplicateWatch } from './duplicate-watch.js';
 import { HeldMessages } from './held-messages.js';
@@ -157,7 +156,7 @@ export class Voter implements AsyncDisposable {
   async #join({ rpc, clock, rng, signal }: VoterStartSettings): Promise<void> {
     try {
       this.#stopWarmUps = await startWarmUps({ clock, rng, timer: this.#loop.timer, signal });
-      this.#channel = await PoolChannel.open({
+      this.#channel = await openPoolChannel({
         driver: rpc,
         id: this.id,
         subjects: [OF_ALL_POOLS, AMONG_VOTERS],
@@ -279,7 +278,7 @@ export class Voter implements AsyncDisposable {
   }
 
   #say(subject: string, message: PoolMessage | ControlMessage): void {
-    this.#channel?.say(subject, message);
+    this.#channel?.send(subject, message);
   }
 
   /**

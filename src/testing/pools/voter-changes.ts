@@ -1,6 +1,6 @@
 import { parseNodeId } from '../../base/names.js';
 import { ListChange } from '../../core/pool/reconfiguration/list-change.js';
-import { AMONG_VOTERS } from '../../pool/transport/subjects.js';
+import { AMONG_VOTERS } from '../../pool/channel.js';
 import { drawIncarnation } from '../../runtime/identity.js';
 import type { Channel } from '../../transport/channel-driver.js';
 import { decodePoolMessage } from '../../wire/pool/decode.js';

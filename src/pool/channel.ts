@@ -1,0 +1,78 @@
+import { GraftError } from '../base/errors.js';
+import { describe } from '../base/names.js';
+import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
+import type { PoolMessage } from '../core/pool/messages.js';
+import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+import { TypedChannel } from '../transport/typed-channel.js';
+import type { ControlMessage } from '../wire/pool/control.js';
+import { decodePoolMessage } from '../wire/pool/decode.js';
+import { encodePoolMessage } from '../wire/pool/encode.js';
+
+export type PoolChannel = TypedChannel<PoolMessage | ControlMessage>;
+
+export interface PoolChannelOptions extends Omit<ChannelContext, 'receive' | 'permissions'> {
+  readonly driver: ChannelDriver;
+  /** Returns false if this kind of message does not belong on `subject`. It is then reported as malformed. */
+  readonly receive: (message: PoolMessage | ControlMessage, subject: string) => boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Opens the channel of a member, a voter or a client. Settles as `ChannelDriver.openChannel` does. */
+export function openPoolChannel({ driver, receive, signal, ...context }: PoolChannelOptions): Promise<PoolChannel> {
+  const codec = { encode: encodePoolMessage, decode: (payload: Uint8Array) => decodePoolMessage(payload) };
+  const route = (message: PoolMessage | ControlMessage, subject: string): void => {
+    if (receive(message, subject)) return;
+    const text = `malformed pool message: the ${message.kind} was published to ${describe(subject)}, where none belongs`;
+    throw new GraftError('MALFORMED_MESSAGE', text);
+  };
+  const permissions = 'what pools need is in docs/guide/pools.md, permissions';
+  return TypedChannel.onSubjects(driver, { ...context, codec, receive: route, permissions }, signal);
+}
+
+/**
+ * The subjects for members and voters. All subjects of a service begin with `graft-pool.` and the name of its pool. So
+ * one permission is enough for it to take part in elections, and gives it no access to other pools. Voters have a
+ * separate subject for messages to each other.
+ *
+ * | subject | who publishes | who listens |
+ * |---|---|---|
+ * | `graft-pool.<pool>.voters` | a member | every voter |
+ * | `graft-pool.<pool>.member.<session>` | a voter | the member |
+ * | `graft-voters` | a voter | every voter |
+ */
+const POOL_PREFIX = 'graft-pool';
+
+/** The subject for messages between voters. */
+export const AMONG_VOTERS = 'graft-voters';
+
+/** The subjects on which voters listen to the members of all pools. */
+export const OF_ALL_POOLS = `${POOL_PREFIX}.*.voters`;
+
+/** Returns the subject for messages of a pool's members to all voters. */
+export function toVoters(pool: PoolName): string {
+  return `${POOL_PREFIX}.${pool}.voters`;
+}
+
+/** Returns the subject for messages of voters to one member. */
+export function toMember(pool: PoolName, session: Session): string {
+  return `${POOL_PREFIX}.${pool}.member.${session}`;
+}
+
+/** Returns the pool of a {@link toVoters} subject; `undefined` for any other subject. */
+export function poolOf(subject: string): PoolName | undefined {
+  const [prefix, pool, audience, ...rest] = subject.split('.');
+  return prefix === POOL_PREFIX && audience === 'voters' && rest.length === 0 && isPoolName(pool) ? pool : undefined;
+}
+
+/**
+ * Checks the driver.
+ * @throws GraftError `MISSING_DRIVER` when `rpc` has no `openChannel()`.
+ */
+export function parseDriver(rpc: ChannelDriver | undefined): ChannelDriver {
+  if (typeof rpc === 'object' && rpc !== null && typeof rpc.openChannel === 'function') return rpc;
+  const given = typeof rpc === 'object' && rpc !== null ? 'a driver without openChannel()' : describe(rpc);
+  throw new GraftError(
+    'MISSING_DRIVER',
+    `rpc is ${given}: pools need a driver that carries bytes by subject, for example a NatsRpcDriver`,
+  );
+}
