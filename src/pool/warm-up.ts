@@ -4,7 +4,7 @@ import { parseElectionName, parsePoolName, type Session } from '../core/pool/ids
 import { MemberRules } from '../core/pool/member/member-rules.js';
 import type { MemberEffect, MemberInput } from '../core/pool/member-io.js';
 import type { PoolMessage } from '../core/pool/messages.js';
-import { settleVoter } from '../core/pool/options.js';
+import { parseVoterSettings } from '../core/pool/options.js';
 import { VoterDurableState } from '../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../core/pool/voter/voter-io.js';
 import { VoterRules } from '../core/pool/voter/voter-rules.js';
@@ -86,7 +86,7 @@ export class PoolWarmUp {
   readonly #members: readonly WarmUpMember[];
 
   constructor() {
-    const settings = settleVoter({ id: 'v', voters: ['v'], promiseMs: PROMISE_MS });
+    const settings = parseVoterSettings({ id: 'v', voters: ['v'], promiseMs: PROMISE_MS });
     const durable = new VoterDurableState({ id: 1, createdMs: 1 });
     const voter = new VoterRules({ settings, incarnation: 1, durable });
     this.#voter = new StepLoop(this.#clock, {

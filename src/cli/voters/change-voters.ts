@@ -100,14 +100,14 @@ export const beginAnewCommand: Command = {
       terminal.line('Nothing was changed. Do it with --yes');
       return EXIT.refused;
     }
-    const change = { kind: 'goOnWithout', voters: lost } as const;
+    const change = { kind: 'forceRemove', voters: lost } as const;
     const promiseMs = longestPromise(reports);
     const limits = { timeoutMs: DEFAULT_LIMIT_MS + 2 * promiseMs, signal };
     // Tokens go on to rise, also if those that are lost had a newer list.
     sayVoters(
       await changeVoters(
         await createQueryDriver(call),
-        { change, promiseMs, leastNumber: Date.now(), within: listOf(reports) },
+        { change, promiseMs, minNumber: Date.now(), within: listOf(reports) },
         limits,
       ),
       call,

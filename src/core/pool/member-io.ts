@@ -67,7 +67,7 @@ export interface MemberOutcome<Effect = MemberEffect> {
   readonly nextDeadlineMs: number;
 }
 
-export interface MemberStart {
+export interface MemberRulesOptions {
   readonly settings: MemberSettings;
   readonly session: Session;
   readonly rng: Rng;

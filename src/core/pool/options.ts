@@ -21,7 +21,7 @@ export interface VoterOptions {
   /**
    * Milliseconds for which a voter stands by a session after it was last heard (rule P4, promise). When a leader has
    * died, the next one leads after about this time. 50 to 600000, default 500. All other timings follow from it: see
-   * {@link rhythmOf}.
+   * {@link intervalsOf}.
    */
   readonly promiseMs?: number | undefined;
   /** The most sessions that one pool may have at a time (rule P11, limits). 1 to 1000000, default 10000. */
@@ -72,7 +72,7 @@ export const DEFAULT_VOTER_OPTIONS = Object.freeze({
  * Checks the options and fills in the defaults.
  * @throws GraftError `INVALID_ID`, `INVALID_OPTION`, with the value.
  */
-export function settleVoter(options: VoterOptions): VoterSettings {
+export function parseVoterSettings(options: VoterOptions): VoterSettings {
   checkOptions(options, VOTER_OPTIONS);
   const id = parseNodeId(options.id);
   if (!Array.isArray(options.voters) || options.voters.length === 0) {
@@ -111,7 +111,7 @@ export interface MemberSettings {
 }
 
 /** The intervals that follow from the length of a promise, in milliseconds. */
-export interface Rhythm {
+export interface PoolIntervals {
   /** The interval between frames of a session that stands or leads. A fifth of the promise: 100 at the default. */
   readonly heartbeatMs: number;
   /** The interval after which claims without an acknowledgement are repeated. 0.3 heartbeats: 30 at the default. */
@@ -125,7 +125,7 @@ export interface Rhythm {
   readonly presenceMs: number;
 }
 
-export function rhythmOf(promiseMs: number): Rhythm {
+export function intervalsOf(promiseMs: number): PoolIntervals {
   const heartbeatMs = promiseMs / 5;
   return Object.freeze({
     heartbeatMs,

@@ -3,7 +3,7 @@ import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { MAX_RANDOM_ID } from '../../core/pool/ids.js';
 import type { VoterList } from '../../core/pool/messages.js';
-import { ListChange, type ListChangeStart } from '../../core/pool/reconfiguration/list-change.js';
+import { ListChange, type ListChangeOptions } from '../../core/pool/reconfiguration/list-change.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import { AMONG_VOTERS, openPoolChannel } from '../channel.js';
@@ -18,7 +18,7 @@ import type { QueryOptions } from './pool-client.js';
  */
 export async function changeVoters(
   driver: ChannelDriver,
-  options: Omit<ListChangeStart, 'proposer'>,
+  options: Omit<ListChangeOptions, 'proposer'>,
   { timeoutMs, signal }: QueryOptions,
 ): Promise<VoterList> {
   const listChange = new ListChange({ ...options, proposer: randomInt(1, MAX_RANDOM_ID) });
@@ -33,7 +33,7 @@ export async function changeVoters(
     id: parseNodeId('graft'),
     subjects: [AMONG_VOTERS],
     receive: (message) => {
-      if (message.kind === 'listReply') changed ??= listChange.hear(message, performance.now())?.list;
+      if (message.kind === 'listReply') changed ??= listChange.receive(message, performance.now())?.list;
       wake.abort();
       return true;
     },
@@ -52,7 +52,7 @@ export async function changeVoters(
       }
       if (performance.now() >= endMs) throw driverError ?? timeoutError(timeoutMs, listChange.waitsFor);
       wake = new AbortController();
-      const request = listChange.ask(performance.now());
+      const request = listChange.poll(performance.now());
       if (request !== undefined) channel.send(AMONG_VOTERS, request);
       const delayMs = Math.min(listChange.nextDeadlineMs, endMs) - performance.now();
       await pause(Math.max(1, delayMs), AbortSignal.any([wake.signal, signal]));

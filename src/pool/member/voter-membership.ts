@@ -122,7 +122,7 @@ export class VoterMembership implements Membership {
     let heard = (): void => undefined;
     const answer = new Promise<void>((resolve) => {
       heard = resolve;
-      this.#waiting.set(heard, this.#rules.tellingFrame);
+      this.#waiting.set(heard, this.#rules.flushFrame);
     });
     await within(this.timers, this.#promiseMs, answer);
     this.#waiting.delete(heard);

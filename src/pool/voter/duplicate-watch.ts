@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Introduction, VoterPresence } from '../../core/pool/messages.js';
-import { type Rhythm, rhythmOf, type VoterSettings } from '../../core/pool/options.js';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../../core/pool/options.js';
 import type { Timers } from '../../runtime/clock.js';
 
 /** The time between two reports of a clone that stays. */
@@ -27,7 +27,7 @@ export interface DuplicateWatchStart {
  */
 export class DuplicateWatch {
   readonly #start: DuplicateWatchStart;
-  readonly #rhythm: Rhythm;
+  readonly #rhythm: PoolIntervals;
   /** The incarnation of the proven clone; 0 if there has been none. */
   #clone = 0;
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
@@ -38,7 +38,7 @@ export class DuplicateWatch {
 
   constructor(start: DuplicateWatchStart) {
     this.#start = start;
-    this.#rhythm = rhythmOf(start.settings.promiseMs);
+    this.#rhythm = intervalsOf(start.settings.promiseMs);
   }
 
   /** Milliseconds since the voter was last suspended: negative while it is, `Infinity` if it never was. */
@@ -81,7 +81,10 @@ export class DuplicateWatch {
     const { settings, report } = this.#start;
     const isNew = this.resumedForMs >= 0;
     const promiseMs = Math.max(settings.promiseMs, presence.promiseMs);
-    this.#suspendedUntilMs = Math.max(this.#suspendedUntilMs, nowMs + rhythmOf(promiseMs).presenceMs + 2 * promiseMs);
+    this.#suspendedUntilMs = Math.max(
+      this.#suspendedUntilMs,
+      nowMs + intervalsOf(promiseMs).presenceMs + 2 * promiseMs,
+    );
     if (!isNew && nowMs < this.#nextReportMs) return;
     this.#nextReportMs = nowMs + REPORT_INTERVAL_MS;
     const text =

@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
-import { settleVoter, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
+import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
@@ -60,7 +60,7 @@ export function parseVoterOptions(options: VoterStartOptions): VoterStartSetting
   }
   checkOptions(options, GROUP);
   const { directory, rpc, logger, signal, clock = systemClock, rng = { next: Math.random }, ...rules } = options;
-  const settings = settleVoter(rules);
+  const settings = parseVoterSettings(rules);
   const writeLine = logger === undefined ? undefined : lineWriter(logger);
   return { settings, journal: parseJournal(directory), rpc: parseDriver(rpc), writeLine, signal, clock, rng };
 }

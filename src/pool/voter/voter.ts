@@ -248,7 +248,7 @@ export class Voter implements AsyncDisposable {
       case 'introduce':
         this.#sayAfter(effect.after, AMONG_VOTERS, effect.introduction);
         return;
-      case 'tellVoters':
+      case 'sendToVoters':
         this.#sayAfter(effect.after, AMONG_VOTERS, effect.message);
         return;
       default:

@@ -117,7 +117,7 @@ async function release({ file, commits, lock }: OpenJournal): Promise<void> {
 const DEFAULT_ROOM_BYTES = 1_048_576;
 
 /** The arguments of {@link JournalFile.open}. */
-export interface JournalFileStart {
+export interface JournalFileOptions {
   readonly fs: LogFileSystem;
   /** The path of the file. Its directory must exist. */
   readonly path: string;
@@ -136,11 +136,11 @@ export interface JournalFileStart {
 export class JournalFile {
   /** Everything that is remembered. The voter changes this object, and every new file begins with it. */
   readonly durable: VoterDurableState;
-  readonly #start: JournalFileStart;
+  readonly #start: JournalFileOptions;
   readonly #directory: LogFileHandle;
   #file: BatchFile | undefined;
 
-  private constructor(start: JournalFileStart, directory: LogFileHandle, durable: VoterDurableState) {
+  private constructor(start: JournalFileOptions, directory: LogFileHandle, durable: VoterDurableState) {
     this.#start = start;
     this.#directory = directory;
     this.durable = durable;
@@ -152,7 +152,7 @@ export class JournalFile {
    * The content is written to a new file before anybody relies on it. The last owner may have died before its sync, or
    * after one that failed. On Linux, another sync would then succeed although nothing is on the disk.
    */
-  static async open(start: JournalFileStart): Promise<JournalFile> {
+  static async open(start: JournalFileOptions): Promise<JournalFile> {
     const directory = await start.fs.open(dirname(start.path), 'r');
     try {
       const file = new JournalFile(start, directory, (await read(start)) ?? new VoterDurableState(start.create()));
@@ -242,7 +242,7 @@ export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableStat
 }
 
 /** Reads the file; `undefined` if there is none. */
-async function read({ fs, path }: JournalFileStart): Promise<VoterDurableState | undefined> {
+async function read({ fs, path }: JournalFileOptions): Promise<VoterDurableState | undefined> {
   const bytes = await readIfThere(fs, path);
   return bytes && decodeJournal(bytes, path);
 }

@@ -150,7 +150,7 @@ export class VoterRemoval {
    */
   goOn(): boolean {
     if (this.#isOver) return true;
-    const request = this.#change.ask(this.#ports.clock.nowMs());
+    const request = this.#change.poll(this.#ports.clock.nowMs());
     if (request !== undefined) this.#channel.publish(AMONG_VOTERS, encodePoolMessage(request));
     return false;
   }
@@ -158,7 +158,7 @@ export class VoterRemoval {
   #hear(payload: Uint8Array): void {
     const message = decodePoolMessage(payload);
     if (message.kind !== 'listReply') return;
-    this.#isOver = this.#change.hear(message, this.#ports.clock.nowMs()) !== undefined;
+    this.#isOver = this.#change.receive(message, this.#ports.clock.nowMs()) !== undefined;
     if (this.goOn()) void this.#channel.close();
   }
 }

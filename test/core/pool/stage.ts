@@ -9,12 +9,12 @@ import {
   type WriteNumber,
 } from '../../../src/core/pool/ids.js';
 import { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import type { MemberEffect, MemberStart } from '../../../src/core/pool/member-io.js';
+import type { MemberEffect, MemberRulesOptions } from '../../../src/core/pool/member-io.js';
 import type { VoterList } from '../../../src/core/pool/messages.js';
-import { DEFAULT_VOTER_OPTIONS, settleVoter, type VoterOptions } from '../../../src/core/pool/options.js';
-import { type ChangedList, ListChange, type SeatChange } from '../../../src/core/pool/reconfiguration/list-change.js';
+import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/core/pool/options.js';
+import { type ChangedList, ListChange, type ListEdit } from '../../../src/core/pool/reconfiguration/list-change.js';
 import { type JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { VoterEffect, VoterStart } from '../../../src/core/pool/voter/voter-io.js';
+import type { VoterEffect, VoterRulesOptions } from '../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
 import { Timeline } from '../../verification/simulation/cores/timeline.js';
 import type { MemberCommand, VoterCommand } from './commands.js';
@@ -53,8 +53,8 @@ interface MemberPlace {
 
 export interface StageOptions {
   readonly voters?: readonly string[];
-  readonly makeVoter?: (start: VoterStart) => VoterRules;
-  readonly makeMember?: (start: MemberStart) => MemberRules;
+  readonly makeVoter?: (start: VoterRulesOptions) => VoterRules;
+  readonly makeMember?: (start: MemberRulesOptions) => MemberRules;
   /** True if the voters have met before. Default true. */
   readonly hasBegun?: boolean;
   /** Default of `voters`: all that there are. */
@@ -168,9 +168,9 @@ export class Stage {
   }
 
   /** Changes the list of voters, as a person does with a command. */
-  change(change: SeatChange, Change = ListChange, within?: VoterList): this {
-    const leastNumber = change.kind === 'goOnWithout' ? FIRST_TERM + 1_000_000_000 : 0;
-    const made = new Change({ change, proposer: 77 + this.#people.length, promiseMs: 500, leastNumber, within });
+  change(change: ListEdit, Change = ListChange, within?: VoterList): this {
+    const minNumber = change.kind === 'forceRemove' ? FIRST_TERM + 1_000_000_000 : 0;
+    const made = new Change({ change, proposer: 77 + this.#people.length, promiseMs: 500, minNumber, within });
     this.#people.push({ change: made, result: undefined });
     this.#ask(this.#people.length - 1);
     return this;
@@ -184,7 +184,7 @@ export class Stage {
   /** Starts members that all want to lead {@link ELECTION}, each in a new session. */
   startMembers(...names: readonly string[]): this {
     for (const name of names) {
-      const { makeMember = (start: MemberStart) => new MemberRules(start) } = this.#options;
+      const { makeMember = (start: MemberRulesOptions) => new MemberRules(start) } = this.#options;
       this.#sessions += 1;
       const settings = { name: parseNodeId(name), maxClockDrift: 0.05 };
       const place = {
@@ -323,13 +323,13 @@ export class Stage {
   // ------------------------------------------------------------ processes
 
   #startVoter(place: VoterPlace): void {
-    const { makeVoter = (start: VoterStart) => new VoterRules(start) } = this.#options;
+    const { makeVoter = (start: VoterRulesOptions) => new VoterRules(start) } = this.#options;
     const durable = new VoterDurableState({ id: place.journal, createdMs: place.createdMs });
     for (const record of place.disk) durable.apply(record);
     place.starts += 1;
     place.durable = 0;
     place.voter = makeVoter({
-      settings: settleVoter({
+      settings: parseVoterSettings({
         voters: [...new Set([...this.#voters.values()].map(({ id }) => id))],
         ...this.#settings,
         id: place.id,
@@ -378,7 +378,7 @@ export class Stage {
       if (effect.after > place.durable) place.held.push(effect);
       else if (effect.kind === 'answer')
         this.#toSession(place.machine, effect.to, { kind: 'answer', answer: effect.answer });
-      else if (effect.kind === 'tellVoters') {
+      else if (effect.kind === 'sendToVoters') {
         this.#toVoters(place.machine, { kind: 'listMessage', message: effect.message });
       } else this.#toVoters(place.machine, { kind: 'introduction', introduction: effect.introduction });
     }
@@ -421,7 +421,7 @@ export class Stage {
     const reply = message.message;
     for (const [index, person] of this.#people.entries()) {
       this.#carry(from, 'person', () => {
-        person.result ??= person.change.hear(reply, this.nowMs);
+        person.result ??= person.change.receive(reply, this.nowMs);
         this.#ask(index);
       });
     }
@@ -430,7 +430,7 @@ export class Stage {
   #ask(index: number): void {
     const person = this.#people[index];
     if (person === undefined || person.result !== undefined) return;
-    const request = person.change.ask(this.nowMs);
+    const request = person.change.poll(this.nowMs);
     if (request === undefined) return;
     this.#toVoters('person', { kind: 'listMessage', message: request });
     this.#wake('person', person.change.nextDeadlineMs, () => this.#ask(index));

@@ -21,7 +21,7 @@ import type {
   StanceKind,
   VoterList,
 } from '../../../src/core/pool/messages.js';
-import { DEFAULT_VOTER_OPTIONS, settleVoter, type VoterOptions } from '../../../src/core/pool/options.js';
+import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/core/pool/options.js';
 import { type JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import type { VoterEffect } from '../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
@@ -77,7 +77,7 @@ export class VoterSubject {
     for (const record of records) durable.apply(record);
     // With this incarnation, epochs are 1, 2, 3 and so on.
     this.voter = new VoterRules({
-      settings: settleVoter({ id: 'v1', voters: VOTERS, ...options }),
+      settings: parseVoterSettings({ id: 'v1', voters: VOTERS, ...options }),
       incarnation: 0,
       durable,
     });

@@ -4,7 +4,7 @@ import { parseNodeId } from '../../../src/base/names.js';
 import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
 import { MemberRules } from '../../../src/core/pool/member/member-rules.js';
 import type { PoolMessage } from '../../../src/core/pool/messages.js';
-import { settleVoter } from '../../../src/core/pool/options.js';
+import { parseVoterSettings } from '../../../src/core/pool/options.js';
 import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
 import { encodeRecords } from '../../../src/storage/journal/records.js';
@@ -86,7 +86,7 @@ class OpenPool implements OpenTarget {
   #nowMs = 0;
 
   constructor() {
-    const settings = settleVoter({ id: 'v1', voters: ['v1'], maxSessions: 100, maxElections: 100 });
+    const settings = parseVoterSettings({ id: 'v1', voters: ['v1'], maxSessions: 100, maxElections: 100 });
     const durable = new VoterDurableState({ id: 1, createdMs: 7 });
     durable.apply({ kind: 'list', list });
     durable.apply({ kind: 'begun' });

@@ -1,7 +1,7 @@
 import { parseNodeId } from '../../../src/base/names.js';
 import { quorumSize } from '../../../src/base/quorum.js';
 import type { Introduction, ListMessage, VoterList } from '../../../src/core/pool/messages.js';
-import { settleVoter } from '../../../src/core/pool/options.js';
+import { parseVoterSettings } from '../../../src/core/pool/options.js';
 import { isSameList } from '../../../src/core/pool/reconfiguration/voter-sets.js';
 import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import type { VoterInput } from '../../../src/core/pool/voter/voter-io.js';
@@ -114,7 +114,11 @@ function missingFence(lists: readonly (VoterList | undefined)[]): string | undef
 function startAll({ moving }: ListBounds, makeVoter: Makers['makeVoter']): readonly VoterRules[] {
   const list: VoterList = { number: FIRST_LIST, seats: VOTERS.map((voter, index) => ({ voter, journal: index + 1 })) };
   const start = (voter: string, number: number, durable: VoterDurableState) =>
-    makeVoter({ settings: settleVoter({ id: voter, voters: VOTERS, replace: true }), incarnation: number, durable });
+    makeVoter({
+      settings: parseVoterSettings({ id: voter, voters: VOTERS, replace: true }),
+      incarnation: number,
+      durable,
+    });
   const begun = VOTERS.map((voter, index) => {
     const durable = new VoterDurableState(Object.freeze({ id: index + 1, createdMs: 0 }));
     durable.apply({ kind: 'list', list });
@@ -177,7 +181,7 @@ class ListVoters {
     const sent: number[] = [];
     for (const effect of voter.handle(input).effects) {
       const message =
-        effect.kind === 'tellVoters' ? effect.message : effect.kind === 'introduce' ? effect.introduction : undefined;
+        effect.kind === 'sendToVoters' ? effect.message : effect.kind === 'introduce' ? effect.introduction : undefined;
       if (message === undefined) continue;
       if (message.kind === 'listRequest' && message.round.number > this.#mostRounds) return undefined;
       sent.push(this.#messageIdOf(message));

@@ -7,7 +7,7 @@ import type { FlightSets } from '../model/flight-sets.js';
 import { passTime } from '../model/instants.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';
 import type { PoolConfiguration } from './configuration.js';
-import { answeredTo, hasToSay, heardBy, isAsking } from './opened.js';
+import { answeredTo, heardBy, isAsking, mustSend } from './opened.js';
 import {
   ELECTION,
   incarnationOf,
@@ -160,12 +160,12 @@ export class PoolMachines {
       for (const record of place.unwritten) place.disk.apply(record);
       const { held } = place;
       Object.assign(place, { unwritten: [], held: [] });
-      return [this.#settleVoter(place, [], held)];
+      return [this.#parseVoterSettings(place, [], held)];
     }
     const { message } = this.#flights.flightAt(Math.max(0, input - MESSAGE));
     const isFrame = input >= MESSAGE && message.kind === 'frame';
     return [
-      this.#settleVoter(
+      this.#parseVoterSettings(
         place,
         this.#tellVoter(place, isFrame ? { kind: 'frame', pool: POOL, frame: message } : { kind: 'deadline' }),
       ),
@@ -178,7 +178,7 @@ export class PoolMachines {
     const durable = copyGraph(rest.disk, isShared);
     const voter = this.#makers.makeVoter({ settings, incarnation: incarnationOf(rest.lives), durable });
     const place = { ...rest, voter };
-    return this.#settleVoter(place, this.#tellVoter(place, { kind: 'start' }));
+    return this.#parseVoterSettings(place, this.#tellVoter(place, { kind: 'start' }));
   }
 
   #tellVoter(place: VoterPlace, command: VoterCommand): readonly VoterEffect[] {
@@ -186,7 +186,7 @@ export class PoolMachines {
     return place.voter.handle({ ...command, nowMs: 0 }).effects;
   }
 
-  #settleVoter(place: VoterPlace, effects: readonly VoterEffect[], released: readonly number[] = []): PoolStep {
+  #parseVoterSettings(place: VoterPlace, effects: readonly VoterEffect[], released: readonly number[] = []): PoolStep {
     const flights = [...released];
     const invitations: number[] = [];
     let violation: string | undefined;
@@ -281,7 +281,7 @@ export class PoolMachines {
     this.isWriting.push(isVoter && place.unwritten.length > 0);
     this.isLeader.push(!isVoter && place.member.isLeader(ELECTION, NOW));
     this.isAsking.push(!isVoter && isAsking(place.member));
-    this.isSilent.push(!isVoter && !isAsking(place.member) && !hasToSay(place.member));
+    this.isSilent.push(!isVoter && !isAsking(place.member) && !mustSend(place.member));
     this.session.push(isVoter ? 0 : place.member.session);
     this.isDue.push(isVoter || place.wakeMs <= 0);
     this.frames.push(isVoter ? 0 : place.frames);

@@ -27,9 +27,9 @@ export function isAsking(member: MemberRules): boolean {
 }
 
 /** Tells whether the next frame of a member would have any claim. */
-export function hasToSay(member: MemberRules): boolean {
-  const rule: unknown = Reflect.get(member, 'hasToSay');
-  if (typeof rule !== 'function') throw new Error('members have no rule hasToSay: the core has changed');
+export function mustSend(member: MemberRules): boolean {
+  const rule: unknown = Reflect.get(member, 'mustSend');
+  if (typeof rule !== 'function') throw new Error('members have no rule mustSend: the core has changed');
   return valuesOf(field(member, '$participations')).some((participation) => rule.call(member, participation) === true);
 }
 

@@ -3,11 +3,11 @@ import { quorumSize } from '../../../src/base/quorum.js';
 import type { Rng } from '../../../src/base/random.js';
 import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
 import type { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import type { MemberStart } from '../../../src/core/pool/member-io.js';
+import type { MemberRulesOptions } from '../../../src/core/pool/member-io.js';
 import type { Invitation } from '../../../src/core/pool/messages.js';
-import { settleVoter, type VoterSettings } from '../../../src/core/pool/options.js';
+import { parseVoterSettings, type VoterSettings } from '../../../src/core/pool/options.js';
 import { type JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { VoterStart } from '../../../src/core/pool/voter/voter-io.js';
+import type { VoterRulesOptions } from '../../../src/core/pool/voter/voter-io.js';
 import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
 import type { PoolConfiguration } from './configuration.js';
 
@@ -17,8 +17,8 @@ export const ELECTION = parseElectionName('e');
 export const FIRST_TERM = 1;
 
 export interface Makers {
-  readonly makeVoter: (start: VoterStart) => VoterRules;
-  readonly makeMember: (start: MemberStart) => MemberRules;
+  readonly makeVoter: (start: VoterRulesOptions) => VoterRules;
+  readonly makeMember: (start: MemberRulesOptions) => MemberRules;
 }
 
 /** A voter's process and its disk, at an instant that is called 0. */
@@ -54,7 +54,7 @@ export function settingsOf({ voters, promiseTicks }: PoolConfiguration): readonl
   const names = Array.from({ length: voters }, (_, index) => `v${index + 1}`);
   return names.map((id) =>
     Object.freeze({
-      ...settleVoter({ id, voters: names }),
+      ...parseVoterSettings({ id, voters: names }),
       promiseMs: promiseTicks,
       forgetAfterMs: Number.POSITIVE_INFINITY,
     }),

@@ -1,4 +1,4 @@
-import { DEFAULT_VOTER_OPTIONS, rhythmOf } from '../../../src/core/pool/options.js';
+import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/core/pool/options.js';
 import type { PoolCluster } from './pool-cluster.js';
 
 /**
@@ -10,7 +10,7 @@ const PROMISES = 6;
  * The time after which a new session repeats its first frame. It does not know the length of a promise yet, and takes
  * the default.
  */
-const FIRST_REPEAT_TICKS = rhythmOf(DEFAULT_VOTER_OPTIONS.promiseMs).repeatMs;
+const FIRST_REPEAT_TICKS = intervalsOf(DEFAULT_VOTER_OPTIONS.promiseMs).repeatMs;
 
 /**
  * Checks that a state recovers. The faults end, messages under way are lost, and from then on every message arrives at

@@ -13,9 +13,9 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
   visitGraph(place, isShared, (object) => {
     const fields: Fields = Object.assign(object);
     // A session: its promise is about no election.
-    if ('stoodBy' in fields) {
+    if ('granted' in fields) {
       fields['aliveUntilMs'] = Number.POSITIVE_INFINITY;
-      if (fields['stoodBy'] instanceof Set && fields['stoodBy'].size === 0) fields['promisedUntilMs'] = 0;
+      if (fields['granted'] instanceof Set && fields['granted'].size === 0) fields['promisedUntilMs'] = 0;
     }
     // An election: here any member may be invited at any time, so the order makes no difference.
     if ('inviteMs' in fields) {
@@ -25,7 +25,7 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
       if (fields['turn'] === 'waits') fields['turn'] = 'due';
       if (fields['invited'] instanceof Set) fields['invited'].clear();
     }
-    if ('$mostInvited' in fields) restFreeElections(fields);
+    if ('$maxInvited' in fields) restFreeElections(fields);
     // The elections of a voter: the time until a new member gets shards is a length, and no instant.
     if ('$settleMs' in fields) fields['$settleMs'] = 0;
     // A voter: the time since which it is in step is only displayed.
@@ -75,12 +75,12 @@ function restFreeElections(free: Fields): void {
 
 function restClaims(member: object, claims: unknown): void {
   const needOf: unknown = Reflect.get(member, '$needOf');
-  if (!(claims instanceof Object) || !('$unsaid' in claims) || !('$said' in claims) || typeof needOf !== 'function') {
+  if (!(claims instanceof Object) || !('$unsent' in claims) || !('$sent' in claims) || typeof needOf !== 'function') {
     throw new Error('members have no queue of claims: the core has changed');
   }
-  const { $unsaid: unsaid, $said: said } = claims;
-  if (!(unsaid instanceof Set) || !(said instanceof Set)) throw new Error('claims are in no Set: the core has changed');
-  for (const election of unsaid) said.add(election);
-  unsaid.clear();
+  const { $unsent: unsent, $sent: said } = claims;
+  if (!(unsent instanceof Set) || !(said instanceof Set)) throw new Error('claims are in no Set: the core has changed');
+  for (const election of unsent) said.add(election);
+  unsent.clear();
   for (const election of said) if (needOf.call(member, election) === 'none') said.delete(election);
 }

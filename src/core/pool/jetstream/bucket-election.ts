@@ -1,13 +1,13 @@
 import type { Term } from '../../../base/messages.js';
 import type { ElectionName, Session } from '../ids.js';
-import type { OpenRequest } from './bucket-member-io.js';
+import type { PendingRequest } from './bucket-member-io.js';
 import type { ElectionRecord, Revision } from './records.js';
 
 /**
  * The time for which a server may answer with old states after another one has taken its place. A nats-server that
  * hears no other one gives up after ten seconds.
  */
-export const OUT_OF_DATE_MS = 15_000;
+export const MAX_STALE_READ_MS = 15_000;
 /** The pause before a key is read again that has given an old state. */
 const READ_AGAIN_MS = 1_000;
 
@@ -47,7 +47,7 @@ export class BucketElection {
   /** The term in which this member leads; `undefined` while it does not. */
   leads: Term | undefined;
   turn: Turn | undefined;
-  request: OpenRequest | undefined;
+  request: PendingRequest | undefined;
   /** The claim of this member, until it leads by it or knows that it is void. */
   claim: ElectionClaim | undefined;
   /** The time at which to write that the election is free, if nobody has taken over by then (rule J6, handover). */
@@ -114,7 +114,7 @@ export class BucketElection {
     const order = compareEntries(entry, this.#entry);
     if (order < 0) {
       this.#olderSinceMs ??= nowMs;
-      if (nowMs < this.#olderSinceMs + OUT_OF_DATE_MS) return 'same';
+      if (nowMs < this.#olderSinceMs + MAX_STALE_READ_MS) return 'same';
     }
     this.#olderSinceMs = undefined;
     if (order === 0) return 'same';

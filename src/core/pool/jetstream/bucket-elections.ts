@@ -6,7 +6,7 @@ import { electionOf, type ShardGroup } from '../shards.js';
 import type { MemberElectionStatus } from '../status.js';
 import { BucketElection, type ElectionClaim, type ElectionEntry, type Turn } from './bucket-election.js';
 import type { BucketIdentity, OtherBuckets } from './bucket-identity.js';
-import type { BucketOutbox, MemberParts } from './bucket-member-io.js';
+import type { BucketDeps, BucketOutbox } from './bucket-member-io.js';
 import { BucketShares } from './bucket-shares.js';
 import type { OtherSession, OtherSessions } from './other-sessions.js';
 import { Holders } from './other-sessions.js';
@@ -20,10 +20,10 @@ const BALANCE_EVERY_MS = 100;
 /** The number of promises for which a member must have been there before others hand shards over to it. */
 const SETTLED_AFTER = 2;
 /** The number of elections in one notice: some 30 KB. */
-const RELEASED_AT_ONCE = 200;
+const MAX_RELEASED_PER_NOTICE = 200;
 
 /** The parts of a member that its elections use. */
-export interface BucketElectionsStart extends MemberParts {
+export interface BucketElectionsDeps extends BucketDeps {
   readonly outbox: BucketOutbox;
   readonly own: OwnSession;
   readonly others: OtherSessions;
@@ -33,7 +33,7 @@ export interface BucketElectionsStart extends MemberParts {
 
 /** The elections in which a member takes part: it leads them, waits for its turn, or hands them over. */
 export class BucketElections {
-  protected readonly parts: BucketElectionsStart;
+  protected readonly deps: BucketElectionsDeps;
   readonly #holders: Holders;
   readonly #elections = new Map<ElectionName, BucketElection>();
   readonly #shares = new BucketShares();
@@ -42,9 +42,9 @@ export class BucketElections {
   /** The number of further shards that this member may take, by group. */
   readonly #room = new Map<ElectionName, number>();
 
-  constructor(parts: BucketElectionsStart) {
-    this.parts = parts;
-    this.#holders = new Holders(parts);
+  constructor(deps: BucketElectionsDeps) {
+    this.deps = deps;
+    this.#holders = new Holders(deps);
   }
 
   get size(): number {
@@ -64,7 +64,7 @@ export class BucketElections {
 
   /** The rest of the lease, which needs both a renewed session and a recent read of the bucket's id (rule J11). */
   #leaseLeftMs(at: Instant): number {
-    return Math.min(this.parts.own.leaseLeftMs(at), this.parts.identity.leaseLeftMs(at));
+    return Math.min(this.deps.own.leaseLeftMs(at), this.deps.identity.leaseLeftMs(at));
   }
 
   /** True while some election that this member has given up may not be free for others yet. */
@@ -88,14 +88,14 @@ export class BucketElections {
    * after the other. A member to which the bucket is silent can take nothing.
    */
   get groups(): readonly ShardCount[] | undefined {
-    if (this.parts.requests.isSilent || this.parts.otherBuckets.isBlocked) return undefined;
+    if (this.deps.requests.isSilent || this.deps.otherBuckets.isBlocked) return undefined;
     const wanted = this.#shares.groups.filter(({ isPaused }) => isPaused !== true);
     if (wanted.length === 0) return undefined;
     return wanted.map(({ group }) => ({ group, led: this.#takenOf(group).length }));
   }
 
   status(at: Instant): readonly MemberElectionStatus[] {
-    const { own } = this.parts;
+    const { own } = this.deps;
     // A member waits for shards by the thousand.
     const wanted = [...this.#elections.values()].filter(({ isWanted, group, isTaken }) => {
       return isWanted && (group === undefined || isTaken);
@@ -153,7 +153,7 @@ export class BucketElections {
       this.#elections.set(election, new BucketElection(election, group));
     } else {
       const text = `election ${election} is one too many: a member takes part in ${MAX_CLAIMS} elections at most`;
-      this.parts.outbox.report('POOL_FULL', text);
+      this.deps.outbox.report('POOL_FULL', text);
     }
   }
 
@@ -167,28 +167,28 @@ export class BucketElections {
     const left = this.#elections.get(election);
     if (left === undefined) return;
     left.isWanted = false;
-    this.#giveUp([left], at);
+    this.#release([left], at);
   }
 
   stepDown(election: ElectionName, at: Instant): void {
     const led = this.#elections.get(election);
     if (led?.leads === undefined) return;
-    led.returnMs = at.nowMs + this.parts.settings.promiseMs;
+    led.returnMs = at.nowMs + this.deps.settings.promiseMs;
     if (led.group !== undefined && !led.isHandedOver) led.drainedTerm = led.leads;
-    this.#giveUp([led], at);
+    this.#release([led], at);
   }
 
   /** Gives up everything, for good. */
   close(at: Instant): void {
-    this.#giveUp([...this.#elections.values()], at);
+    this.#release([...this.#elections.values()], at);
   }
 
   // ------------------------------------------------------------ writes and notices of others
 
   /** Takes in that somebody writes to the key of an election. The write may be refused. */
-  hear({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
+  receive({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
     const one = this.#elections.get(election);
-    if (one === undefined || record.session === this.parts.own.session) return;
+    if (one === undefined || record.session === this.deps.own.session) return;
     one.greatestTerm = Math.max(one.greatestTerm, record.term);
     // Taking over what this member has given up is as it should be. Taking over what it leads must never be.
     // Either way the key tells whether the write counts.
@@ -198,12 +198,12 @@ export class BucketElections {
   /**
    * Takes in that a leader has given elections up. That stays true of these revisions, however late the notice comes.
    */
-  hearReleased(released: readonly ReleasedElection[], at: Instant): void {
+  receiveReleased(released: readonly ReleasedElection[], at: Instant): void {
     for (const { election, revision, record, isDrained } of released) {
       const one = this.#elections.get(election);
-      if (one === undefined || record.session === this.parts.own.session) continue;
+      if (one === undefined || record.session === this.deps.own.session) continue;
       // The revisions of another bucket mean nothing in this one.
-      if (!this.parts.identity.owns(record)) continue;
+      if (!this.deps.identity.owns(record)) continue;
       this.#learn(one, { revision, record: { ...record, isFree: true } }, at);
       if (isDrained === true) one.drainedTerm = record.term;
     }
@@ -229,14 +229,14 @@ export class BucketElections {
 
   #lose(one: BucketElection, reason: LossReason): void {
     if (one.leads === undefined) return;
-    this.parts.outbox.lose(one.election, one.leads, reason);
+    this.deps.outbox.lose(one.election, one.leads, reason);
     one.leads = undefined;
     one.isHandedOver = false;
   }
 
   /** Ends leadership first, and then tells the others, past the bucket (rule J6, handover). */
-  #giveUp(given: readonly BucketElection[], { nowMs }: Instant): void {
-    const { own, outbox } = this.parts;
+  #release(given: readonly BucketElection[], { nowMs }: Instant): void {
+    const { own, outbox } = this.deps;
     const released: ReleasedElection[] = [];
     for (const one of given) {
       const { revision, record } = one.entry;
@@ -248,17 +248,17 @@ export class BucketElections {
       one.freeMs = nowMs + TURN_MS;
       released.push({ election: one.election, revision, record, ...(one.isDrained && { isDrained: true }) });
     }
-    for (let from = 0; from < released.length; from += RELEASED_AT_ONCE) {
+    for (let from = 0; from < released.length; from += MAX_RELEASED_PER_NOTICE) {
       outbox.send({
         kind: 'notify',
-        notice: { kind: 'released', elections: released.slice(from, from + RELEASED_AT_ONCE) },
+        notice: { kind: 'released', elections: released.slice(from, from + MAX_RELEASED_PER_NOTICE) },
       });
     }
   }
 
   /** Begins to lead where this member was elected, once its session has a lease that does not end soon. */
   #lead(one: BucketElection, at: Instant): void {
-    const { settings, identity, outbox } = this.parts;
+    const { settings, identity, outbox } = this.deps;
     const { record } = one.entry;
     // The claim may have gone to a bucket that was recreated a moment ago, and knows nothing of the present leader.
     if (record === undefined || !identity.verifySince(one.changedMs)) return;
@@ -271,25 +271,25 @@ export class BucketElections {
   // ------------------------------------------------------------ what is due
 
   /** Does everything that is due. @returns true if this member needs a living session for it. */
-  goOn(at: Instant): boolean {
+  advance(at: Instant): boolean {
     let needsSession = false;
     this.#room.clear();
-    for (const one of this.#elections.values()) needsSession = this.#advance(one, at) || needsSession;
+    for (const one of this.#elections.values()) needsSession = this.#advanceElection(one, at) || needsSession;
     this.balance(at);
     this.#audit(at);
     return needsSession;
   }
 
-  #advance(one: BucketElection, at: Instant): boolean {
-    const { requests, wake, own, identity, otherBuckets } = this.parts;
+  #advanceElection(one: BucketElection, at: Instant): boolean {
+    const { requests, deadline, own, identity, otherBuckets } = this.deps;
     this.#reportTaken(one);
     const isActive = one.claim !== undefined || (one.isWanted && one.isHeldBy(own.session));
-    if (one.request?.isWaiting === true) return isActive;
+    if (one.request?.isPending === true) return isActive;
     if (one.readMs === undefined || one.readMs < requests.resumedMs || at.nowMs >= one.readAgainMs) {
       this.#read(one, at);
       return isActive;
     }
-    wake.note(one.readAgainMs);
+    deadline.atLatest(one.readAgainMs);
     if (one.leads !== undefined) return true;
     // A new bucket reuses revisions, so a write based on old knowledge could overwrite its leader (rule J11).
     if (identity.leaseLeftMs(at) <= 0) return isActive;
@@ -305,19 +305,19 @@ export class BucketElections {
 
   /** Takes an election over if it is vacant and this member's turn has come. @returns true if it is doing so. */
   #takeOver(one: BucketElection, at: Instant): boolean {
-    const { wake } = this.parts;
+    const { deadline } = this.deps;
     const holder = this.#holderOf(one, at);
     const sinceMs = holder === undefined ? one.changedMs : this.#holders.vacantSinceMs(holder, at);
     if (sinceMs === Number.POSITIVE_INFINITY) return false;
     const turn = this.#turnOf(one, sinceMs, at);
     if (at.nowMs < turn.dueMs) {
-      wake.note(turn.dueMs);
+      deadline.atLatest(turn.dueMs);
       return false;
     }
     // Whoever has its share leaves shards to others, unless nobody takes them (rule J9, fair share).
-    const lastMs = turn.dueMs + this.parts.settings.promiseMs;
+    const lastMs = turn.dueMs + this.deps.settings.promiseMs;
     if (at.nowMs < lastMs && !one.isDrained && this.#hasItsShare(one, at)) {
-      wake.note(lastMs);
+      deadline.atLatest(lastMs);
       return false;
     }
     // A member that comes earlier in the order may have taken over.
@@ -329,7 +329,7 @@ export class BucketElections {
 
   /** The session that has to be over before the election is free (rule J4, takeover); `undefined` if there is none. */
   #holderOf({ entry: { record } }: BucketElection, { nowMs }: Instant): OtherSession | undefined {
-    const { own, others, identity } = this.parts;
+    const { own, others, identity } = this.deps;
     if (record === undefined || record.isFree || record.session === own.session) return undefined;
     const holder = others.get(record.session) ?? others.of({ ...record, nowMs });
     // A late claim for a lost bucket can land in the new one (rule J12, new bucket).
@@ -338,7 +338,7 @@ export class BucketElections {
   }
 
   #turnOf(one: BucketElection, vacantSinceMs: number, { nowMs }: Instant): Turn {
-    const { own, others } = this.parts;
+    const { own, others } = this.deps;
     const { turn, entry } = one;
     if (turn?.vacantSinceMs === vacantSinceMs) return turn;
     // A turn that has come stays. Otherwise it would be counted anew once the silent session is ended.
@@ -362,7 +362,7 @@ export class BucketElections {
   }
 
   #shareOf(group: ElectionName, others: readonly OtherSession[]): number {
-    const { settings, own } = this.parts;
+    const { settings, own } = this.deps;
     return this.#shares.shareOf(group, { member: settings.name, session: own.session }, others);
   }
 
@@ -371,23 +371,23 @@ export class BucketElections {
     if (group === undefined) return false;
     const room =
       this.#room.get(group) ??
-      this.#shareOf(group, this.parts.others.sharing(group, nowMs)) - this.#takenOf(group).length;
+      this.#shareOf(group, this.deps.others.sharing(group, nowMs)) - this.#takenOf(group).length;
     this.#room.set(group, room);
     return room <= 0;
   }
 
   /** The members that may take a free shard: those that led fewer than their share when they were last heard. */
   #rivalsFor(group: ElectionName, nowMs: number): readonly OtherSession[] {
-    const sharing = this.parts.others.sharing(group, nowMs);
+    const sharing = this.deps.others.sharing(group, nowMs);
     const { shards = 0 } = this.#shares.groups.find((each) => each.group === group) ?? {};
-    const most = Math.ceil(shards / (sharing.length + 1));
-    return sharing.filter(({ groups }) => groups.some((each) => each.group === group && each.led < most));
+    const max = Math.ceil(shards / (sharing.length + 1));
+    return sharing.filter(({ groups }) => groups.some((each) => each.group === group && each.led < max));
   }
 
   /** Hands shards over if this member leads more than its share, one in a hundred at a time. */
   protected balance(at: Instant): void {
     if (at.nowMs < this.#balanceMs) return;
-    const { settings, others, outbox, wake } = this.parts;
+    const { settings, others, outbox, deadline } = this.deps;
     const settledMs = at.nowMs - SETTLED_AFTER * settings.promiseMs;
     for (const { group, shards } of this.#shares.groups) {
       const led = this.#takenOf(group).filter(({ leads }) => leads !== undefined);
@@ -396,7 +396,7 @@ export class BucketElections {
       const surplus = staying.length - this.#shareOf(group, settled);
       if (surplus <= 0) continue;
       this.#balanceMs = at.nowMs + BALANCE_EVERY_MS;
-      wake.note(this.#balanceMs);
+      deadline.atLatest(this.#balanceMs);
       const room = Math.ceil(shards / 100) - (led.length - staying.length);
       // Those go first that this member has led for the longest time.
       const oldest = [...staying].sort((one, other) => one.changedMs - other.changedMs);
@@ -409,14 +409,14 @@ export class BucketElections {
 
   /** Frees an election that this member does not want. A claim from before may still elect it. */
   #handOver(one: BucketElection, at: Instant): void {
-    const { settings, own, wake } = this.parts;
-    if (one.isElected(own.session)) this.#giveUp([one], at);
+    const { settings, own, deadline } = this.deps;
+    if (one.isElected(own.session)) this.#release([one], at);
     if (this.mayCount(one.claim)) one.freeMs = Math.min(one.freeMs, at.nowMs);
     if (one.freeMs === Number.POSITIVE_INFINITY) {
-      if (one.isWanted) wake.note(one.returnMs);
+      if (one.isWanted) deadline.atLatest(one.returnMs);
       else if (one.takenMs === undefined) this.#elections.delete(one.election);
     } else if (at.nowMs < one.freeMs) {
-      wake.note(one.freeMs);
+      deadline.atLatest(one.freeMs);
     } else {
       const { name: member, promiseMs } = settings;
       const { revision, record = { session: own.session, member, term: 0, promiseMs } } = one.entry;
@@ -427,15 +427,15 @@ export class BucketElections {
   // ------------------------------------------------------------ requests
 
   #read(one: BucketElection, at: Instant): void {
-    const { requests } = this.parts;
+    const { requests } = this.deps;
     if (!requests.hasRoom) return;
-    one.request = requests.ask({ kind: 'readElection', election: one.election }, at, (answer, now) => {
+    one.request = requests.send({ kind: 'readElection', election: one.election }, at, (answer, now) => {
       if (answer.kind === 'value') this.#learn(one, { revision: answer.revision, record: answer.election }, now);
     });
   }
 
   #claim(one: BucketElection, at: Instant): void {
-    const { settings, own, outbox } = this.parts;
+    const { settings, own, outbox } = this.deps;
     const { revision, record } = one.entry;
     // The same claim is repeated, since the first one may count after all.
     if (one.claim?.expected !== revision || one.claim.record.session !== own.session) {
@@ -454,48 +454,48 @@ export class BucketElections {
   }
 
   #write(one: BucketElection, { expected, record: claimed }: ElectionClaim, at: Instant): void {
-    const { requests, identity } = this.parts;
+    const { requests, identity } = this.deps;
     if (!requests.hasRoom) return;
     const record = { ...claimed, bucket: identity.bucket?.id };
     const { election } = one;
-    one.request = requests.ask({ kind: 'writeElection', election, expected, record }, at, (answer, now) => {
+    one.request = requests.send({ kind: 'writeElection', election, expected, record }, at, (answer, now) => {
       if (answer.kind === 'written') this.#learn(one, { revision: answer.revision, record }, now);
       else one.forgetReading();
     });
   }
 
   #learn(one: BucketElection, { revision, record }: ElectionEntry, { nowMs }: Instant): void {
-    if (record !== undefined) this.parts.identity.noteRecord(record);
-    const news = one.learn({ revision, record }, nowMs);
+    if (record !== undefined) this.deps.identity.noteRecord(record);
+    const outcome = one.learn({ revision, record }, nowMs);
     // The lost write may have elected another member, which needs time to notice the loss as well.
-    if (news === 'lost') one.returnMs = Math.max(one.returnMs, nowMs + this.parts.settings.promiseMs);
-    if (news === 'same' || one.leads === undefined) return;
+    if (outcome === 'lost') one.returnMs = Math.max(one.returnMs, nowMs + this.deps.settings.promiseMs);
+    if (outcome === 'same' || one.leads === undefined) return;
     one.takenMs = nowMs;
     this.#lose(one, 'leaseExpired');
   }
 
   /** Reports a second leader, once the id shows that the bucket has not simply been recreated (rule J11, identity). */
   #reportTaken(one: BucketElection): void {
-    if (one.takenMs === undefined || !this.parts.identity.verifySince(one.takenMs)) return;
+    if (one.takenMs === undefined || !this.deps.identity.verifySince(one.takenMs)) return;
     one.takenMs = undefined;
     const text =
       `election ${one.election} was taken while this member led it: the servers have lost what they had confirmed, or ` +
       'somebody has changed the bucket';
-    this.parts.outbox.report('SECOND_LEADER', text);
+    this.deps.outbox.report('SECOND_LEADER', text);
   }
 
   /** Reads one key after the other, seldom. A notice of a change may have been lost. */
   #audit(at: Instant): void {
-    const { settings, wake } = this.parts;
+    const { settings, deadline } = this.deps;
     if (at.nowMs >= this.#auditMs) {
       this.#auditMs = at.nowMs + renewEveryMs(settings.promiseMs);
       let oldest: BucketElection | undefined;
       for (const one of this.#elections.values()) {
-        if (one.request?.isWaiting === true || one.readMs === undefined) continue;
+        if (one.request?.isPending === true || one.readMs === undefined) continue;
         if (oldest?.readMs === undefined || one.readMs < oldest.readMs) oldest = one;
       }
       if (oldest !== undefined) this.#read(oldest, at);
     }
-    wake.note(this.#auditMs);
+    deadline.atLatest(this.#auditMs);
   }
 }

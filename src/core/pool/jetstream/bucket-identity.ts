@@ -2,13 +2,13 @@ import type { Instant } from '../../../base/instants.js';
 import { leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import type { Session } from '../ids.js';
-import type { MemberParts } from './bucket-member-io.js';
+import type { BucketDeps } from './bucket-member-io.js';
 import { NOTICES_MISSED } from './other-sessions.js';
 import { drawId, renewEveryMs, retryAfterMs } from './own-session.js';
 import type { BucketNotice, ElectionRecord, KnownBucket, ReadValue } from './records.js';
 
 /** The arguments of a {@link BucketIdentity}. */
-export interface BucketIdentityStart extends MemberParts {
+export interface BucketIdentityDeps extends BucketDeps {
   readonly rng: Rng;
   /** Called when the bucket turns out to be a different one. Everything known about its keys is void then. */
   readonly replaced: () => void;
@@ -22,7 +22,7 @@ export interface BucketIdentityStart extends MemberParts {
  * loses every vote.
  */
 export class BucketIdentity {
-  readonly #parts: BucketIdentityStart;
+  readonly #deps: BucketIdentityDeps;
   #bucket: KnownBucket | undefined;
   /** The time at which this member first read the current id. */
   #sinceMs = Number.POSITIVE_INFINITY;
@@ -32,13 +32,13 @@ export class BucketIdentity {
   #dueMs = Number.NEGATIVE_INFINITY;
   /** The earliest time of the next attempt to write an id. A bucket that keeps nothing would be flooded otherwise. */
   #writeMs = Number.NEGATIVE_INFINITY;
-  #longestPromiseMs: number;
+  #maxPromiseMs: number;
   #hasWaited = false;
   #wasReplaced = false;
 
-  constructor(parts: BucketIdentityStart) {
-    this.#parts = parts;
-    this.#longestPromiseMs = parts.settings.promiseMs;
+  constructor(deps: BucketIdentityDeps) {
+    this.#deps = deps;
+    this.#maxPromiseMs = deps.settings.promiseMs;
   }
 
   /** The bucket in use; `undefined` until its id has been read. */
@@ -48,7 +48,7 @@ export class BucketIdentity {
 
   /** The time for which this member may still act on the bucket without reading its id again. */
   leaseLeftMs(at: Instant): number {
-    const { promiseMs, maxClockDrift } = this.#parts.settings;
+    const { promiseMs, maxClockDrift } = this.#deps.settings;
     const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
     const { nowMs, wallMs } = this.#verifiedAt;
     return leaseLeftMs({ endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs }, at);
@@ -62,15 +62,15 @@ export class BucketIdentity {
 
   /** Tells whether every lease that an earlier bucket may have granted has expired. */
   hasWaited({ nowMs }: Instant): boolean {
-    const endMs = this.#sinceMs + this.#longestPromiseMs;
+    const endMs = this.#sinceMs + this.#maxPromiseMs;
     this.#hasWaited ||= nowMs >= endMs;
-    if (!this.#hasWaited) this.#parts.wake.note(endMs);
+    if (!this.#hasWaited) this.#deps.deadline.atLatest(endMs);
     return this.#hasWaited;
   }
 
   /** Records the promise of another member, whose lease may be longer than this member's. */
   notePromise(promiseMs: number): void {
-    this.#longestPromiseMs = Math.max(this.#longestPromiseMs, promiseMs);
+    this.#maxPromiseMs = Math.max(this.#maxPromiseMs, promiseMs);
   }
 
   /**
@@ -88,23 +88,23 @@ export class BucketIdentity {
   }
 
   /** Reads the id if that is due. */
-  goOn(at: Instant): void {
-    const { settings, requests, wake } = this.#parts;
+  advance(at: Instant): void {
+    const { settings, requests, deadline } = this.#deps;
     if (at.nowMs >= this.#dueMs) {
       this.#sentMs = at.nowMs;
       this.#dueMs = at.nowMs + retryAfterMs(settings.promiseMs);
       const urgent = { isUrgent: true };
-      requests.ask(
+      requests.send(
         { kind: 'readIdentity' },
         at,
-        (got, now) => got.kind === 'value' && this.#take(got, at, now),
+        (got, now) => got.kind === 'value' && this.#onRead(got, at, now),
         urgent,
       );
     }
-    wake.note(this.#dueMs);
+    deadline.atLatest(this.#dueMs);
   }
 
-  #take({ revision, bucket }: ReadValue, sentAt: Instant, at: Instant): void {
+  #onRead({ revision, bucket }: ReadValue, sentAt: Instant, at: Instant): void {
     if (sentAt.nowMs < this.#verifiedAt.nowMs) return;
     if (bucket === undefined) {
       this.#write(revision, at);
@@ -113,24 +113,24 @@ export class BucketIdentity {
     const former = this.#bucket;
     this.#bucket = bucket;
     this.#verifiedAt = sentAt;
-    if (sentAt.nowMs === this.#sentMs) this.#dueMs = sentAt.nowMs + renewEveryMs(this.#parts.settings.promiseMs);
+    if (sentAt.nowMs === this.#sentMs) this.#dueMs = sentAt.nowMs + renewEveryMs(this.#deps.settings.promiseMs);
     if (former?.id === bucket.id) return;
     this.#sinceMs = at.nowMs;
     this.#hasWaited = false;
     this.#wasReplaced = former !== undefined;
-    if (this.#wasReplaced) this.#parts.replaced();
+    if (this.#wasReplaced) this.#deps.replaced();
   }
 
   /** Gives the bucket an id. It counts only once it is read back, so nobody is elected in a bucket that keeps nothing. */
   #write(expected: number, at: Instant): void {
     if (at.nowMs < this.#writeMs) return;
-    const { settings, requests, rng } = this.#parts;
+    const { settings, requests, rng } = this.#deps;
     this.#writeMs = at.nowMs + retryAfterMs(settings.promiseMs);
     const record = { id: drawId(rng), createdMs: Math.max(0, Math.floor(at.wallMs)) };
     const readBack = (): void => {
       this.#dueMs = Number.NEGATIVE_INFINITY;
     };
-    requests.ask({ kind: 'writeIdentity', expected, record }, at, readBack, { isUrgent: true });
+    requests.send({ kind: 'writeIdentity', expected, record }, at, readBack, { isUrgent: true });
   }
 }
 
@@ -139,8 +139,8 @@ const MAX_MEMBERS = 10_000;
 
 interface ForeignMember {
   readonly notice: BucketNotice;
-  readonly firstHeardMs: number;
-  readonly heardMs: number;
+  readonly firstSeenMs: number;
+  readonly seenMs: number;
 }
 
 /** The members of this pool that use another bucket than this member (rule J13, one bucket). */
@@ -169,14 +169,14 @@ export class OtherBuckets {
   }
 
   /** @returns true if the sender uses another bucket, and was not known to. */
-  hear(notice: BucketNotice, own: KnownBucket | undefined, nowMs: number): boolean {
+  receive(notice: BucketNotice, own: KnownBucket | undefined, nowMs: number): boolean {
     if (own !== undefined && isSameBucket(notice.bucket, own)) {
       this.forget(notice.session);
       return false;
     }
     const known = this.#members.get(notice.session);
     if (known === undefined && this.#members.size >= MAX_MEMBERS) return false;
-    this.#members.set(notice.session, { notice, firstHeardMs: known?.firstHeardMs ?? nowMs, heardMs: nowMs });
+    this.#members.set(notice.session, { notice, firstSeenMs: known?.firstSeenMs ?? nowMs, seenMs: nowMs });
     return known === undefined;
   }
 
@@ -189,15 +189,15 @@ export class OtherBuckets {
     this.#isBlocked = false;
     this.#mustResign = false;
     this.#conflict = undefined;
-    for (const [session, { notice, firstHeardMs, heardMs }] of this.#members) {
-      if (nowMs >= heardMs + notice.everyMs * NOTICES_MISSED || isSameBucket(notice.bucket, own)) {
+    for (const [session, { notice, firstSeenMs, seenMs }] of this.#members) {
+      if (nowMs >= seenMs + notice.everyMs * NOTICES_MISSED || isSameBucket(notice.bucket, own)) {
         this.forget(session);
         continue;
       }
       const hasPrecedence = isOlder(notice.bucket, own);
       this.#isBlocked ||= notice.isLeading || hasPrecedence;
       this.#mustResign ||= notice.isLeading && hasPrecedence;
-      if (heardMs >= firstHeardMs + notice.promiseMs) this.#conflict ??= notice;
+      if (seenMs >= firstSeenMs + notice.promiseMs) this.#conflict ??= notice;
     }
   }
 }

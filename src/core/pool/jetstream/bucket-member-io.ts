@@ -38,7 +38,7 @@ export type BucketMemberOutcome = MemberOutcome<BucketMemberEffect>;
 export type BucketOutbox = MemberOutbox<BucketMessage>;
 
 /** The earliest of the times at which something is due. */
-export class WakeTime {
+export class NextDeadline {
   #ms = Number.POSITIVE_INFINITY;
 
   /** `Infinity` for never. */
@@ -50,51 +50,51 @@ export class WakeTime {
     this.#ms = Number.POSITIVE_INFINITY;
   }
 
-  note(ms: number): void {
+  atLatest(ms: number): void {
     this.#ms = Math.min(this.#ms, ms);
   }
 }
 
 /** The objects that all parts of a member use. */
-export interface MemberParts {
+export interface BucketDeps {
   readonly settings: BucketMemberSettings;
   readonly requests: BucketRequests;
-  readonly wake: WakeTime;
+  readonly deadline: NextDeadline;
 }
 
 /** The greatest number of requests under way, besides urgent ones. A thousand elections may need one each at a time. */
-const MOST_WAITING = 32;
+const MAX_IN_FLIGHT = 32;
 
 /** The state of one request. */
-export interface OpenRequest {
+export interface PendingRequest {
   /** True until the answer has come, or has taken too long to go on waiting. */
-  readonly isWaiting: boolean;
+  readonly isPending: boolean;
 }
 
 interface SentRequest {
-  isWaiting: boolean;
+  isPending: boolean;
   readonly isUrgent: boolean;
   readonly sentMs: number;
-  readonly take: (answer: BucketAnswer, at: Instant) => void;
+  readonly onAnswer: (answer: BucketAnswer, at: Instant) => void;
 }
 
 /** Sends requests to the bucket, and hands each answer to the part of the member that has asked. */
 export class BucketRequests {
   readonly #outbox: BucketOutbox;
   /** The longest wait for an answer, and the age from which a late answer is of no use. */
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
   readonly #forgetMs: number;
   readonly #sent = new Map<RequestNumber, SentRequest>();
   #newest: RequestNumber = 0;
-  #waiting = 0;
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #inFlight = 0;
+  #answeredMs = Number.NEGATIVE_INFINITY;
   /** True if a request was not answered, and nothing was since. The server that leads the stream may have died. */
   #isSilent = false;
   #resumedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(outbox: BucketOutbox, options: { readonly patienceMs: number; readonly forgetMs: number }) {
+  constructor(outbox: BucketOutbox, options: { readonly timeoutMs: number; readonly forgetMs: number }) {
     this.#outbox = outbox;
-    this.#patienceMs = options.patienceMs;
+    this.#timeoutMs = options.timeoutMs;
     this.#forgetMs = options.forgetMs;
   }
 
@@ -112,69 +112,69 @@ export class BucketRequests {
    * Tells whether another request may be sent that is not urgent. While the bucket is silent, one at a time is enough.
    */
   get hasRoom(): boolean {
-    return this.#waiting < (this.#isSilent ? 1 : MOST_WAITING);
+    return this.#inFlight < (this.#isSilent ? 1 : MAX_IN_FLIGHT);
   }
 
   /**
    * @param isUrgent a request that does not count for {@link hasRoom}: the renewal of a session must not wait for
    * others.
    */
-  ask(
+  send(
     action: BucketAction,
     { nowMs }: Instant,
-    take: (answer: BucketAnswer, at: Instant) => void,
+    onAnswer: (answer: BucketAnswer, at: Instant) => void,
     { isUrgent = false } = {},
-  ): OpenRequest {
-    const request = { isWaiting: true, isUrgent, sentMs: nowMs, take };
+  ): PendingRequest {
+    const request = { isPending: true, isUrgent, sentMs: nowMs, onAnswer };
     this.#newest += 1;
     this.#sent.set(this.#newest, request);
-    if (!isUrgent) this.#waiting += 1;
+    if (!isUrgent) this.#inFlight += 1;
     this.#outbox.send({ kind: 'request', number: this.#newest, action });
     return request;
   }
 
   /** Hands over an answer, even a late one. */
   answer(number: RequestNumber, answer: BucketAnswer, at: Instant): void {
-    this.#heardMs = at.nowMs;
+    this.#answeredMs = at.nowMs;
     if (this.#isSilent) this.#resume(at);
     const request = this.#sent.get(number);
     if (request === undefined) return;
     this.#sent.delete(number);
-    this.#endWaiting(request);
-    request.take(answer, at);
+    this.#settle(request);
+    request.onAnswer(answer, at);
   }
 
   /** Ends all waiting: requests that were sent while the bucket was silent are most likely lost. */
   #resume({ nowMs }: Instant): void {
     this.#isSilent = false;
     this.#resumedMs = nowMs;
-    for (const request of this.#sent.values()) this.#endWaiting(request);
+    for (const request of this.#sent.values()) this.#settle(request);
   }
 
   /** Drops all requests. Their answers are ignored, since they may come from a bucket that is gone. */
   clear(): void {
-    for (const request of this.#sent.values()) this.#endWaiting(request);
+    for (const request of this.#sent.values()) this.#settle(request);
     this.#sent.clear();
   }
 
   /** Ends the waiting of requests that have taken too long. */
   expire(nowMs: number): void {
     for (const [number, request] of this.#sent) {
-      if (nowMs < request.sentMs + this.#patienceMs) return;
-      if (request.isWaiting && request.sentMs >= this.#heardMs) this.#isSilent = true;
-      this.#endWaiting(request);
+      if (nowMs < request.sentMs + this.#timeoutMs) return;
+      if (request.isPending && request.sentMs >= this.#answeredMs) this.#isSilent = true;
+      this.#settle(request);
       if (nowMs >= request.sentMs + this.#forgetMs) this.#sent.delete(number);
     }
   }
 
   /** The time at which the next request will have taken too long; `Infinity` if none waits. */
   get nextMs(): number {
-    for (const { isWaiting, sentMs } of this.#sent.values()) if (isWaiting) return sentMs + this.#patienceMs;
+    for (const { isPending, sentMs } of this.#sent.values()) if (isPending) return sentMs + this.#timeoutMs;
     return Number.POSITIVE_INFINITY;
   }
 
-  #endWaiting(request: SentRequest): void {
-    if (request.isWaiting && !request.isUrgent) this.#waiting -= 1;
-    request.isWaiting = false;
+  #settle(request: SentRequest): void {
+    if (request.isPending && !request.isUrgent) this.#inFlight -= 1;
+    request.isPending = false;
   }
 }

@@ -3,21 +3,21 @@ import type { Rng } from '../../../base/random.js';
 import type { ElectionName, Session } from '../ids.js';
 import { MemberOutbox } from '../member-io.js';
 import type { MemberStatus } from '../status.js';
-import { BucketElections, type BucketElectionsStart } from './bucket-elections.js';
-import { BucketIdentity, type BucketIdentityStart, describeBucket, OtherBuckets } from './bucket-identity.js';
-import type { BucketMemberInput, BucketMemberOutcome, BucketMemberSettings, MemberParts } from './bucket-member-io.js';
-import { type BucketOutbox, BucketRequests, WakeTime } from './bucket-member-io.js';
+import { BucketElections, type BucketElectionsDeps } from './bucket-elections.js';
+import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets } from './bucket-identity.js';
+import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
+import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
 import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
 
 /** The longest wait for an answer before a request is repeated. It is a third of the promise if that is shorter. */
-const LONGEST_PATIENCE_MS = 1_000;
+const MAX_REQUEST_TIMEOUT_MS = 1_000;
 /** The interval of notices of all waiting members together, so that a pool of hundreds is not busy with them. */
 const PRESENT_EVERY_MS = 100;
 
 /** The settings and the randomness of a member. */
-export interface BucketMemberStart {
+export interface BucketMemberOptions {
   readonly settings: BucketMemberSettings;
   readonly rng: Rng;
 }
@@ -29,7 +29,7 @@ export interface BucketMemberStart {
 export class BucketMemberRules {
   readonly #settings: BucketMemberSettings;
   readonly #outbox: BucketOutbox = new MemberOutbox();
-  readonly #wake = new WakeTime();
+  readonly #deadline = new NextDeadline();
   readonly #requests: BucketRequests;
   readonly #own: OwnSession;
   readonly #others: OtherSessions;
@@ -46,19 +46,19 @@ export class BucketMemberRules {
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
-  constructor({ settings, rng }: BucketMemberStart) {
-    const patienceMs = Math.min(LONGEST_PATIENCE_MS, settings.promiseMs / 3);
-    const requests = new BucketRequests(this.#outbox, { patienceMs, forgetMs: settings.promiseMs });
-    const parts = { settings, requests, wake: this.#wake };
+  constructor({ settings, rng }: BucketMemberOptions) {
+    const timeoutMs = Math.min(MAX_REQUEST_TIMEOUT_MS, settings.promiseMs / 3);
+    const requests = new BucketRequests(this.#outbox, { timeoutMs, forgetMs: settings.promiseMs });
+    const deps = { settings, requests, deadline: this.#deadline };
     this.#settings = settings;
     this.#requests = requests;
-    this.#own = this.createOwnSession(parts, rng);
-    this.#others = this.createOtherSessions(parts);
-    this.#identity = this.createIdentity({ ...parts, rng, replaced: () => this.#restart() });
+    this.#own = this.createOwnSession(deps, rng);
+    this.#others = this.createOtherSessions(deps);
+    this.#identity = this.createIdentity({ ...deps, rng, replaced: () => this.#restart() });
     this.#otherBuckets = this.createOtherBuckets();
     this.#everyMs = renewEveryMs(settings.promiseMs);
     this.#elections = this.createElections({
-      ...parts,
+      ...deps,
       outbox: this.#outbox,
       own: this.#own,
       others: this.#others,
@@ -108,38 +108,40 @@ export class BucketMemberRules {
     if (!this.#isClosed) {
       this.#requests.expire(input.nowMs);
       this.#elections.endLapsed(input);
-      this.#take(input);
-      this.#goOn(input);
+      this.#dispatch(input);
+      this.#advance(input);
     }
-    const nextDeadlineMs = this.#isClosed ? Number.POSITIVE_INFINITY : Math.min(this.#wake.ms, this.#requests.nextMs);
+    const nextDeadlineMs = this.#isClosed
+      ? Number.POSITIVE_INFINITY
+      : Math.min(this.#deadline.ms, this.#requests.nextMs);
     return { effects: this.#outbox.drain(), nextDeadlineMs };
   }
 
   // ------------------------------------------------------------ parts
 
-  protected createOwnSession(parts: MemberParts, rng: Rng): OwnSession {
-    return new OwnSession(parts, rng);
+  protected createOwnSession(deps: BucketDeps, rng: Rng): OwnSession {
+    return new OwnSession(deps, rng);
   }
 
-  protected createOtherSessions({ settings }: MemberParts): OtherSessions {
+  protected createOtherSessions({ settings }: BucketDeps): OtherSessions {
     return new OtherSessions(settings);
   }
 
-  protected createIdentity(start: BucketIdentityStart): BucketIdentity {
-    return new BucketIdentity(start);
+  protected createIdentity(deps: BucketIdentityDeps): BucketIdentity {
+    return new BucketIdentity(deps);
   }
 
   protected createOtherBuckets(): OtherBuckets {
     return new OtherBuckets();
   }
 
-  protected createElections(start: BucketElectionsStart): BucketElections {
-    return new BucketElections(start);
+  protected createElections(deps: BucketElectionsDeps): BucketElections {
+    return new BucketElections(deps);
   }
 
   // ------------------------------------------------------------ inputs
 
-  #take(input: BucketMemberInput): void {
+  #dispatch(input: BucketMemberInput): void {
     switch (input.kind) {
       case 'start':
         this.#presentMs = input.nowMs;
@@ -163,13 +165,13 @@ export class BucketMemberRules {
         this.#elections.stepDown(input.election, input);
         break;
       case 'answer':
-        this.#takeAnswer(input);
+        this.#onAnswer(input);
         break;
       case 'observed':
-        this.#hear(input.write, input);
+        this.#onWrite(input.write, input);
         break;
       case 'notice':
-        this.#note(input.notice, input);
+        this.#onNotice(input.notice, input);
         break;
       case 'deadline':
         break;
@@ -180,7 +182,7 @@ export class BucketMemberRules {
   }
 
   /** Takes in an answer. Tells the others if it has confirmed a renewal, so that they know the session to be alive. */
-  #takeAnswer(input: Extract<BucketMemberInput, { readonly kind: 'answer' }>): void {
+  #onAnswer(input: Extract<BucketMemberInput, { readonly kind: 'answer' }>): void {
     const before = this.#own.confirmed;
     this.#requests.answer(input.number, input.answer, input);
     const { confirmed: renewal } = this.#own;
@@ -189,13 +191,13 @@ export class BucketMemberRules {
   }
 
   /** Takes in that somebody writes to a key. The write may be refused. */
-  #hear(write: HeardWrite, { nowMs }: Instant): void {
+  #onWrite(write: HeardWrite, { nowMs }: Instant): void {
     this.#identity.notePromise(write.record.promiseMs);
-    if (write.kind === 'writeElection') this.#elections.hear(write);
-    else if (write.session !== this.session) this.#others.hear(write.session, write.record, nowMs);
+    if (write.kind === 'writeElection') this.#elections.receive(write);
+    else if (write.session !== this.session) this.#others.receive(write.session, write.record, nowMs);
   }
 
-  #note(notice: Notice, at: Instant): void {
+  #onNotice(notice: Notice, at: Instant): void {
     const { nowMs } = at;
     switch (notice.kind) {
       case 'present':
@@ -206,20 +208,20 @@ export class BucketMemberRules {
         this.#otherBuckets.forget(notice.session);
         break;
       case 'bucket':
-        if (notice.session !== this.session) this.#noteBucket(notice, at);
+        if (notice.session !== this.session) this.#onBucketNotice(notice, at);
         break;
       case 'confirmed':
         this.#others.get(notice.session)?.confirm(notice.renewal, nowMs);
         break;
       case 'released':
-        this.#elections.hearReleased(notice.elections, at);
+        this.#elections.receiveReleased(notice.elections, at);
         break;
     }
   }
 
-  #noteBucket(notice: BucketNotice, { nowMs }: Instant): void {
+  #onBucketNotice(notice: BucketNotice, { nowMs }: Instant): void {
     this.#identity.notePromise(notice.promiseMs);
-    if (!this.#otherBuckets.hear(notice, this.bucket, nowMs)) return;
+    if (!this.#otherBuckets.receive(notice, this.bucket, nowMs)) return;
     // Either the sender has to learn of this bucket before it is elected, or this bucket has been recreated.
     this.#announced = undefined;
     this.#identity.verifySince(nowMs);
@@ -255,41 +257,41 @@ export class BucketMemberRules {
    * Returns a millisecond for each fifty elections. Ten members with 1,000 elections hear thousands of answers and writes.
    * With a pass for each, their renewals would come too late (rule J10, limits).
    */
-  protected pauseBetweenPassesMs(): number {
+  protected passIntervalMs(): number {
     return Math.min(Math.floor(this.#elections.size / 50), this.#settings.promiseMs / 50);
   }
 
-  #goOn(at: Instant): void {
-    this.#wake.clear();
+  #advance(at: Instant): void {
+    this.#deadline.clear();
     if (this.#closeMs !== Number.POSITIVE_INFINITY) {
-      this.#goOnClosing(at);
+      this.#advanceClosing(at);
       return;
     }
     if (at.nowMs < this.#passMs) {
-      this.#wake.note(this.#passMs);
+      this.#deadline.atLatest(this.#passMs);
       return;
     }
-    this.#passMs = at.nowMs + this.pauseBetweenPassesMs();
+    this.#passMs = at.nowMs + this.passIntervalMs();
     const { bucket } = this;
-    if (bucket !== undefined) this.#goOnIn(bucket, at);
-    this.#identity.goOn(at);
+    if (bucket !== undefined) this.#advanceIn(bucket, at);
+    this.#identity.advance(at);
   }
 
-  #goOnIn(bucket: KnownBucket, at: Instant): void {
-    this.#heedOtherBuckets(bucket, at);
-    const needsSession = this.#elections.goOn(at);
+  #advanceIn(bucket: KnownBucket, at: Instant): void {
+    this.#checkOtherBuckets(bucket, at);
+    const needsSession = this.#elections.advance(at);
     if (needsSession) this.#own.renew(at);
     // The id is read with every renewal. Out of step, the two would leave a leader less time to ride out an outage.
     this.#identity.verifySince(this.#own.sentMs);
     // The renewals of a session are notices of presence too. They name no groups.
     const isSilent = needsSession && !this.#elections.hasGroups;
-    if (at.nowMs >= this.#presentMs) this.#sayPresent(at, { aloud: !isSilent });
-    this.#wake.note(this.#presentMs);
+    if (at.nowMs >= this.#presentMs) this.#announcePresence(at, { mustSend: !isSilent });
+    this.#deadline.atLatest(this.#presentMs);
     this.#announce(bucket, at);
   }
 
   /** Applies rule J13 (one bucket), and reports a conflict once. */
-  #heedOtherBuckets(bucket: KnownBucket, { nowMs }: Instant): void {
+  #checkOtherBuckets(bucket: KnownBucket, { nowMs }: Instant): void {
     this.#otherBuckets.update(bucket, nowMs);
     if (this.#otherBuckets.mustResign) this.#elections.resign();
     const { conflict } = this;
@@ -307,24 +309,24 @@ export class BucketMemberRules {
     this.#outbox.send({ kind: 'notify', notice: this.#announced });
   }
 
-  #goOnClosing(at: Instant): void {
+  #advanceClosing(at: Instant): void {
     if (!this.#own.isOver && at.nowMs < this.#closeMs) {
       this.#own.renew(at);
-      this.#wake.note(this.#closeMs);
+      this.#deadline.atLatest(this.#closeMs);
       return;
     }
     this.#isClosed = true;
     this.#outbox.close();
   }
 
-  #sayPresent({ nowMs }: Instant, { aloud }: { readonly aloud: boolean }): void {
+  #announcePresence({ nowMs }: Instant, { mustSend }: { readonly mustSend: boolean }): void {
     const { name: member, promiseMs } = this.#settings;
     this.#others.forgetAbsent(nowMs, this.#elections.holders);
     const everyMs = Math.max(renewEveryMs(promiseMs), (this.#others.countPresent(nowMs) + 1) * PRESENT_EVERY_MS);
     this.#presentMs = nowMs + everyMs;
     this.#everyMs = everyMs;
     this.#announced = undefined;
-    if (!aloud) return;
+    if (!mustSend) return;
     const { groups } = this.#elections;
     this.#outbox.send({ kind: 'notify', notice: { kind: 'present', session: this.session, member, everyMs, groups } });
   }

@@ -2,17 +2,17 @@ import type { Instant } from '../../../base/instants.js';
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
-import { OUT_OF_DATE_MS } from './bucket-election.js';
-import type { BucketMemberSettings, MemberParts, OpenRequest } from './bucket-member-io.js';
+import { MAX_STALE_READ_MS } from './bucket-election.js';
+import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.js';
 import type { Notice, ReadValue, Revision, SessionRecord, ShardCount } from './records.js';
 
 /** The greatest number of sessions that are remembered for their presence. Holders of elections come on top. */
-const MOST_PRESENT = 10_000;
+const MAX_PRESENT = 10_000;
 /** The number of missing notices after which a member counts as gone. */
 export const NOTICES_MISSED = 3;
 
 /** Facts that decide the order of an election. */
-interface OrderQuestion {
+interface OrderQuery {
   readonly own: Session;
   readonly holder: Session | undefined;
   readonly nowMs: number;
@@ -29,11 +29,11 @@ export class OtherSessions {
   }
 
   /** Returns the state of a session, and begins to keep it if the session is new. */
-  of(start: OtherSessionStart): OtherSession {
-    const known = this.#sessions.get(start.session);
+  of(options: OtherSessionOptions): OtherSession {
+    const known = this.#sessions.get(options.session);
     if (known !== undefined) return known;
-    const other = this.create(start);
-    this.#sessions.set(start.session, other);
+    const other = this.create(options);
+    this.#sessions.set(options.session, other);
     return other;
   }
 
@@ -42,15 +42,15 @@ export class OtherSessions {
   }
 
   /** Takes in a write to the key of a session: a renewal, or its end. */
-  hear(session: Session, record: SessionRecord, nowMs: number): void {
-    if (!record.isOver) this.#meet({ ...record, session, nowMs });
-    this.#sessions.get(session)?.hear(record, nowMs);
+  receive(session: Session, record: SessionRecord, nowMs: number): void {
+    if (!record.isOver) this.#register({ ...record, session, nowMs });
+    this.#sessions.get(session)?.receive(record, nowMs);
   }
 
   notePresence(notice: Extract<Notice, { readonly kind: 'present' }>, nowMs: number): void {
     const { session, member, everyMs, groups = [] } = notice;
     const { promiseMs } = this.#settings;
-    const other = this.#meet({ session, member, promiseMs, nowMs });
+    const other = this.#register({ session, member, promiseMs, nowMs });
     if (other === undefined) return;
     other.presentUntilMs = nowMs + everyMs * NOTICES_MISSED;
     other.groups = groups;
@@ -73,12 +73,12 @@ export class OtherSessions {
     this.#sessions.clear();
   }
 
-  protected create(start: OtherSessionStart): OtherSession {
-    return new OtherSession(start);
+  protected create(options: OtherSessionOptions): OtherSession {
+    return new OtherSession(options);
   }
 
-  #meet(start: OtherSessionStart): OtherSession | undefined {
-    return this.#sessions.size < MOST_PRESENT ? this.of(start) : this.#sessions.get(start.session);
+  #register(options: OtherSessionOptions): OtherSession | undefined {
+    return this.#sessions.size < MAX_PRESENT ? this.of(options) : this.#sessions.get(options.session);
   }
 
   countPresent(nowMs: number): number {
@@ -98,7 +98,7 @@ export class OtherSessions {
    * Counts the members that come before this one in the order of the election (rule J7, order), without its `holder`.
    * @param rivals the sessions that may take over. Default: all that are present.
    */
-  countBefore(election: ElectionName, { own, holder, nowMs, rivals = this.#sessions.values() }: OrderQuestion): number {
+  countBefore(election: ElectionName, { own, holder, nowMs, rivals = this.#sessions.values() }: OrderQuery): number {
     const place = placeInOrder(election, this.#settings.name);
     let count = 0;
     for (const { session, member, presentUntilMs } of rivals) {
@@ -120,13 +120,13 @@ const CHECKED_AFTER = 0.85;
 const READ_AGAIN_AFTER = 0.05;
 
 /** A renewal, and the time at which this member first knew that it had been sent. */
-interface HeardRenewal {
+interface SeenRenewal {
   readonly renewal: number;
   readonly atMs: number;
 }
 
 /** The last reading of the session's key. */
-interface ReadKey extends HeardRenewal {
+interface ReadKey extends SeenRenewal {
   readonly readMs: number;
   readonly revision: Revision;
   readonly record: SessionRecord | undefined;
@@ -147,9 +147,9 @@ export class OtherSession {
   /** The time at which this member learnt that the session is over; `Infinity` while it is not. */
   overSinceMs = Number.POSITIVE_INFINITY;
   /** The last request to the bucket about this session. */
-  request: OpenRequest | undefined;
+  request: PendingRequest | undefined;
   protected promiseMs: number;
-  #heard: readonly HeardRenewal[] = [];
+  #seen: readonly SeenRenewal[] = [];
   /** The newest renewal that the session calls confirmed, and the time at which this member first knew of it. */
   #confirmed = 0;
   #confirmedMs: number;
@@ -157,7 +157,7 @@ export class OtherSession {
   /** The time since which the key has been lacking a confirmed renewal. */
   #olderSinceMs: number | undefined;
 
-  constructor({ session, member, promiseMs, nowMs }: OtherSessionStart) {
+  constructor({ session, member, promiseMs, nowMs }: OtherSessionOptions) {
     this.session = session;
     this.member = member;
     this.promiseMs = promiseMs;
@@ -170,7 +170,7 @@ export class OtherSession {
   }
 
   /** Takes in a write to the session's key. It may be refused; but the renewal that it calls confirmed counts. */
-  hear({ member, renewal, confirmed, promiseMs, isOver }: SessionRecord, nowMs: number): void {
+  receive({ member, renewal, confirmed, promiseMs, isOver }: SessionRecord, nowMs: number): void {
     if (isOver) {
       this.forgetKey();
       return;
@@ -178,7 +178,7 @@ export class OtherSession {
     this.member = member;
     this.promiseMs = promiseMs;
     this.presentUntilMs = nowMs + promiseMs;
-    this.#heard = [...this.#heard.slice(1 - RENEWALS_KEPT), { renewal, atMs: nowMs }];
+    this.#seen = [...this.#seen.slice(1 - RENEWALS_KEPT), { renewal, atMs: nowMs }];
     this.confirm(confirmed, nowMs);
   }
 
@@ -213,7 +213,7 @@ export class OtherSession {
     }
     // A server may answer with an old state for so long. Then the bucket has lost the renewal.
     this.#olderSinceMs ??= nowMs;
-    if (nowMs >= this.#olderSinceMs + OUT_OF_DATE_MS) this.#confirmed = renewal;
+    if (nowMs >= this.#olderSinceMs + MAX_STALE_READ_MS) this.#confirmed = renewal;
   }
 
   /** Has the key read again: it has changed since the last reading. */
@@ -258,14 +258,14 @@ export class OtherSession {
   #knownSinceMs(renewal: number): number | undefined {
     // A missing key was never written, or it was lost. The renewals that were heard do not tell when.
     if (renewal === 0) return this.#key?.renewal === 0 ? this.#key.atMs : undefined;
-    const known = this.#key === undefined ? this.#heard : [this.#key, ...this.#heard];
+    const known = this.#key === undefined ? this.#seen : [this.#key, ...this.#seen];
     const times = known.filter((each) => each.renewal >= renewal).map(({ atMs }) => atMs);
     return times.length === 0 ? undefined : Math.min(...times);
   }
 }
 
 /** The facts that are known when a session is first heard of. */
-export interface OtherSessionStart {
+export interface OtherSessionOptions {
   readonly session: Session;
   readonly member: NodeId;
   readonly promiseMs: number;
@@ -277,10 +277,10 @@ export interface OtherSessionStart {
  * session).
  */
 export class Holders {
-  readonly #parts: MemberParts;
+  readonly #deps: BucketDeps;
 
-  constructor(parts: MemberParts) {
-    this.#parts = parts;
+  constructor(deps: BucketDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -289,26 +289,26 @@ export class Holders {
    */
   vacantSinceMs(holder: OtherSession, at: Instant): number {
     if (holder.isOver) return holder.overSinceMs;
-    const { settings, requests, wake } = this.#parts;
-    if (holder.request?.isWaiting !== true && at.nowMs >= holder.checkMs && requests.hasRoom) {
+    const { settings, requests, deadline } = this.#deps;
+    if (holder.request?.isPending !== true && at.nowMs >= holder.checkMs && requests.hasRoom) {
       const { session } = holder;
-      holder.request = requests.ask({ kind: 'readSession', session }, at, (answer, now) => {
+      holder.request = requests.send({ kind: 'readSession', session }, at, (answer, now) => {
         if (answer.kind === 'value') holder.read(answer, now.nowMs);
       });
     }
     // A reading that is due already is under way, or waits for room.
-    if (holder.checkMs > at.nowMs) wake.note(holder.checkMs);
+    if (holder.checkMs > at.nowMs) deadline.atLatest(holder.checkMs);
     // No session could be renewed while the bucket was silent. Living ones get the time to do so now.
     return Math.max(holder.endableMs, requests.resumedMs + settings.promiseMs / 6);
   }
 
   /** Ends a silent session. The write is refused if the session has been renewed after all. */
   end(holder: OtherSession, at: Instant): void {
-    const { settings, requests } = this.#parts;
-    if (holder.request?.isWaiting === true || !requests.hasRoom) return;
+    const { settings, requests } = this.#deps;
+    if (holder.request?.isPending === true || !requests.hasRoom) return;
     const { session } = holder;
     const action = { kind: 'writeSession', session, ...holder.ending(settings.name) } as const;
-    holder.request = requests.ask(action, at, (answer, now) => {
+    holder.request = requests.send(action, at, (answer, now) => {
       if (answer.kind === 'written') holder.end(now.nowMs);
       else holder.forgetKey();
     });

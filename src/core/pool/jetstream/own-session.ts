@@ -2,7 +2,7 @@ import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import { MAX_RANDOM_ID, type Session } from '../ids.js';
-import type { MemberParts, OpenRequest } from './bucket-member-io.js';
+import type { BucketDeps, PendingRequest } from './bucket-member-io.js';
 import type { BucketAnswer, ReadValue, Revision } from './records.js';
 
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
@@ -36,7 +36,7 @@ interface SentRenewal {
  * rule J2, lease). A new session follows one that others have ended.
  */
 export class OwnSession {
-  readonly #parts: MemberParts;
+  readonly #deps: BucketDeps;
   readonly #rng: Rng;
   #session: Session;
   /** The newest confirmed revision of the session's key. */
@@ -49,10 +49,10 @@ export class OwnSession {
   #sentMs = Number.NEGATIVE_INFINITY;
   #isEnding = false;
   #isOver = false;
-  #reading: OpenRequest | undefined;
+  #reading: PendingRequest | undefined;
 
-  constructor(parts: MemberParts, rng: Rng) {
-    this.#parts = parts;
+  constructor(deps: BucketDeps, rng: Rng) {
+    this.#deps = deps;
     this.#rng = rng;
     this.#session = drawId(rng);
   }
@@ -84,7 +84,7 @@ export class OwnSession {
   /** Writes to the session's key if that is due. Repeats a write that is not confirmed soon. */
   renew(at: Instant): void {
     if (at.nowMs >= this.#dueMs) this.#write(at);
-    this.#parts.wake.note(this.#dueMs);
+    this.#deps.deadline.atLatest(this.#dueMs);
   }
 
   /** Has the next writes say that the session is over. That frees all elections that it led (rule J6, handover). */
@@ -102,7 +102,7 @@ export class OwnSession {
   }
 
   #write(at: Instant): void {
-    const { settings, requests } = this.#parts;
+    const { settings, requests } = this.#deps;
     const { name: member, promiseMs } = settings;
     const [session, expected, isOver] = [this.#session, this.#revision, this.#isEnding];
     this.#renewal += 1;
@@ -111,13 +111,13 @@ export class OwnSession {
     this.#unconfirmed = [...this.#unconfirmed.filter(({ sentAt }) => at.nowMs < sentAt.nowMs + promiseMs), sent];
     this.#dueMs = at.nowMs + retryAfterMs(promiseMs);
     const record = { member, renewal: this.#renewal, confirmed: this.#confirmed, promiseMs, isOver };
-    const take = (answer: BucketAnswer, now: Instant) => {
+    const onAnswer = (answer: BucketAnswer, now: Instant) => {
       if (session !== this.#session) return;
-      if (answer.kind !== 'written') this.#look(expected, now);
+      if (answer.kind !== 'written') this.#investigate(expected, now);
       else if (isOver) this.#isOver = true;
       else this.#confirm(sent, answer.revision, now);
     };
-    requests.ask({ kind: 'writeSession', session, expected, record }, at, take, { isUrgent: true });
+    requests.send({ kind: 'writeSession', session, expected, record }, at, onAnswer, { isUrgent: true });
   }
 
   #confirm({ renewal, sentAt }: SentRenewal, revision: Revision, at: Instant): void {
@@ -125,7 +125,7 @@ export class OwnSession {
     this.#revision = revision;
     this.#confirmed = renewal;
     this.#unconfirmed = this.#unconfirmed.filter((sent) => sent.renewal > renewal);
-    const { promiseMs, maxClockDrift } = this.#parts.settings;
+    const { promiseMs, maxClockDrift } = this.#deps.settings;
     const { nowMs, wallMs } = this.countsFrom(sentAt, at);
     const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
     this.#lease = { endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs };
@@ -136,15 +136,15 @@ export class OwnSession {
    * Finds out why a write was refused. Either an earlier write counts whose answer was lost (rule J5, lost answers), or
    * others have ended this session, or the bucket has lost a write that it had confirmed.
    */
-  #look(expected: Revision, at: Instant): void {
+  #investigate(expected: Revision, at: Instant): void {
     // If the answer to another write has come meanwhile, it explains the refusal.
-    if (expected !== this.#revision || this.#reading?.isWaiting === true) return;
+    if (expected !== this.#revision || this.#reading?.isPending === true) return;
     const session = this.#session;
-    const take = (answer: BucketAnswer, now: Instant) => {
-      const isNews = session === this.#session && expected === this.#revision;
-      if (answer.kind === 'value' && isNews) this.#compare(answer, now);
+    const onAnswer = (answer: BucketAnswer, now: Instant) => {
+      const isCurrent = session === this.#session && expected === this.#revision;
+      if (answer.kind === 'value' && isCurrent) this.#compare(answer, now);
     };
-    this.#reading = this.#parts.requests.ask({ kind: 'readSession', session }, at, take, { isUrgent: true });
+    this.#reading = this.#deps.requests.send({ kind: 'readSession', session }, at, onAnswer, { isUrgent: true });
   }
 
   #compare({ revision, session: record }: ReadValue, at: Instant): void {

@@ -7,15 +7,15 @@ import type { VoterLinks } from './voter-links.js';
 const URGENT_FRAMES = 16;
 
 /** The reasons of a member to send frames. */
-export interface FrameNeeds {
-  readonly isStanding: boolean;
+export interface HeartbeatNeeds {
+  readonly isCampaigning: boolean;
   readonly isLeading: boolean;
   /** Tells whether something is not known to a quorum of voters yet. */
-  readonly isUnknown: () => boolean;
+  readonly hasUnacknowledged: () => boolean;
 }
 
 /** Decides when a member sends its next frame. The more depends on a frame, the sooner it is sent. */
-export class FrameSchedule {
+export class HeartbeatSchedule {
   readonly #voters: VoterLinks;
   /** The time of the next frame because of a recent change. */
   #hurriedMs = Number.POSITIVE_INFINITY;
@@ -61,10 +61,10 @@ export class FrameSchedule {
     this.#hurriedMs = Math.min(this.#hurriedMs, nowMs + this.#voters.pace.repeatMs / 10);
   }
 
-  /** @param hasUnsaid true if claims are left for which the frame had no room. The next frame then follows at once. */
-  sent(nowMs: number, hasUnsaid: boolean): void {
+  /** @param hasUnsent true if claims are left for which the frame had no room. The next frame then follows at once. */
+  sent(nowMs: number, hasUnsent: boolean): void {
     const { repeatMs, heartbeatMs, idleMs } = this.#voters.pace;
-    this.#hurriedMs = hasUnsaid ? nowMs : Number.POSITIVE_INFINITY;
+    this.#hurriedMs = hasUnsent ? nowMs : Number.POSITIVE_INFINITY;
     this.#repeatMs = nowMs + repeatMs;
     this.#heartbeatMs = nowMs + heartbeatMs;
     this.#idleMs = nowMs + idleMs;
@@ -72,13 +72,13 @@ export class FrameSchedule {
   }
 
   /** Returns the time of the next frame; `Infinity` before the first {@link hurry}. */
-  nextMs(needs: FrameNeeds): number {
+  nextMs(needs: HeartbeatNeeds): number {
     return Math.min(this.#hurriedMs, this.#regularMs(needs));
   }
 
   /** Returns the time of the next frame if nothing changes until then. */
-  #regularMs({ isStanding, isLeading, isUnknown }: FrameNeeds): number {
-    if (isStanding || (this.#urgentFrames > 0 && isUnknown())) return this.#repeatMs;
+  #regularMs({ isCampaigning, isLeading, hasUnacknowledged }: HeartbeatNeeds): number {
+    if (isCampaigning || (this.#urgentFrames > 0 && hasUnacknowledged())) return this.#repeatMs;
     return isLeading ? this.#heartbeatMs : this.#idleMs;
   }
 }
@@ -87,71 +87,71 @@ export class FrameSchedule {
  * `say`: a voter that answers does not know the claim. `keep`: no such voter is left, but a quorum does not know it yet.
  * `none`: the claim is known.
  */
-export type ClaimNeed = 'say' | 'keep' | 'none';
+export type ClaimNeed = 'send' | 'keep' | 'none';
 
 /**
  * The elections whose claims are not known to all voters yet, in the order in which they are said (rule P6, both sides
  * know the same; rule P11, limits). New claims come first. The others are repeated, longest silence first.
  */
 export class ClaimQueue {
-  readonly #unsaid = new Set<ElectionName>();
-  readonly #said = new Set<ElectionName>();
+  readonly #unsent = new Set<ElectionName>();
+  readonly #sent = new Set<ElectionName>();
 
   /** True if there are claims that no frame has carried yet. */
-  get hasUnsaid(): boolean {
-    return this.#unsaid.size > 0;
+  get hasUnsent(): boolean {
+    return this.#unsent.size > 0;
   }
 
   /** Returns every election with a claim that may have to be said. */
   *all(): Iterable<ElectionName> {
-    yield* this.#unsaid;
-    yield* this.#said;
+    yield* this.#unsent;
+    yield* this.#sent;
   }
 
   /** Adds an election whose claim is new, or new to a voter. */
   add(election: ElectionName): void {
-    this.#said.delete(election);
-    this.#unsaid.add(election);
+    this.#sent.delete(election);
+    this.#unsent.add(election);
   }
 
   /** Adds an election whose claim can wait for its turn among those that are repeated. */
   repeat(election: ElectionName): void {
-    if (!this.#unsaid.has(election)) this.#said.add(election);
+    if (!this.#unsent.has(election)) this.#sent.add(election);
   }
 
   delete(election: ElectionName): void {
-    this.#said.delete(election);
-    this.#unsaid.delete(election);
+    this.#sent.delete(election);
+    this.#unsent.delete(election);
   }
 
   /**
    * Takes the elections for the next frame.
    * @param most the most claims in the frame.
-   * @param mostRepeated the most of them that were said before.
+   * @param maxResent the most of them that were said before.
    */
   take(
-    { most, mostRepeated }: { readonly most: number; readonly mostRepeated: number },
+    { max, maxResent }: { readonly max: number; readonly maxResent: number },
     needOf: (election: ElectionName) => ClaimNeed,
   ): readonly ElectionName[] {
     const taken: ElectionName[] = [];
     // Claims that are said now go to the end, and must not come up a second time.
-    let repeatable = this.#said.size;
-    for (const election of this.#unsaid) {
-      if (taken.length === most) break;
-      this.#unsaid.delete(election);
+    let repeatable = this.#sent.size;
+    for (const election of this.#unsent) {
+      if (taken.length === max) break;
+      this.#unsent.delete(election);
       const need = needOf(election);
-      if (need !== 'none') this.#said.add(election);
-      if (need === 'say') taken.push(election);
+      if (need !== 'none') this.#sent.add(election);
+      if (need === 'send') taken.push(election);
     }
-    const limit = Math.min(most, taken.length + mostRepeated);
-    for (const election of this.#said) {
+    const limit = Math.min(max, taken.length + maxResent);
+    for (const election of this.#sent) {
       if (taken.length >= limit || repeatable === 0) break;
       repeatable -= 1;
       const need = needOf(election);
       if (need === 'keep') continue;
-      this.#said.delete(election);
+      this.#sent.delete(election);
       if (need === 'none') continue;
-      this.#said.add(election);
+      this.#sent.add(election);
       taken.push(election);
     }
     return taken;

@@ -2,13 +2,13 @@ import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
-import type { LossReason, MemberInput, MemberOutcome, MemberStart } from '../member-io.js';
+import type { LossReason, MemberInput, MemberOutcome, MemberRulesOptions } from '../member-io.js';
 import { MemberOutbox } from '../member-io.js';
 import { type Answer, type ClaimKind, type Frame, type Invitation, MAX_CLAIMS } from '../messages.js';
 import type { MemberSettings } from '../options.js';
 import type { MemberStatus } from '../status.js';
-import { type ClaimNeed, ClaimQueue, type FrameNeeds, FrameSchedule } from './heartbeats.js';
-import { Invitations, NEVER, Participation, PendingEnds } from './participation.js';
+import { type ClaimNeed, ClaimQueue, type HeartbeatNeeds, HeartbeatSchedule } from './heartbeats.js';
+import { ExpiryGroups, Invitations, NEVER, Participation } from './participation.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
@@ -24,11 +24,11 @@ const MAX_LEFT_TERMS = 20_000;
  * MemberRules ── VoterLinks      what it knows about the voters, and when it sent which frame
  *       ├─────── SetChoice       the voter set that it follows, if several answer
  *       ├─────── Participation   for each election: its claim, the voters that stand by it, its lease
- *       ├─────── PendingEnds     which of these end together, so that no answer has to touch them all
+ *       ├─────── ExpiryGroups     which of these end together, so that no answer has to touch them all
  *       ├─────── ClaimQueue      the claims that some voter does not know yet
  *       ├─────── Invitations     the voters that have invited it, until they are a quorum
  *       ├─────── Shares          its share of each shard group
- *       ├─────── FrameSchedule   when it sends the next frame
+ *       ├─────── HeartbeatSchedule   when it sends the next frame
  *       └─────── MemberOutbox    its effects, in order
  * ```
  *
@@ -42,7 +42,7 @@ export class MemberRules {
   readonly #rng: Rng;
   readonly #outbox = new MemberOutbox();
   readonly #participations = new Map<ElectionName, Participation>();
-  readonly #ends = new PendingEnds();
+  readonly #expiries = new ExpiryGroups();
   readonly #claims = new ClaimQueue();
   readonly #shares = new Shares();
   /** The first frame that names the present shard groups. */
@@ -54,18 +54,18 @@ export class MemberRules {
   readonly #leftTerms = new Map<ElectionName, number>();
   /** The newest frame with claims. */
   #claimsIn: FrameNumber = 0;
-  readonly #schedule: FrameSchedule;
+  readonly #schedule: HeartbeatSchedule;
   readonly #setChoice = new SetChoice(this.#outbox);
   /** The time at which a `close` ends, even if voters have not answered. */
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
-  constructor({ settings, session, rng }: MemberStart) {
+  constructor({ settings, session, rng }: MemberRulesOptions) {
     this.settings = settings;
     this.session = session;
     this.#rng = rng;
     this.voters = this.createVoterLinks();
-    this.#schedule = new FrameSchedule(this.voters);
+    this.#schedule = new HeartbeatSchedule(this.voters);
   }
 
   /**
@@ -78,7 +78,7 @@ export class MemberRules {
   }
 
   /** The first frame that says everything that this member was told so far. */
-  get tellingFrame(): FrameNumber {
+  get flushFrame(): FrameNumber {
     return this.#schedule.isHurried ? this.voters.nextFrame : this.voters.nextFrame - 1;
   }
 
@@ -86,8 +86,8 @@ export class MemberRules {
   handle(input: MemberInput): MemberOutcome {
     if (!this.#isClosed) {
       // Comes first: the input must not revive a lease that has run out (rule P5).
-      this.#endWhatIsOver(input);
-      this.#take(input);
+      this.#expire(input);
+      this.#dispatch(input);
       if (input.nowMs >= this.#schedule.nextMs(this.#needs())) this.#sendFrame(input);
       this.#closeIfDone(input.nowMs);
     }
@@ -119,7 +119,7 @@ export class MemberRules {
   /** Tells whether an answer comes from the voter set that this member follows (rule P13, voter sets). */
   protected isFollowed(answer: Answer, at: Instant): boolean {
     const wasContested = this.isContested();
-    const verdict = this.#setChoice.hear(answer, this.voters.sentAtMs(answer.frame), at);
+    const verdict = this.#setChoice.receive(answer, this.voters.sentAtMs(answer.frame), at);
     if (verdict === 'switched' || this.isContested() !== wasContested) this.#withdraw(at.nowMs);
     if (verdict === 'switched') this.#forgetVoters();
     return verdict !== 'foreign';
@@ -144,14 +144,14 @@ export class MemberRules {
   }
 
   /** Forgets everything that a voter has said. It has restarted, or has forgotten this session (rule P5). */
-  protected forgetStancesOf(link: VoterLink, participation: Participation): void {
+  protected forgetGrantsOf(link: VoterLink, participation: Participation): void {
     participation.forget(link.voter);
   }
 
   /**
    * Tells whether a voter has not acknowledged the present claim yet (rule P6). Voters that do not answer are left out.
    */
-  protected hasToSay({ acknowledgedBy }: Participation): boolean {
+  protected mustSend({ acknowledgedBy }: Participation): boolean {
     return this.voters.all.some(({ voter, epoch }) => epoch !== 0 && !acknowledgedBy.has(voter));
   }
 
@@ -164,7 +164,7 @@ export class MemberRules {
   }
 
   /** Returns how many elections of a group may be handed over at a time: one in a hundred (rule P12, fair share). */
-  protected mostHandedOver(shards: number): number {
+  protected maxHandedOver(shards: number): number {
     return Math.ceil(shards / 100);
   }
 
@@ -172,7 +172,7 @@ export class MemberRules {
    * Returns the most claims that a frame repeats: this member's part of what one frame can carry. After the restart of a
    * voter, all members repeat all their shards, and the other voters have to read that too (rule P11, limits).
    */
-  protected mostRepeated(): number {
+  protected maxResent(): number {
     return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#shares.shards));
   }
 
@@ -180,13 +180,13 @@ export class MemberRules {
    * Returns the most claims that a frame repeats while no quorum has answered the last ones. The voters are busy then, and
    * would get even more to do (rule P11, limits).
    */
-  protected mostRepeatedUnheard(): number {
+  protected maxResentUnacked(): number {
     return 10;
   }
 
   // ------------------------------------------------------------ inputs
 
-  #take(input: MemberInput): void {
+  #dispatch(input: MemberInput): void {
     const { nowMs } = input;
     switch (input.kind) {
       case 'start':
@@ -197,32 +197,32 @@ export class MemberRules {
         break;
       case 'leave':
         this.#shares.refuse(input.election);
-        this.#giveUp(this.#participations.get(input.election), 'leaves', nowMs);
+        this.#release(this.#participations.get(input.election), 'leaves', nowMs);
         break;
       case 'joinGroup':
         if (this.#closeMs !== Number.POSITIVE_INFINITY) break;
         this.#shares.join(input.group);
-        this.#sayGroups(nowMs);
+        this.#announceGroups(nowMs);
         break;
       case 'leaveGroup':
         this.#shares.leave(input.group);
         this.invitations.keepOnly((election) => this.#isWilling(election));
-        this.#sayGroups(nowMs);
+        this.#announceGroups(nowMs);
         break;
       case 'stepDown':
         this.#stepDown(this.#participations.get(input.election), nowMs);
         break;
       case 'answer':
-        this.#hear(input.answer, input);
+        this.#onAnswer(input.answer, input);
         break;
       case 'invitation':
-        this.#consider(input.invitation, input);
+        this.#onInvitation(input.invitation, input);
         break;
       case 'deadline':
         break;
       case 'close':
         this.#shares.clear();
-        for (const participation of this.#participations.values()) this.#giveUp(participation, 'leaves', nowMs);
+        for (const participation of this.#participations.values()) this.#release(participation, 'leaves', nowMs);
         this.#closeMs = nowMs + this.voters.pace.promiseMs;
         break;
     }
@@ -248,7 +248,7 @@ export class MemberRules {
       this.#participations.set(election, participation);
     }
     participation.isShard = false;
-    this.#giveUp(participation, 'waits', nowMs);
+    this.#release(participation, 'waits', nowMs);
   }
 
   #isFull(): boolean {
@@ -258,14 +258,14 @@ export class MemberRules {
 
   #stepDown(participation: Participation | undefined, nowMs: number): void {
     if (participation?.kind !== 'stands' && participation?.kind !== 'leads') return;
-    this.#giveUp(participation, 'leaves', nowMs);
+    this.#release(participation, 'leaves', nowMs);
     if (participation.isShard) return;
     participation.returnMs = nowMs + 2 * this.voters.pace.promiseMs;
-    this.#ends.sort(participation);
+    this.#expiries.update(participation);
   }
 
   /** Ends the leadership first, and then tells the voters at once (rule P8, handover). */
-  #giveUp(
+  #release(
     participation: Participation | undefined,
     kind: Extract<ClaimKind, 'waits' | 'leaves'>,
     nowMs: number,
@@ -280,18 +280,18 @@ export class MemberRules {
     participation.returnMs = Number.POSITIVE_INFINITY;
     // A member waits for shards by naming their group.
     participation.change(participation.isShard ? 'leaves' : kind, 0, this.voters.nextFrame);
-    this.#note(participation);
+    this.#queueClaim(participation);
     if (participation.isShard) this.#schedule.gather(nowMs);
     else this.#schedule.hurry(nowMs);
   }
 
   /** Notes that a participation has a new claim. */
-  #note(participation: Participation): void {
+  #queueClaim(participation: Participation): void {
     this.#claims.add(participation.election);
-    this.#ends.sort(participation);
+    this.#expiries.update(participation);
   }
 
-  #sayGroups(nowMs: number): void {
+  #announceGroups(nowMs: number): void {
     this.#groupsIn = this.voters.nextFrame;
     this.#schedule.hurry(nowMs);
   }
@@ -317,16 +317,16 @@ export class MemberRules {
   }
 
   /** Ends leases and candidacies that are over, and returns to elections after a step-down. */
-  #endWhatIsOver(at: Instant): void {
-    for (const elections of [...this.#ends.groups()]) {
-      for (const participation of this.#overAmong(elections, at)) {
-        this.#giveUp(participation, 'waits', at.nowMs, 'leaseExpired');
+  #expire(at: Instant): void {
+    for (const elections of [...this.#expiries.groups()]) {
+      for (const participation of this.#expiredAmong(elections, at)) {
+        this.#release(participation, 'waits', at.nowMs, 'leaseExpired');
       }
     }
   }
 
   /** Returns the participations that are over. All of `elections` end for the same reason. */
-  #overAmong(elections: ReadonlySet<ElectionName>, at: Instant): readonly Participation[] {
+  #expiredAmong(elections: ReadonlySet<ElectionName>, at: Instant): readonly Participation[] {
     const over: Participation[] = [];
     for (const election of elections) {
       const participation = this.#participations.get(election);
@@ -340,7 +340,7 @@ export class MemberRules {
   }
 
   #drop(participation: Participation): void {
-    this.#ends.remove(participation);
+    this.#expiries.remove(participation);
     this.#claims.delete(participation.election);
     this.#participations.delete(participation.election);
     this.#rememberTerm(participation);
@@ -356,33 +356,34 @@ export class MemberRules {
 
   // ------------------------------------------------------------ answers
 
-  #hear(answer: Answer, at: Instant): void {
+  #onAnswer(answer: Answer, at: Instant): void {
     if (!this.isFollowed(answer, at)) return;
     if (this.voters.mayVoid(answer)) this.#keepLeases();
-    const news = this.voters.take(answer, at);
+    const outcome = this.voters.receive(answer, at);
     const link = this.voters.link(answer.voter);
-    if (news === 'none' || link === undefined) return;
-    if (news === 'newEpoch') this.#meetAnew(link, at.nowMs);
+    if (outcome === 'none' || link === undefined) return;
+    if (outcome === 'newEpoch') this.#onNewEpoch(link, at.nowMs);
     for (const stance of answer.stances) {
       const participation = this.#participations.get(stance.election);
       const supporters = participation?.standingBy.size;
-      participation?.note(answer.voter, stance, answer.frame);
-      if (participation !== undefined && participation.standingBy.size !== supporters) this.#ends.sort(participation);
+      participation?.receive(answer.voter, stance, answer.frame);
+      if (participation !== undefined && participation.standingBy.size !== supporters)
+        this.#expiries.update(participation);
       if (participation?.kind === 'leaves') this.#dropIfKnown(participation);
       if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
     }
-    for (const elections of [...this.#ends.standing()]) this.#count(elections, at);
-    if (this.#shares.size > 0) this.#hearShares(answer);
+    for (const elections of [...this.#expiries.campaigning()]) this.#countGrants(elections, at);
+    if (this.#shares.size > 0) this.#onShares(answer);
   }
 
   /** Ends every leadership and candidacy, and tells the voters whether this member takes shards. */
   #withdraw(nowMs: number): void {
     for (const participation of this.#participations.values()) {
       const { kind } = participation;
-      if (kind === 'leads' || kind === 'stands') this.#giveUp(participation, 'waits', nowMs, 'leaseExpired');
+      if (kind === 'leads' || kind === 'stands') this.#release(participation, 'waits', nowMs, 'leaseExpired');
     }
     this.invitations.keepOnly(() => false);
-    this.#sayGroups(nowMs);
+    this.#announceGroups(nowMs);
   }
 
   #forgetVoters(): void {
@@ -394,10 +395,10 @@ export class MemberRules {
     this.voters.clear();
   }
 
-  #meetAnew(link: VoterLink, nowMs: number): void {
+  #onNewEpoch(link: VoterLink, nowMs: number): void {
     for (const participation of this.#participations.values()) {
-      this.forgetStancesOf(link, participation);
-      this.#ends.sort(participation);
+      this.forgetGrantsOf(link, participation);
+      this.#expiries.update(participation);
       if (participation.isShard && participation.kind === 'leads') this.#claims.repeat(participation.election);
       else this.#claims.add(participation.election);
       if (participation.kind === 'leaves') this.#dropIfKnown(participation);
@@ -410,19 +411,19 @@ export class MemberRules {
     }
   }
 
-  #reportFull(what: string): void {
-    this.#outbox.reportOnce('POOL_FULL', `${what} is refused: raise maxElections of the voters`);
+  #reportFull(subject: string): void {
+    this.#outbox.reportOnce('POOL_FULL', `${subject} is refused: raise maxElections of the voters`);
   }
 
   /** Wins elections in which a quorum stands by this member (rule P5). It is the same quorum in all of them. */
-  #count(elections: ReadonlySet<ElectionName>, at: Instant): void {
+  #countGrants(elections: ReadonlySet<ElectionName>, at: Instant): void {
     for (const election of [...elections]) {
       const participation = this.#participations.get(election);
       if (participation === undefined) continue;
       // The next frame would come too late to prolong such a short lease, and it would be lost at once.
       if (leaseLeftMs(this.#leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
       participation.change('leads', participation.term, this.voters.nextFrame);
-      this.#note(participation);
+      this.#queueClaim(participation);
       if (participation.isShard) this.#shares.win(election);
       this.#outbox.win(election, participation.term);
     }
@@ -430,12 +431,12 @@ export class MemberRules {
 
   #dropIfKnown(participation: Participation): void {
     const isBack = participation.returnMs === Number.POSITIVE_INFINITY;
-    if (isBack && !this.hasToSay(participation)) this.#drop(participation);
+    if (isBack && !this.mustSend(participation)) this.#drop(participation);
   }
 
   // ------------------------------------------------------------ invitations and shares
 
-  #consider({ voter, elections }: Invitation, at: Instant): void {
+  #onInvitation({ voter, elections }: Invitation, at: Instant): void {
     const { voters } = this;
     if (voters.link(voter) === undefined || this.isContested()) return;
     const { nowMs, wallMs } = at;
@@ -458,8 +459,8 @@ export class MemberRules {
       // Candidacies for shards that begin together also end together. Otherwise each end would cost a frame.
       if (participation.isShard) shardsMs ??= this.candidacyMs();
       const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
-      participation.stand(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
-      this.#note(participation);
+      participation.campaign(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
+      this.#queueClaim(participation);
       this.#schedule.hurry(nowMs);
     }
   }
@@ -479,10 +480,10 @@ export class MemberRules {
   }
 
   /** Hands elections over if this member leads more than its share (rule P12, fair share). */
-  #hearShares({ voter, shares }: Answer): void {
-    this.#shares.note(voter, shares);
+  #onShares({ voter, shares }: Answer): void {
+    this.#shares.receive(voter, shares);
     for (const { group, isRefused } of shares ?? []) if (isRefused) this.#reportFull(`shard group ${group}`);
-    const surplus = this.#shares.surplus(this.shareQuorum(), (count) => this.mostHandedOver(count));
+    const surplus = this.#shares.surplus(this.shareQuorum(), (count) => this.maxHandedOver(count));
     for (const election of surplus) this.#outbox.handOver(election);
   }
 
@@ -490,14 +491,14 @@ export class MemberRules {
 
   #sendFrame(at: Instant): void {
     const { voters } = this;
-    for (const election of [...this.#ends.standing()].flatMap((elections) => [...elections])) {
+    for (const election of [...this.#expiries.campaigning()].flatMap((elections) => [...elections])) {
       const participation = this.#participations.get(election);
       if (participation?.isTermTooLow !== true) continue;
-      participation.stand(voters.nextFrame, participation);
-      this.#note(participation);
+      participation.campaign(voters.nextFrame, participation);
+      this.#queueClaim(participation);
     }
-    const mostRepeated = this.#isHeard(this.#claimsIn) ? this.mostRepeated() : this.mostRepeatedUnheard();
-    const elections = this.#claims.take({ most: MAX_CLAIMS, mostRepeated }, (election) => this.#needOf(election));
+    const maxResent = this.#isAcknowledged(this.#claimsIn) ? this.maxResent() : this.maxResentUnacked();
+    const elections = this.#claims.take({ max: MAX_CLAIMS, maxResent }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
     const frame: Frame = {
       kind: 'frame',
@@ -511,35 +512,35 @@ export class MemberRules {
         : this.#shares.claims,
     };
     this.#outbox.send({ kind: 'broadcast', frame });
-    this.#schedule.sent(at.nowMs, this.#claims.hasUnsaid);
+    this.#schedule.sent(at.nowMs, this.#claims.hasUnsent);
   }
 
   #needOf(election: ElectionName): ClaimNeed {
     const participation = this.#participations.get(election);
     if (participation === undefined) return 'none';
-    if (this.hasToSay(participation)) return 'say';
+    if (this.mustSend(participation)) return 'send';
     return participation.acknowledgedBy.size < this.voters.quorum ? 'keep' : 'none';
   }
 
-  #needs(): FrameNeeds {
+  #needs(): HeartbeatNeeds {
     return {
-      isStanding: this.#ends.isStanding,
-      isLeading: this.#ends.isLeading,
-      isUnknown: () => this.#isUnknown(),
+      isCampaigning: this.#expiries.isCampaigning,
+      isLeading: this.#expiries.isLeading,
+      hasUnacknowledged: () => this.#hasUnacknowledged(),
     };
   }
 
   /** Tells whether a quorum of voters does not know everything yet. */
-  #isUnknown(): boolean {
+  #hasUnacknowledged(): boolean {
     const { quorum } = this.voters;
     for (const election of this.#claims.all()) {
       if ((this.#participations.get(election)?.acknowledgedBy.size ?? quorum) < quorum) return true;
     }
-    return this.#shares.size > 0 && !this.#isHeard(this.#groupsIn);
+    return this.#shares.size > 0 && !this.#isAcknowledged(this.#groupsIn);
   }
 
   /** Tells whether a quorum of voters has answered this frame, or a later one. */
-  #isHeard(frame: FrameNumber): boolean {
+  #isAcknowledged(frame: FrameNumber): boolean {
     const { quorum, all } = this.voters;
     return all.filter(({ answered }) => answered >= frame).length >= quorum;
   }
@@ -559,7 +560,7 @@ export class MemberRules {
   #nextDeadlineMs(nowMs: number): number {
     if (this.#isClosed) return Number.POSITIVE_INFINITY;
     let nextMs = Math.min(this.#schedule.nextMs(this.#needs()), this.#closeMs);
-    for (const elections of this.#ends.groups()) {
+    for (const elections of this.#expiries.groups()) {
       for (const election of elections) {
         const participation = this.#participations.get(election);
         if (participation === undefined) continue;

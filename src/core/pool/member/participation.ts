@@ -39,8 +39,8 @@ export class Participation {
   readonly standingBy = new Set<NodeId>();
   /** The voters that know the present claim, in their present epochs. */
   readonly acknowledgedBy = new Set<NodeId>();
-  /** The reason for which it may end, as `PendingEnds` sorts it. */
-  endsWith = '';
+  /** The reason for which it may end, as `ExpiryGroups` sorts it. */
+  expiryKey = '';
   /** The first frame with the present claim. */
   claimedIn: FrameNumber = 0;
   /** The first frame of the present candidacy. It stays the same for the leadership that follows. */
@@ -69,17 +69,17 @@ export class Participation {
     this.#claim(kind, term, frame);
     this.lastUntil(NEVER);
     // A leader keeps the voters that have elected it, and its lease.
-    if (kind !== 'leads') this.#startAnew(frame);
+    if (kind !== 'leads') this.#resetGrants(frame);
   }
 
   /**
    * Asks for votes in a term that is greater than all known ones, until `end` at the latest (rule P6, both sides know
    * the same).
    */
-  stand(frame: FrameNumber, end: LeaseEnd): void {
+  campaign(frame: FrameNumber, end: LeaseEnd): void {
     this.newestTerm += 1;
     this.#claim('stands', this.newestTerm, frame);
-    this.#startAnew(frame);
+    this.#resetGrants(frame);
     this.lastUntil(end);
   }
 
@@ -96,14 +96,14 @@ export class Participation {
     this.acknowledgedBy.clear();
   }
 
-  #startAnew(frame: FrameNumber): void {
+  #resetGrants(frame: FrameNumber): void {
     this.askedIn = frame;
     this.standingBy.clear();
     this.isTermTooLow = false;
   }
 
   /** Notes a voter's answer to `frame`. An answer to an earlier claim does not count for this one (rule P6). */
-  note(voter: NodeId, { kind, term }: Stance, frame: FrameNumber): void {
+  receive(voter: NodeId, { kind, term }: Stance, frame: FrameNumber): void {
     this.newestTerm = Math.max(this.newestTerm, term);
     if (frame < this.askedIn) return;
     if (kind === 'standsBy') this.standingBy.add(voter);
@@ -143,15 +143,15 @@ export class Participation {
  * same lease. So one look is enough for thousands of them, and one answer prolongs them all (rule P5, lease). The same
  * is true for candidacies for shards that began together.
  */
-export class PendingEnds {
+export class ExpiryGroups {
   readonly #elections = new Map<string, Set<ElectionName>>();
 
   /** The elections in which the member stands, group by group. In each group, the same voters stand by it. */
-  *standing(): Iterable<ReadonlySet<ElectionName>> {
-    for (const [reason, elections] of this.#elections) if (reason.startsWith(STANDS)) yield elections;
+  *campaigning(): Iterable<ReadonlySet<ElectionName>> {
+    for (const [key, elections] of this.#elections) if (key.startsWith(STANDS)) yield elections;
   }
 
-  get isStanding(): boolean {
+  get isCampaigning(): boolean {
     return this.#has(STANDS);
   }
 
@@ -160,7 +160,7 @@ export class PendingEnds {
   }
 
   #has(kind: string): boolean {
-    for (const reason of this.#elections.keys()) if (reason.startsWith(kind)) return true;
+    for (const key of this.#elections.keys()) if (key.startsWith(kind)) return true;
     return false;
   }
 
@@ -170,23 +170,23 @@ export class PendingEnds {
   }
 
   /** Notes that the participation may end for another reason from now on. */
-  sort(participation: Participation): void {
-    const reason = reasonOf(participation);
-    const { election, endsWith } = participation;
-    if (reason === endsWith) return;
+  update(participation: Participation): void {
+    const key = expiryKeyOf(participation);
+    const { election, expiryKey } = participation;
+    if (key === expiryKey) return;
     this.remove(participation);
-    participation.endsWith = reason;
-    if (reason === '') return;
-    const same = this.#elections.get(reason);
-    if (same === undefined) this.#elections.set(reason, new Set([election]));
+    participation.expiryKey = key;
+    if (key === '') return;
+    const same = this.#elections.get(key);
+    if (same === undefined) this.#elections.set(key, new Set([election]));
     else same.add(election);
   }
 
   remove(participation: Participation): void {
-    const same = this.#elections.get(participation.endsWith);
+    const same = this.#elections.get(participation.expiryKey);
     same?.delete(participation.election);
-    if (same?.size === 0) this.#elections.delete(participation.endsWith);
-    participation.endsWith = '';
+    if (same?.size === 0) this.#elections.delete(participation.expiryKey);
+    participation.expiryKey = '';
   }
 }
 
@@ -194,7 +194,7 @@ export class PendingEnds {
 const LEADS = 'leads ';
 const STANDS = 'stands ';
 
-function reasonOf({ kind, isShard, standingBy, returnMs, endMs }: Participation): string {
+function expiryKeyOf({ kind, isShard, standingBy, returnMs, endMs }: Participation): string {
   if (kind === 'leads') return LEADS + namesOf(standingBy);
   if (kind === 'stands') return `${STANDS}${isShard ? endMs : ''} ${namesOf(standingBy)}`;
   return returnMs === Number.POSITIVE_INFINITY ? '' : 'returns';

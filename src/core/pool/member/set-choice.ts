@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
 import type { MemberOutbox } from '../member-io.js';
 import type { Answer } from '../messages.js';
-import { describeSet, type HeardSet, HeardSets } from '../reconfiguration/voter-sets.js';
+import { describeSet, type ObservedSet, ObservedSets } from '../reconfiguration/voter-sets.js';
 
 /** After two sets have answered, one has to be alone for this many promises. The other may only be reconnecting. */
 const PROMISES_AFTER_CONTEST = 4;
@@ -19,8 +19,8 @@ export type SetVerdict = 'followed' | 'switched' | 'foreign';
  */
 export class SetChoice {
   readonly #outbox: MemberOutbox;
-  readonly #sets = new HeardSets();
-  #followed: HeardSet | undefined;
+  readonly #sets = new ObservedSets();
+  #followed: ObservedSet | undefined;
   /** The wall time of the last answer of the followed set, and the length of its promises. */
   #last = { wallMs: 0, promiseMs: 0 };
   /** The time from which this member is bound; `undefined` unless exactly one set has a quorum. */
@@ -41,13 +41,13 @@ export class SetChoice {
   }
 
   /** @param sentMs the time at which the answered frame was sent. */
-  hear(answer: Answer, sentMs: number, { nowMs, wallMs }: Instant): SetVerdict {
+  receive(answer: Answer, sentMs: number, { nowMs, wallMs }: Instant): SetVerdict {
     const { voter, list, promiseMs, idleMs, hearsForeignSet = false } = answer;
     this.#wasWarned ||= hearsForeignSet;
     const set = this.#sets.of(list, nowMs, this.#followed);
     const before = this.#followed ?? set;
     if (!this.#isBound) this.#bindIfDue(before, sentMs, nowMs);
-    set.hear(voter, list, nowMs, promiseMs + 2 * idleMs);
+    set.receive(voter, list, nowMs, promiseMs + 2 * idleMs);
     this.#followed = this.#isBound
       ? this.#keepOrSucceed(before, set, nowMs)
       : this.#choose(before, set, promiseMs, nowMs);
@@ -57,17 +57,17 @@ export class SetChoice {
   }
 
   /** Goes by the time of sending: a process that was blocked may not have read all answers to its first frame yet. */
-  #bindIfDue(followed: HeardSet, sentMs: number, nowMs: number): void {
+  #bindIfDue(followed: ObservedSet, sentMs: number, nowMs: number): void {
     if (!followed.hasQuorum(nowMs)) this.#bindsAtMs = undefined;
     this.#isBound = this.#bindsAtMs !== undefined && sentMs >= this.#bindsAtMs;
   }
 
-  #choose(followed: HeardSet, set: HeardSet, promiseMs: number, nowMs: number): HeardSet {
+  #choose(followed: ObservedSet, set: ObservedSet, promiseMs: number, nowMs: number): ObservedSet {
     const able = this.#sets.all.filter((each) => each.hasQuorum(nowMs));
     if (able.length > 1) {
       this.#hadContest = true;
       this.#bindsAtMs = undefined;
-      if (followed.takeReportTurn('contest', nowMs)) this.#outbox.report('FOREIGN_VOTER', describeContest(able));
+      if (followed.tryReport('contest', nowMs)) this.#outbox.report('FOREIGN_VOTER', describeContest(able));
       return followed;
     }
     if (able[0] !== set) return followed;
@@ -80,17 +80,17 @@ export class SetChoice {
    * one fell silent, as when all directories were lost. A set from elsewhere is older than that, and a stray voter that is
    * started during an outage has another name.
    */
-  #keepOrSucceed(followed: HeardSet, set: HeardSet, nowMs: number): HeardSet {
+  #keepOrSucceed(followed: ObservedSet, set: ObservedSet, nowMs: number): ObservedSet {
     if (set === followed) return followed;
     const { wallMs, promiseMs } = this.#last;
     // Only the number of a first list is a time of creation. It must also be above the old list's, or tokens would fall.
     const isNew = set.list.set === undefined && set.list.number > Math.max(wallMs, followed.list.number);
-    if (isNew && namesOf(set) === namesOf(followed) && set.firstHeardMs > followed.lastHeardMs) {
+    if (isNew && namesOf(set) === namesOf(followed) && set.firstSeenMs > followed.lastSeenMs) {
       // Other members may hold leases of the former set for so long.
-      return set.hasQuorum(nowMs) && nowMs >= set.firstHeardMs + promiseMs ? set : followed;
+      return set.hasQuorum(nowMs) && nowMs >= set.firstSeenMs + promiseMs ? set : followed;
     }
     const isSilent = !followed.hasQuorum(nowMs);
-    if (set.takeReportTurn(isSilent ? 'alone' : 'beside', nowMs)) {
+    if (set.tryReport(isSilent ? 'alone' : 'beside', nowMs)) {
       this.#outbox.report('FOREIGN_VOTER', describeForeign(set, followed, isSilent));
     }
     return followed;
@@ -98,18 +98,18 @@ export class SetChoice {
 }
 
 /** Seats are sorted by name, so equal names give equal strings. */
-function namesOf({ list }: HeardSet): string {
+function namesOf({ list }: ObservedSet): string {
   return list.seats.map(({ voter }) => voter).join();
 }
 
-function describeContest(sets: readonly HeardSet[]): string {
+function describeContest(sets: readonly ObservedSet[]): string {
   return (
     `voters of ${sets.map(({ list }) => describeSet(list)).join(' and of ')} answer, and this member has just started. It ` +
     'cannot tell which set the other members follow, and leads nothing until one is left: stop the voters that do not belong here'
   );
 }
 
-function describeForeign(foreign: HeardSet, followed: HeardSet, isSilent: boolean): string {
+function describeForeign(foreign: ObservedSet, followed: ObservedSet, isSilent: boolean): string {
   return (
     `voters of ${describeSet(foreign.list)} answer and are ignored: this member follows ${describeSet(followed.list)}` +
     `${isSilent ? ', which has no quorum now' : ''}. Stop the voters that do not belong here. If this member follows the ` +

@@ -81,7 +81,7 @@ export class Shares {
   }
 
   /** Notes the shares in an answer. They replace everything that this voter has said about shares. */
-  note(voter: NodeId, shares: readonly GroupShare[] = []): void {
+  receive(voter: NodeId, shares: readonly GroupShare[] = []): void {
     for (const { group, shares: known } of this.#groups.values()) {
       const share = shares.find((each) => each.group === group && !each.isRefused);
       if (share === undefined) known.delete(voter);
@@ -97,11 +97,11 @@ export class Shares {
    * @param quorum the number of voters that have to agree. One alone may have just restarted, and not know everybody yet.
    * @param mostOf returns how many elections of a group may be handed over at a time.
    */
-  *surplus(quorum: number, mostOf: (shards: number) => number): Iterable<ElectionName> {
+  *surplus(quorum: number, maxOf: (shards: number) => number): Iterable<ElectionName> {
     for (const { shards, shares, kept, handedOver } of this.#groups.values()) {
       const share = [...shares.values()].sort((one, other) => one - other)[quorum - 1];
       if (share === undefined) continue;
-      let count = Math.min(kept.size - share, mostOf(shards) - handedOver.size);
+      let count = Math.min(kept.size - share, maxOf(shards) - handedOver.size);
       for (const election of kept) {
         if (count <= 0) break;
         count -= 1;

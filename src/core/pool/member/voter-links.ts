@@ -4,7 +4,7 @@ import type { NodeId } from '../../../base/names.js';
 import { quorumSize } from '../../../base/quorum.js';
 import type { Epoch, FrameNumber, JournalId } from '../ids.js';
 import type { Answer, VoterEpoch, VoterList } from '../messages.js';
-import { DEFAULT_VOTER_OPTIONS, type Rhythm, rhythmOf } from '../options.js';
+import { DEFAULT_VOTER_OPTIONS, intervalsOf, type PoolIntervals } from '../options.js';
 import { journalOf } from '../reconfiguration/voter-sets.js';
 
 /** The number of frames whose sending times are remembered: more than a member sends during a lease. */
@@ -31,9 +31,9 @@ export interface VoterLink {
   pace: Pace | undefined;
 }
 
-const BEFORE_THE_FIRST_ANSWER = Object.freeze({
+const INITIAL_TIMINGS = Object.freeze({
   promiseMs: DEFAULT_VOTER_OPTIONS.promiseMs,
-  idleMs: rhythmOf(DEFAULT_VOTER_OPTIONS.promiseMs).idleMs,
+  idleMs: intervalsOf(DEFAULT_VOTER_OPTIONS.promiseMs).idleMs,
 });
 
 /**
@@ -41,10 +41,10 @@ const BEFORE_THE_FIRST_ANSWER = Object.freeze({
  * a disk. What it says still holds, since the voter is in the same epoch. `renewed`: it prolongs the promises. `newEpoch`:
  * everything that this voter said before is void.
  */
-export type AnswerNews = 'none' | 'late' | 'renewed' | 'newEpoch';
+export type AnswerOutcome = 'none' | 'late' | 'renewed' | 'newEpoch';
 
 /** The intervals of a member, in milliseconds. They follow from the answers of the voters. */
-export interface Pace extends Rhythm {
+export interface Pace extends PoolIntervals {
   /** The length of a voter's promise (rule P4, promise). */
   readonly promiseMs: number;
   /** The length of a lease, and the longest candidacy (rule P5, lease; rule P6, both sides know the same). */
@@ -53,7 +53,7 @@ export interface Pace extends Rhythm {
 
 function paceOf({ promiseMs, idleMs }: Pick<Answer, 'promiseMs' | 'idleMs'>, maxClockDrift: number): Pace {
   const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
-  return Object.freeze({ ...rhythmOf(promiseMs), promiseMs, leaseMs, idleMs });
+  return Object.freeze({ ...intervalsOf(promiseMs), promiseMs, leaseMs, idleMs });
 }
 
 /** Everything that a member knows about the voters. It learns all of it from their answers. */
@@ -69,7 +69,7 @@ export class VoterLinks {
 
   constructor(maxClockDrift: number) {
     this.#maxClockDrift = maxClockDrift;
-    this.#pace = paceOf(BEFORE_THE_FIRST_ANSWER, maxClockDrift);
+    this.#pace = paceOf(INITIAL_TIMINGS, maxClockDrift);
   }
 
   get all(): readonly VoterLink[] {
@@ -123,12 +123,12 @@ export class VoterLinks {
     return list.number > this.#list || epoch !== this.link(voter)?.epoch;
   }
 
-  take(answer: Answer, at: Instant): AnswerNews {
+  receive(answer: Answer, at: Instant): AnswerOutcome {
     // Refuses an answer to a frame that was not sent yet. All real answers would count as older than that one.
     if (answer.frame > this.#sent.newest) return 'none';
     if (this.isNewerList(answer.list)) this.#adopt(answer.list);
     const link = this.link(answer.voter);
-    if (link === undefined || !this.isSeated(answer, link)) return 'none';
+    if (link === undefined || !this.isListedJournal(answer, link)) return 'none';
     if (!this.isNewer(answer, link)) return answer.epoch === link.epoch ? 'late' : 'none';
     // The first answer of another directory may have the epoch with which a link begins.
     const isNewEpoch = answer.epoch !== link.epoch || link.answered === 0;
@@ -149,10 +149,10 @@ export class VoterLinks {
   #learnPace(link: VoterLink, answer: Answer): Pace {
     const { pace } = link;
     if (pace?.promiseMs === answer.promiseMs && pace.idleMs === answer.idleMs) return pace;
-    const learnt = paceOf(answer, this.#maxClockDrift);
-    link.pace = learnt;
-    this.#pace = this.shortestPace(learnt);
-    return learnt;
+    const learned = paceOf(answer, this.#maxClockDrift);
+    link.pace = learned;
+    this.#pace = this.shortestPace(learned);
+    return learned;
   }
 
   /** @param newest follows from the newest answer. */
@@ -186,7 +186,7 @@ export class VoterLinks {
    * Tells whether an answer comes from the journal that has the seat. The voter itself may know an older list, as long as
    * its own seat is the same there.
    */
-  protected isSeated({ list, voter }: Answer, { journal }: VoterLink): boolean {
+  protected isListedJournal({ list, voter }: Answer, { journal }: VoterLink): boolean {
     return journalOf(list, voter) === journal;
   }
 
@@ -196,13 +196,13 @@ export class VoterLinks {
     const never = Number.NEGATIVE_INFINITY;
     this.#links = seats.map(({ voter, journal }) => {
       const known = this.link(voter);
-      if (known !== undefined && this.isSameSeat(known, journal)) return known;
+      if (known !== undefined && this.isSameJournal(known, journal)) return known;
       return { voter, journal, epoch: 0, answered: 0, endMs: never, endWallMs: never, pace: undefined };
     });
   }
 
   /** Tells whether the promises of this voter go on under a newer list. */
-  protected isSameSeat(known: VoterLink, journal: JournalId): boolean {
+  protected isSameJournal(known: VoterLink, journal: JournalId): boolean {
     return known.journal === journal;
   }
 }

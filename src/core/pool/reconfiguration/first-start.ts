@@ -1,9 +1,9 @@
 import type { NodeId } from '../../../base/names.js';
 import type { Introduction, ListReply, VoterList } from '../messages.js';
-import { rhythmOf, type VoterSettings } from '../options.js';
+import { intervalsOf, type VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
 import type { VoterOutbox } from '../voter/voter-io.js';
-import { type ChangedList, ListChange, type ListChangeStart } from './list-change.js';
+import { type ChangedList, ListChange, type ListChangeOptions } from './list-change.js';
 import { introductionOf, isSameList, journalOf, sortSeats } from './voter-sets.js';
 
 /**
@@ -42,7 +42,7 @@ export class FirstStart {
 
   start(nowMs: number): void {
     if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
-    if (!this.#isOver) this.#goOn(nowMs);
+    if (!this.#isOver) this.#advance(nowMs);
     // Others answer a voter that has begun only if the list has changed while it was away.
     if (!this.#isOver || this.#durable.hasBegun) this.#introduce(nowMs);
   }
@@ -51,16 +51,16 @@ export class FirstStart {
    * Keeps a single voter from beginning before its next start, since it has heard another set (rule P13, voter sets). If it only
    * waited for silence, a lost connection would be enough to create a second set.
    */
-  refuseToBeginAlone(): void {
+  blockSoloStart(): void {
     this.#beginsAloneMs = Number.POSITIVE_INFINITY;
   }
 
   onDeadline(nowMs: number): void {
-    if (!this.#isOver && nowMs >= this.#beginsAloneMs) this.#goOn(nowMs);
+    if (!this.#isOver && nowMs >= this.#beginsAloneMs) this.#advance(nowMs);
     if (nowMs >= this.#introduceAgainMs) this.#introduce(nowMs);
   }
 
-  hear(introduction: Introduction, nowMs: number): void {
+  receive(introduction: Introduction, nowMs: number): void {
     if (introduction.journal === this.#durable.journal.id) return;
     if (this.#durable.hasBegun) {
       // A voter that has not begun learns from this one that it may begin, or that it may not. One with an older list
@@ -79,7 +79,7 @@ export class FirstStart {
       this.#beginsAloneMs = Number.POSITIVE_INFINITY;
       this.#join(begun);
     } else {
-      this.#goOn(nowMs);
+      this.#advance(nowMs);
     }
     // News is sent at once, so that a first start takes no longer than its messages.
     if (this.#outbox.newestWrite !== newestWrite) this.#introduce(nowMs);
@@ -115,17 +115,17 @@ export class FirstStart {
   #join(list: VoterList): void {
     const { id, replace, add } = this.#settings;
     const { journal } = this.#durable;
-    const seat = journalOf(list, id);
-    if (seat !== journal.id) {
-      if (seat === undefined ? add : replace) this.#outbox.record({ kind: 'newcomer' });
-      else this.#report('VOTER_DISK_LOST', seat === undefined ? unlisted(id, list) : lostDisk(id));
+    const listed = journalOf(list, id);
+    if (listed !== journal.id) {
+      if (listed === undefined ? add : replace) this.#outbox.record({ kind: 'newcomer' });
+      else this.#report('VOTER_DISK_LOST', listed === undefined ? unlisted(id, list) : lostDisk(id));
       return;
     }
     if (!isSameList(this.#durable.list, list)) this.#outbox.record({ kind: 'list', list });
     this.#begin();
   }
 
-  #goOn(nowMs: number): void {
+  #advance(nowMs: number): void {
     const isTooEarly = this.#others().length === 0 && nowMs < this.#beginsAloneMs;
     if (this.#durable.list === undefined && !isTooEarly) this.#writeList();
     const { list } = this.#durable;
@@ -159,7 +159,7 @@ export class FirstStart {
   #introduce(nowMs: number): void {
     this.#introduceAgainMs = this.#isOver
       ? Number.POSITIVE_INFINITY
-      : nowMs + rhythmOf(this.#settings.promiseMs).idleMs;
+      : nowMs + intervalsOf(this.#settings.promiseMs).idleMs;
     this.#outbox.introduce(introductionOf(this.#settings.id, this.#durable));
   }
 
@@ -217,7 +217,7 @@ function namesOf({ seats }: VoterList): string {
   return seats.map(({ voter, journal }) => `${voter}/${journal.toString(36)}`).join(', ');
 }
 
-export interface NewcomerStart {
+export interface NewcomerOptions {
   readonly settings: VoterSettings;
   readonly durable: VoterDurableState;
   readonly outbox: VoterOutbox;
@@ -230,18 +230,18 @@ export interface NewcomerStart {
  * of the list. It has no votes to copy, since terms begin anew with that list.
  */
 export class Newcomer {
-  readonly #start: NewcomerStart;
+  readonly #options: NewcomerOptions;
   #change: ListChange | undefined;
   /** The number of changes that were abandoned. Each needs its own proposer, or it could propose twice in one round. */
   #abandoned = 0;
 
-  constructor(start: NewcomerStart) {
-    this.#start = start;
+  constructor(options: NewcomerOptions) {
+    this.#options = options;
   }
 
   /** True from the moment at which it asks for a seat, until it has one. */
   get isActive(): boolean {
-    const { durable } = this.#start;
+    const { durable } = this.#options;
     return durable.isNewcomer && !durable.hasBegun;
   }
 
@@ -263,21 +263,21 @@ export class Newcomer {
   }
 
   /** Goes on with the change, if it is time. */
-  goOn(nowMs: number): void {
+  advance(nowMs: number): void {
     if (!this.isActive) return;
     this.#change ??= this.#begin();
-    const request = this.#change.ask(nowMs);
-    if (request !== undefined) this.#start.outbox.tellVoters(request);
+    const request = this.#change.poll(nowMs);
+    if (request !== undefined) this.#options.outbox.sendToVoters(request);
   }
 
   /**
    * Takes an answer. Begins when enough others have taken over a list with this journal in it.
    * @returns the milliseconds that it has to wait before it votes; `undefined` if it has not begun now.
    */
-  hear(reply: ListReply, nowMs: number): number | undefined {
-    const changed = this.isActive ? this.#change?.hear(reply, nowMs) : undefined;
+  receive(reply: ListReply, nowMs: number): number | undefined {
+    const changed = this.isActive ? this.#change?.receive(reply, nowMs) : undefined;
     if (changed === undefined) return undefined;
-    const { outbox } = this.#start;
+    const { outbox } = this.#options;
     const waitMs = Math.ceil(this.waitFor(changed));
     outbox.record({ kind: 'list', list: changed.list });
     // It has to wait for as long after a crash, too.
@@ -290,17 +290,17 @@ export class Newcomer {
    * Returns the milliseconds before it may vote. The former voter of this seat may have promised to stand by a leader, and
    * that promise goes on for so long. Nobody had a seat that is new.
    */
-  protected waitFor({ longestPromise, isNewSeat }: ChangedList): number {
-    return isNewSeat ? 0 : longestPromise;
+  protected waitFor({ maxPromise, isNewVoter }: ChangedList): number {
+    return isNewVoter ? 0 : maxPromise;
   }
 
   #begin(): ListChange {
-    const { settings, durable, proposer } = this.#start;
-    const change = { kind: 'take', voter: settings.id, journal: durable.journal.id } as const;
+    const { settings, durable, proposer } = this.#options;
+    const change = { kind: 'join', voter: settings.id, journal: durable.journal.id } as const;
     return this.createChange({ change, proposer: proposer + this.#abandoned, promiseMs: settings.promiseMs });
   }
 
-  protected createChange(start: ListChangeStart): ListChange {
-    return new ListChange(start);
+  protected createChange(options: ListChangeOptions): ListChange {
+    return new ListChange(options);
   }
 }

@@ -1,5 +1,5 @@
 import type { ListRequest, VoterList } from '../messages.js';
-import { rhythmOf, type VoterSettings } from '../options.js';
+import { intervalsOf, type VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
 import type { VoterOutbox } from '../voter/voter-io.js';
 import { introductionOf, journalOf } from './voter-sets.js';
@@ -8,7 +8,7 @@ import { introductionOf, journalOf } from './voter-sets.js';
  * The part of a voter in changes of the list (rule P9, change of the list): gives rounds, accepts the next list, and takes
  * over a newer one. Each `protected` method holds one rule. Tests override it, to take the rule away and see the harm.
  */
-export class ListKeeper {
+export class ListAcceptor {
   readonly #settings: VoterSettings;
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
@@ -34,23 +34,23 @@ export class ListKeeper {
    * Takes over a newer list as a whole: its number and all seats. So a voter that was replaced learns that it no longer
    * counts.
    */
-  takeOver(list: VoterList): void {
+  adopt(list: VoterList): void {
     const { hasBegun, isListed } = this.#durable;
     if (!hasBegun || list.number <= (this.#durable.list?.number ?? 0)) return;
     this.#outbox.record({ kind: 'list', list });
     if (isListed && !this.#durable.isListed) this.#reportReplaced();
   }
 
-  hear({ round, list, next }: ListRequest): void {
+  receive({ round, list, next }: ListRequest): void {
     const { durable } = this;
     if (!durable.hasBegun) return;
-    if (list !== undefined) this.takeOver(list);
+    if (list !== undefined) this.adopt(list);
     if (!durable.isListed || durable.list === undefined) return;
-    if (this.mayGive(round)) this.#outbox.record({ kind: 'round', round });
+    if (this.mayPromiseRound(round)) this.#outbox.record({ kind: 'round', round });
     const isOwner = round.number === durable.round.number && round.proposer === durable.round.proposer;
     const follows = list?.number === durable.list.number;
     if (next !== undefined && isOwner && follows && this.isAboveAllTerms(next)) this.#accept(round.number, next);
-    this.#outbox.tellVoters({
+    this.#outbox.sendToVoters({
       kind: 'listReply',
       to: round.proposer,
       voter: this.#settings.id,
@@ -67,12 +67,12 @@ export class ListKeeper {
    * Asks the others for their list, as long as this voter has accepted one that is not the present one. It may have missed
    * the end of the change. It would then refuse all terms of the new list, for ever.
    */
-  goOn(nowMs: number): void {
+  advance(nowMs: number): void {
     if (!this.isInDoubt()) {
       this.#askAgainMs = Number.POSITIVE_INFINITY;
       return;
     }
-    const { idleMs } = rhythmOf(this.#settings.promiseMs);
+    const { idleMs } = intervalsOf(this.#settings.promiseMs);
     if (nowMs >= this.#askAgainMs) this.#outbox.introduce(introductionOf(this.#settings.id, this.#durable));
     else if (this.#askAgainMs !== Number.POSITIVE_INFINITY) return;
     this.#askAgainMs = nowMs + idleMs;
@@ -83,7 +83,7 @@ export class ListKeeper {
   }
 
   /** Tells whether a round is newer than all that were given. */
-  protected mayGive({ number }: ListRequest['round']): boolean {
+  protected mayPromiseRound({ number }: ListRequest['round']): boolean {
     return number > this.durable.round.number;
   }
 

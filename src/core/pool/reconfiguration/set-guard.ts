@@ -1,9 +1,9 @@
 import type { NodeId } from '../../../base/names.js';
 import type { VoterList } from '../messages.js';
-import { rhythmOf, type VoterSettings } from '../options.js';
+import { intervalsOf, type VoterSettings } from '../options.js';
 import type { VoterDurableState } from '../voter/journal.js';
 import type { VoterOutbox } from '../voter/voter-io.js';
-import { describeSet, type HeardSet, HeardSets, isSameSet } from './voter-sets.js';
+import { describeSet, isSameSet, type ObservedSet, ObservedSets } from './voter-sets.js';
 
 /** The evidence that a set is the one that a new directory was meant for. The strongest wins. */
 const FIT = Object.freeze({ none: 0, sharesName: 1, listsJournal: 2 });
@@ -17,7 +17,7 @@ export class SetGuard {
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
   /** All sets that were heard before this voter began, and the foreign ones since. */
-  readonly #sets = new HeardSets();
+  readonly #sets = new ObservedSets();
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
     this.#settings = settings;
@@ -39,9 +39,9 @@ export class SetGuard {
   admits(voter: NodeId, list: VoterList, nowMs: number): boolean {
     if (this.#durable.hasBegun && this.isOwn(list, nowMs)) return true;
     const set = this.#sets.of(list, nowMs);
-    set.hear(voter, list, nowMs, 2 * rhythmOf(this.#settings.promiseMs).presenceMs);
+    set.receive(voter, list, nowMs, 2 * intervalsOf(this.#settings.promiseMs).presenceMs);
     if (this.isOwn(list, nowMs)) return true;
-    if (set.takeReportTurn('foreign', nowMs)) this.#outbox.report('FOREIGN_VOTER', this.#describe(voter, set));
+    if (set.tryReport('foreign', nowMs)) this.#outbox.report('FOREIGN_VOTER', this.#describe(voter, set));
     return false;
   }
 
@@ -67,7 +67,7 @@ export class SetGuard {
     return seats.some(({ voter }) => this.#settings.voters.includes(voter)) ? FIT.sharesName : FIT.none;
   }
 
-  #describe(voter: NodeId, { list }: HeardSet): string {
+  #describe(voter: NodeId, { list }: ObservedSet): string {
     const { hasBegun, list: own } = this.#durable;
     const foreign = `voter ${voter} of ${describeSet(list)} uses this NATS account`;
     const remedy = 'Stop the voters that do not belong here, or point them at their own NATS servers';

@@ -32,24 +32,24 @@ export function describeSet(list: VoterList): string {
 }
 
 /** A voter set from which messages have arrived. */
-export class HeardSet {
+export class ObservedSet {
   /** The newest list of this set. */
   list: VoterList;
-  readonly firstHeardMs: number;
-  lastHeardMs: number;
+  readonly firstSeenMs: number;
+  lastSeenMs: number;
   /** The time until which each voter on the list counts as alive. */
   readonly #aliveUntil = new Map<NodeId, number>();
   #report: { readonly topic: string; readonly atMs: number } | undefined;
 
   constructor(list: VoterList, nowMs: number) {
     this.list = list;
-    this.firstHeardMs = nowMs;
-    this.lastHeardMs = nowMs;
+    this.firstSeenMs = nowMs;
+    this.lastSeenMs = nowMs;
   }
 
   /** Notes a message of `voter`, which then counts as alive for `aliveForMs`. */
-  hear(voter: NodeId, list: VoterList, nowMs: number, aliveForMs: number): void {
-    this.lastHeardMs = nowMs;
+  receive(voter: NodeId, list: VoterList, nowMs: number, aliveForMs: number): void {
+    this.lastSeenMs = nowMs;
     this.#aliveUntil.set(voter, nowMs + aliveForMs);
     if (list.number > this.list.number) this.list = list;
     if (this.#aliveUntil.size <= this.list.seats.length) return;
@@ -69,7 +69,7 @@ export class HeardSet {
   }
 
   /** Rate-limits the reports about this set. A report on another topic is due at once. */
-  takeReportTurn(topic: string, nowMs: number): boolean {
+  tryReport(topic: string, nowMs: number): boolean {
     if (this.#report?.topic === topic && nowMs < this.#report.atMs + REPORT_INTERVAL_MS) return false;
     this.#report = { topic, atMs: nowMs };
     return true;
@@ -77,20 +77,20 @@ export class HeardSet {
 }
 
 /** The voter sets that a process has heard. */
-export class HeardSets {
-  #sets: readonly HeardSet[] = [];
+export class ObservedSets {
+  #sets: readonly ObservedSet[] = [];
 
-  get all(): readonly HeardSet[] {
+  get all(): readonly ObservedSet[] {
     return this.#sets;
   }
 
   /** Returns the set of `list`, and starts to track it if it is new. `kept` is never evicted to make room. */
-  of(list: VoterList, nowMs: number, kept?: HeardSet): HeardSet {
+  of(list: VoterList, nowMs: number, kept?: ObservedSet): ObservedSet {
     if (kept !== undefined && isSameSet(kept.list, list)) return kept;
     const known = this.#sets.find((set) => isSameSet(set.list, list));
     if (known !== undefined) return known;
-    const set = new HeardSet(list, nowMs);
-    const [oldest] = this.#sets.filter((each) => each !== kept).sort((a, b) => a.lastHeardMs - b.lastHeardMs);
+    const set = new ObservedSet(list, nowMs);
+    const [oldest] = this.#sets.filter((each) => each !== kept).sort((a, b) => a.lastSeenMs - b.lastSeenMs);
     this.#sets = [...this.#sets.filter((each) => this.#sets.length < MAX_SETS || each !== oldest), set];
     return set;
   }

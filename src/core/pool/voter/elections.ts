@@ -1,7 +1,7 @@
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
 import type { GroupShare } from '../messages.js';
-import { type Rhythm, rhythmOf, type VoterSettings } from '../options.js';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 import { electionOf, type ShardGroup } from '../shards.js';
 import type { ShardSpread } from '../status.js';
 import { FreeElections, type KnownElection } from './free-elections.js';
@@ -13,7 +13,7 @@ export interface InvitationLimits {
   /** The time after which a new member gets elections of others (rule P12, fair share). */
   readonly settleMs: number;
   /** The most free elections for which members may be invited at a time (rule P11, limits). */
-  readonly mostInvited: number;
+  readonly maxInvited: number;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface InvitationLimits {
  */
 export class Elections {
   readonly #sessions: Sessions;
-  readonly #rhythm: Rhythm;
+  readonly #intervals: PoolIntervals;
   readonly #settleMs: number;
   readonly #maxElections: number;
   readonly #known = new Map<ElectionName, KnownElection>();
@@ -39,11 +39,11 @@ export class Elections {
   constructor(
     sessions: Sessions,
     { promiseMs, maxElections }: VoterSettings,
-    { settleMs, mostInvited }: InvitationLimits,
+    { settleMs, maxInvited }: InvitationLimits,
   ) {
     this.#sessions = sessions;
-    this.#rhythm = rhythmOf(promiseMs);
-    this.#free = new FreeElections(this.#rhythm, mostInvited);
+    this.#intervals = intervalsOf(promiseMs);
+    this.#free = new FreeElections(this.#intervals, maxInvited);
     this.#settleMs = settleMs;
     this.#maxElections = maxElections;
   }
@@ -85,7 +85,7 @@ export class Elections {
     this.#known.set(election, known);
     // The first invitation waits a little. Other members are likely to join at the same time, and all voters should
     // choose among the same ones.
-    this.#free.delay(known, nowMs + this.#rhythm.repeatMs);
+    this.#free.delay(known, nowMs + this.#intervals.repeatMs);
     this.#recent.delete(election);
     return known;
   }
@@ -116,7 +116,7 @@ export class Elections {
    * Notes the groups of which the session wants a share (rule P12, fair share).
    * @returns the groups for which there is no room.
    */
-  shareOut(session: KnownSession, groups: readonly ShardGroup[], nowMs: number): readonly ElectionName[] {
+  setGroups(session: KnownSession, groups: readonly ShardGroup[], nowMs: number): readonly ElectionName[] {
     const refused: ElectionName[] = [];
     for (const group of session.groups) {
       if (!groups.some((each) => each.group === group)) this.#leaveGroup(session, group);
@@ -135,7 +135,7 @@ export class Elections {
       const { session: number, member } = session;
       known.join({ session: number, member, shards, isPaused, joinedMs: nowMs });
       this.#resize(known, before, nowMs);
-      for (const election of session.stoodBy) {
+      for (const election of session.granted) {
         const led = this.#known.get(election);
         if (led?.group === known) this.#hold(led, session.session);
       }
@@ -163,7 +163,7 @@ export class Elections {
     // While many elections are free, for example since a member has died, nobody knows yet who will lead more than others.
     if (this.#free.size * 50 > this.#known.size) return shares;
     for (const group of session.groups) {
-      const share = this.#groups.get(group)?.shareOf(session.session, nowMs, this.#rhythm.heartbeatMs);
+      const share = this.#groups.get(group)?.shareOf(session.session, nowMs, this.#intervals.heartbeatMs);
       if (share !== undefined) shares.push({ group, share, isRefused: false });
     }
     return shares;
@@ -208,12 +208,12 @@ export class Elections {
 
   // ------------------------------------------------------------ promises
 
-  standBy(session: KnownSession, known: KnownElection, isLed: boolean): void {
+  grant(session: KnownSession, known: KnownElection, isLed: boolean): void {
     known.standsBy = session.session;
     known.isLed = isLed;
     this.#free.delete(known);
     this.#hold(known, session.session);
-    session.stoodBy.add(known.election);
+    session.granted.add(known.election);
   }
 
   /** Stops standing by the session. Another one may be invited at once (rule P7, invitations; rule P8, handover). */
@@ -226,7 +226,7 @@ export class Elections {
     known.isLed = false;
     this.#free.add(known);
     this.#hold(known, 0);
-    session.stoodBy.delete(known.election);
+    session.granted.delete(known.election);
   }
 
   /**
@@ -235,7 +235,7 @@ export class Elections {
    */
   leaveToLeader(known: KnownElection, nowMs: number): void {
     if (known.turn === 'taken') return;
-    this.#free.delay(known, Math.max(known.inviteMs, nowMs + 2 * this.#rhythm.heartbeatMs));
+    this.#free.delay(known, Math.max(known.inviteMs, nowMs + 2 * this.#intervals.heartbeatMs));
   }
 
   /**
@@ -246,7 +246,7 @@ export class Elections {
   learnLeader({ session }: KnownSession, { group }: KnownElection, nowMs: number): boolean {
     const joinedMs = group?.get(session)?.joinedMs;
     if (joinedMs === undefined) return false;
-    const { heartbeatMs } = this.#rhythm;
+    const { heartbeatMs } = this.#intervals;
     // Outlasts a promise, since frames may be lost. After a longer silence the session is forgotten, and joins anew.
     const gapMs = 6 * heartbeatMs;
     if (nowMs > Math.max(joinedMs + gapMs, this.#learnsUntilMs)) return false;
@@ -257,7 +257,7 @@ export class Elections {
 
   /** Chooses the next sessions to invite: one for each election whose turn it is (rule P7). */
   *invitations(nowMs: number): Generator<{ readonly election: ElectionName; readonly session: Session }> {
-    for (const known of this.#free.awaken(nowMs)) this.#hold(known, 0);
+    for (const known of this.#free.promoteDue(nowMs)) this.#hold(known, 0);
     const choices = new Map<KnownGroup, ShardChoice>();
     for (const known of this.#free.take(nowMs)) {
       const session = this.#chooseFor(known, choices);
@@ -270,7 +270,7 @@ export class Elections {
   /** @param choices the functions that share out the shards of each group, as far as they are known. */
   #chooseFor(known: KnownElection, choices: Map<KnownGroup, ShardChoice>): Session {
     const { group, shard, sessions, invited } = known;
-    const choose = group && (choices.get(group) ?? group.sharing());
+    const choose = group && (choices.get(group) ?? group.chooser());
     if (group !== undefined && choose !== undefined) choices.set(group, choose);
     const chosen = choose?.(shard, invited);
     if (chosen !== undefined) return chosen;
@@ -293,14 +293,14 @@ export class Elections {
   /** Returns the first session, in the order of this election, that was not invited yet. There always is one. */
   #nextOf({ election, sessions, invited }: KnownElection): Session {
     let first: Session = 0;
-    let leastPlace = Number.POSITIVE_INFINITY;
+    let minPlace = Number.POSITIVE_INFINITY;
     for (const session of sessions) {
       const member = this.#sessions.get(session)?.member;
       if (member === undefined || invited.has(session)) continue;
       const place = placeInOrder(election, member);
-      if (place > leastPlace || (place === leastPlace && session > first)) continue;
+      if (place > minPlace || (place === minPlace && session > first)) continue;
       first = session;
-      leastPlace = place;
+      minPlace = place;
     }
     return first;
   }

@@ -1,6 +1,6 @@
 import type { Term } from '../../../base/messages.js';
 import type { ElectionName, Session } from '../ids.js';
-import type { Rhythm } from '../options.js';
+import type { PoolIntervals } from '../options.js';
 import type { KnownGroup, SharingMember } from './known-group.js';
 
 /** With more open invitations than this, one after every frame would only cause more frames (rule P11). */
@@ -37,8 +37,8 @@ export interface KnownElection {
  * invitations). Thousands become free at once when a member dies, and no frame may have to look at all of them.
  */
 export class FreeElections {
-  readonly #rhythm: Rhythm;
-  readonly #mostInvited: number;
+  readonly #intervals: PoolIntervals;
+  readonly #maxInvited: number;
   /** All elections that are due, in order, and some that no longer are. */
   #queue: KnownElection[] = [];
   /** The number of elections at the end of the queue that are not in order yet. */
@@ -51,10 +51,10 @@ export class FreeElections {
   /** The earliest time of the next invitations, while many are open or after {@link pause}. */
   #roundMs = 0;
 
-  /** @param mostInvited the most elections for which members may be invited at a time (rule P11, limits). */
-  constructor(rhythm: Rhythm, mostInvited: number) {
-    this.#rhythm = rhythm;
-    this.#mostInvited = mostInvited;
+  /** @param maxInvited the most elections for which members may be invited at a time (rule P11, limits). */
+  constructor(intervals: PoolIntervals, maxInvited: number) {
+    this.#intervals = intervals;
+    this.#maxInvited = maxInvited;
   }
 
   get size(): number {
@@ -101,7 +101,7 @@ export class FreeElections {
   }
 
   /** Returns the elections that have waited long enough. It is their turn now. */
-  awaken(nowMs: number): readonly KnownElection[] {
+  promoteDue(nowMs: number): readonly KnownElection[] {
     if (nowMs < this.#waitMs) return [];
     const over = [...this.#waiting].filter(({ inviteMs }) => nowMs >= inviteMs);
     for (const known of over) this.add(known);
@@ -114,7 +114,7 @@ export class FreeElections {
   take(nowMs: number): readonly KnownElection[] {
     if (!this.#hasRoom || nowMs < this.#roundMs) return [];
     this.#sort();
-    const room = this.#mostInvited - this.#waiting.size;
+    const room = this.#maxInvited - this.#waiting.size;
     const taken: KnownElection[] = [];
     let passed = 0;
     for (const known of this.#queue) {
@@ -127,9 +127,9 @@ export class FreeElections {
     }
     this.#queue.splice(0, passed);
     // Thousands of candidacies take longer than one. Further members would only stand against the first ones.
-    const untilMs = nowMs + this.#rhythm.heartbeatMs * Math.ceil(this.#waiting.size / 500);
+    const untilMs = nowMs + this.#intervals.heartbeatMs * Math.ceil(this.#waiting.size / 500);
     for (const known of taken) this.delay(known, untilMs);
-    if (this.#waiting.size > MANY_INVITED) this.#roundMs = nowMs + this.#rhythm.repeatMs / 10;
+    if (this.#waiting.size > MANY_INVITED) this.#roundMs = nowMs + this.#intervals.repeatMs / 10;
     return taken;
   }
 
@@ -140,7 +140,7 @@ export class FreeElections {
 
   /** True if there is room for a good part of the elections that are due. A few at a time would cost more frames. */
   get #hasRoom(): boolean {
-    return this.#due > 0 && this.#mostInvited - this.#waiting.size >= Math.min(this.#due, this.#mostInvited / 2);
+    return this.#due > 0 && this.#maxInvited - this.#waiting.size >= Math.min(this.#due, this.#maxInvited / 2);
   }
 
   /**

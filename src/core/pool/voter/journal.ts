@@ -63,7 +63,7 @@ interface PoolVotes {
 const NO_ROUND: ListRound = Object.freeze({ number: 0, proposer: 0 });
 
 /** Terms beyond this one were made up by some member. They are left out of {@link VoterDurableState.greatestTerm}. */
-const GREATEST_TERM = 2 ** 52;
+const MAX_PLAUSIBLE_TERM = 2 ** 52;
 
 /** Everything that a voter remembers after a crash (rule P2). */
 export class VoterDurableState {
@@ -139,7 +139,7 @@ export class VoterDurableState {
   greatestTerm(): Term {
     let greatest = this.#list?.number ?? 0;
     const note = (term: Term): void => {
-      if (term > greatest && term <= GREATEST_TERM) greatest = term;
+      if (term > greatest && term <= MAX_PLAUSIBLE_TERM) greatest = term;
     };
     for (const { floor, votes } of this.#pools.values()) {
       note(floor);

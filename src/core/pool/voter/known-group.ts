@@ -45,9 +45,9 @@ export class KnownGroup {
 
   /** The number of shards: the greatest one that any participant has named. */
   get shards(): number {
-    let most = 0;
-    for (const { shards } of this.#participants.values()) most = Math.max(most, shards);
-    return most;
+    let max = 0;
+    for (const { shards } of this.#participants.values()) max = Math.max(max, shards);
+    return max;
   }
 
   participants(): Iterable<SharingMember> {
@@ -82,26 +82,26 @@ export class KnownGroup {
    * @returns a function that names the next session for a shard: the first in the order of its election that has less
    *   than its share. If there is none, it names the first of the others.
    */
-  sharing(): ShardChoice {
+  chooser(): ShardChoice {
     const participants = [...this.#participants.values()];
-    const hungry = participants.filter(({ isPaused }) => !isPaused);
+    const active = participants.filter(({ isPaused }) => !isPaused);
     const total = participants.reduce((sum, { isPaused, held }) => sum - (isPaused ? held : 0), this.shards);
-    const least = Math.floor(total / hungry.length);
+    const base = Math.floor(total / active.length);
     // So many members get one more than the others.
-    let fuller = (total % hungry.length) - hungry.filter(({ held }) => held > least).length;
+    let extra = (total % active.length) - active.filter(({ held }) => held > base).length;
     return (shard, invited) => {
       let first: SharingMember | undefined;
-      let leastPlace = Number.POSITIVE_INFINITY;
+      let minPlace = Number.POSITIVE_INFINITY;
       for (const participant of participants) {
         if (shard >= participant.shards || invited.has(participant.session)) continue;
         const { held, isPaused } = participant;
-        const hasRoom = !isPaused && (held < least || (held === least && fuller > 0));
+        const hasRoom = !isPaused && (held < base || (held === base && extra > 0));
         const place = placeOf(participant, shard) + (hasRoom ? 0 : FULL);
-        if (place > leastPlace || (place === leastPlace && participant.session > (first?.session ?? 0))) continue;
+        if (place > minPlace || (place === minPlace && participant.session > (first?.session ?? 0))) continue;
         first = participant;
-        leastPlace = place;
+        minPlace = place;
       }
-      if (first?.held === least) fuller -= 1;
+      if (first?.held === base) extra -= 1;
       return first?.session;
     };
   }
@@ -130,9 +130,9 @@ export class KnownGroup {
       else total -= participant.held;
     }
     settled.sort((one, other) => other.held - one.held || one.session - other.session);
-    const least = Math.floor(total / settled.length);
-    const fuller = total % settled.length;
-    for (const [index, participant] of settled.entries()) participant.share = index < fuller ? least + 1 : least;
+    const base = Math.floor(total / settled.length);
+    const extra = total % settled.length;
+    for (const [index, participant] of settled.entries()) participant.share = index < extra ? base + 1 : base;
   }
 }
 

@@ -10,10 +10,10 @@ import { type KnownSession, Sessions } from './sessions.js';
 import type { VoterOutbox } from './voter-io.js';
 
 /** The part of an answer that is the same in all answers to one frame. */
-type Relation = Pick<Answer, 'epoch' | 'shares'>;
+type AnswerHeader = Pick<Answer, 'epoch' | 'shares'>;
 
 /** The data that all pools of one voter share. */
-export interface VoterMemory {
+export interface VoterContext {
   readonly settings: VoterSettings;
   readonly durable: VoterDurableState;
   readonly outbox: VoterOutbox;
@@ -35,58 +35,58 @@ export interface VoterMemory {
  */
 export class PoolVoting {
   protected readonly pool: PoolName;
-  protected readonly memory: VoterMemory;
+  protected readonly context: VoterContext;
   readonly #sessions: Sessions;
   readonly #elections: Elections;
   #reportedFull = false;
 
-  constructor(pool: PoolName, memory: VoterMemory) {
+  constructor(pool: PoolName, context: VoterContext) {
     this.pool = pool;
-    this.memory = memory;
-    this.#sessions = new Sessions(memory.settings);
-    this.#elections = new Elections(this.#sessions, memory.settings, {
+    this.context = context;
+    this.#sessions = new Sessions(context.settings);
+    this.#elections = new Elections(this.#sessions, context.settings, {
       settleMs: this.settleMs(),
-      mostInvited: this.mostInvited(),
+      maxInvited: this.maxInvited(),
     });
   }
 
-  takeFrame(frame: Frame, nowMs: number): void {
-    const session = this.#sessions.get(frame.session) ?? this.#meet(frame);
+  onFrame(frame: Frame, nowMs: number): void {
+    const session = this.#sessions.get(frame.session) ?? this.#register(frame);
     if (session === undefined) {
       this.#answer(frame, { epoch: 0, shares: undefined }, [], 0);
       return;
     }
     if (!this.isNewer(frame, session)) return;
-    this.#sessions.hear(session, frame.number, nowMs);
+    this.#sessions.receive(session, frame.number, nowMs);
     const isCurrent = this.isCurrent(frame, session);
     const { epoch } = session;
-    const relation = { epoch, shares: isCurrent ? this.#shareOut(frame, session, nowMs) : undefined };
+    const header = { epoch, shares: isCurrent ? this.#onGroups(frame, session, nowMs) : undefined };
     const votes: Stance[] = [];
     const others: Stance[] = [];
     let after: WriteNumber = 0;
     for (const claim of isCurrent ? frame.claims : []) {
-      const { newestWrite } = this.memory.outbox;
-      const stance = this.#take(claim, session, nowMs);
+      const { newestWrite } = this.context.outbox;
+      const stance = this.#onClaim(claim, session, nowMs);
       const isVote = claim.kind === 'stands' && stance.kind === 'standsBy';
       (isVote ? votes : others).push(stance);
-      if (isVote) after = Math.max(after, this.writeBehindVote(this.memory.outbox.newestWrite > newestWrite));
+      if (isVote) after = Math.max(after, this.writeBehindVote(this.context.outbox.newestWrite > newestWrite));
     }
     // Sent as an answer of its own, without the votes. Otherwise a slow disk could end what this session leads
     // elsewhere.
-    if (votes.length > 0 && session.stoodBy.size > votes.length) this.#answer(frame, relation, others, 0);
-    this.#answer(frame, relation, [...others, ...votes], after);
+    if (votes.length > 0 && session.granted.size > votes.length) this.#answer(frame, header, others, 0);
+    this.#answer(frame, header, [...others, ...votes], after);
     this.#invite(nowMs);
   }
 
   /** Forgets silent sessions, and invites others to the elections that have become free. */
-  wake(nowMs: number): void {
+  onDeadline(nowMs: number): void {
     for (const session of this.#sessions.silent(nowMs)) this.forget(session, nowMs);
     this.#invite(nowMs);
   }
 
   /** Forgets the votes in elections that nobody has wanted since the last call (rule P2, memory). */
   forgetElections(): void {
-    const { durable, outbox } = this.memory;
+    const { durable, outbox } = this.context;
     const recent = this.#elections.takeRecent();
     const unwanted = [...durable.electionsOf(this.pool)].filter(
       (election) => this.#elections.get(election) === undefined && !recent.has(election),
@@ -115,7 +115,7 @@ export class PoolVoting {
   }
 
   nextDeadlineMs(): number {
-    const inviteMs = Math.max(this.#elections.nextInvitationMs(), this.memory.votesFromMs);
+    const inviteMs = Math.max(this.#elections.nextInvitationMs(), this.context.votesFromMs);
     return Math.min(this.#sessions.nextDeadlineMs(), inviteMs);
   }
 
@@ -135,7 +135,7 @@ export class PoolVoting {
    * again (rule P6).
    */
   protected isCurrent({ epochs }: Frame, session: KnownSession): boolean {
-    const { id } = this.memory.settings;
+    const { id } = this.context.settings;
     return epochs.some(({ voter, epoch }) => voter === id && epoch === session.epoch);
   }
 
@@ -144,8 +144,8 @@ export class PoolVoting {
    * count as valid (rule P5, lease).
    */
   protected newEpoch(_session: Session): Epoch {
-    this.memory.epoch += 1;
-    return this.memory.epoch;
+    this.context.epoch += 1;
+    return this.context.epoch;
   }
 
   /**
@@ -153,7 +153,7 @@ export class PoolVoting {
    * in earlier terms only (rule P9, change of the list).
    */
   protected termsEnd(): Term {
-    return this.memory.durable.accepted?.list.number ?? Number.POSITIVE_INFINITY;
+    return this.context.durable.accepted?.list.number ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -161,7 +161,7 @@ export class PoolVoting {
    * under way (rule P1, votes).
    */
   protected writeBehindVote(_isNew: boolean): WriteNumber {
-    return this.memory.outbox.newestWrite;
+    return this.context.outbox.newestWrite;
   }
 
   /**
@@ -169,7 +169,7 @@ export class PoolVoting {
    * promised to stand by a session (rule P4, promise).
    */
   protected writeBehindPromise(): WriteNumber {
-    return this.memory.promiseWrite;
+    return this.context.promiseWrite;
   }
 
   /**
@@ -185,7 +185,7 @@ export class PoolVoting {
    * again and again would otherwise move them around (rule P12, fair share).
    */
   protected settleMs(): number {
-    return 6 * this.memory.settings.promiseMs;
+    return 6 * this.context.settings.promiseMs;
   }
 
   /**
@@ -193,7 +193,7 @@ export class PoolVoting {
    * candidates. Otherwise candidacies for thousands of shards would end before everybody has handled them (rule P11,
    * limits).
    */
-  protected mostInvited(): number {
+  protected maxInvited(): number {
     return 1_000;
   }
 
@@ -202,7 +202,7 @@ export class PoolVoting {
    * would otherwise go on to the next voter, and end the leases of the rest (rule P10).
    */
   protected learnLeader(session: KnownSession, known: KnownElection, nowMs: number): void {
-    if (this.#elections.learnLeader(session, known, nowMs)) this.memory.outOfStepMs = nowMs;
+    if (this.#elections.learnLeader(session, known, nowMs)) this.context.outOfStepMs = nowMs;
   }
 
   /**
@@ -217,7 +217,7 @@ export class PoolVoting {
    * given twice (rule P2).
    */
   protected raiseFloor(floor: Term): void {
-    const { durable, outbox } = this.memory;
+    const { durable, outbox } = this.context;
     if (floor > durable.floor(this.pool)) outbox.record({ kind: 'floor', pool: this.pool, floor });
   }
 
@@ -225,9 +225,9 @@ export class PoolVoting {
    * Takes the shard groups in a frame.
    * @returns the shares to answer with; `undefined` if there is nothing to say, as nearly always.
    */
-  #shareOut({ groups }: Frame, session: KnownSession, nowMs: number): readonly GroupShare[] | undefined {
+  #onGroups({ groups }: Frame, session: KnownSession, nowMs: number): readonly GroupShare[] | undefined {
     if (groups === undefined && session.groups.size === 0) return undefined;
-    const refused = this.#elections.shareOut(session, groups ?? [], nowMs);
+    const refused = this.#elections.setGroups(session, groups ?? [], nowMs);
     const surplus = this.#elections.surplusOf(session, nowMs);
     if (refused.length + surplus.length === 0) return undefined;
     return [...surplus, ...refused.map((group) => ({ group, share: 0, isRefused: true }))];
@@ -235,32 +235,38 @@ export class PoolVoting {
 
   // ------------------------------------------------------------ claims
 
-  #take({ election, kind, term }: Claim, session: KnownSession, nowMs: number): Stance {
-    const say = (stance: StanceKind) => ({ election, kind: stance, term: this.#newestTerm(election) });
+  #onClaim({ election, kind, term }: Claim, session: KnownSession, nowMs: number): Stance {
+    const respond = (stance: StanceKind) => ({ election, kind: stance, term: this.#newestTerm(election) });
     if (kind === 'leaves') {
       this.leave(session, election, nowMs);
-      return say('noted');
+      return respond('noted');
     }
-    const { maxElections } = this.memory.settings;
-    if (this.#elections.size >= maxElections && this.#elections.get(election) === undefined) return say('full');
+    const { maxElections } = this.context.settings;
+    if (this.#elections.size >= maxElections && this.#elections.get(election) === undefined) return respond('full');
     const known = this.#elections.enter(session, election, nowMs);
     if (kind === 'leads' && known.standsBy === 0) this.learnLeader(session, known, nowMs);
-    const stance = kind === 'waits' ? 'noted' : this.#judge(kind, term, session, known, nowMs);
+    const stance = kind === 'waits' ? 'noted' : this.#decide(kind, term, session, known, nowMs);
     if (stance === 'standsBy') {
       this.#rememberPromise();
-      this.#elections.standBy(session, known, kind === 'leads');
+      this.#elections.grant(session, known, kind === 'leads');
       known.token = term;
     }
     // The session has given up whatever it asked for before.
     else this.#elections.release(session, known);
     if (kind === 'leads' && stance !== 'standsBy') {
-      this.memory.outOfStepMs = nowMs;
+      this.context.outOfStepMs = nowMs;
       this.#elections.leaveToLeader(known, nowMs);
     }
-    return say(stance);
+    return respond(stance);
   }
 
-  #judge(kind: 'stands' | 'leads', term: Term, session: KnownSession, known: KnownElection, nowMs: number): StanceKind {
+  #decide(
+    kind: 'stands' | 'leads',
+    term: Term,
+    session: KnownSession,
+    known: KnownElection,
+    nowMs: number,
+  ): StanceKind {
     if (!this.#isFree(known, session, nowMs)) return 'declines';
     if (kind === 'leads') return this.mayFollow(term, this.#newestTerm(known.election)) ? 'standsBy' : 'declines';
     return this.#vote(known.election, term, session.session) ? 'standsBy' : 'termTooLow';
@@ -271,17 +277,17 @@ export class PoolVoting {
    * start, when all earlier ones have ended. So a shorter length is true by now (rule P4, promise).
    */
   #rememberPromise(): void {
-    const { settings, durable, outbox } = this.memory;
+    const { settings, durable, outbox } = this.context;
     const promiseMs = Math.ceil(settings.promiseMs);
     const known = durable.promiseMs;
     if (promiseMs === known) return;
     outbox.record({ kind: 'promise', promiseMs });
-    if (promiseMs > known) this.memory.promiseWrite = outbox.newestWrite;
+    if (promiseMs > known) this.context.promiseWrite = outbox.newestWrite;
   }
 
   /** Tells whether no promise to another session is in the way (rule P4). */
   #isFree({ standsBy }: KnownElection, session: KnownSession, nowMs: number): boolean {
-    if (nowMs < this.memory.votesFromMs) return false;
+    if (nowMs < this.context.votesFromMs) return false;
     if (standsBy === 0 || standsBy === session.session) return true;
     const other = this.#sessions.get(standsBy);
     if (other === undefined || nowMs < this.#sessions.knownUntilMs(other)) return false;
@@ -294,7 +300,7 @@ export class PoolVoting {
    * @returns true if this session has the vote (rule P1).
    */
   #vote(election: ElectionName, term: Term, session: Session): boolean {
-    const { durable, outbox } = this.memory;
+    const { durable, outbox } = this.context;
     const vote = durable.vote(this.pool, election);
     if (vote?.term === term) return vote.session === session;
     if (term <= this.#newestTerm(election) || term >= this.termsEnd()) return false;
@@ -304,19 +310,19 @@ export class PoolVoting {
 
   /** Returns the newest term in which this voter has voted, or can no longer vote (rule P2). */
   #newestTerm(election: ElectionName): Term {
-    return this.memory.durable.newestTerm(this.pool, election);
+    return this.context.durable.newestTerm(this.pool, election);
   }
 
   // ------------------------------------------------------------ sessions
 
   /** Adds a session. Returns `undefined` if there is no room (rule P11, limits). */
-  #meet(frame: Frame): KnownSession | undefined {
-    if (!this.#sessions.isFull) return this.#sessions.meet(frame, this.newEpoch(frame.session));
+  #register(frame: Frame): KnownSession | undefined {
+    if (!this.#sessions.isFull) return this.#sessions.register(frame, this.newEpoch(frame.session));
     if (!this.#reportedFull) {
       this.#reportedFull = true;
       const { size } = this.#sessions;
       const text = `pool ${this.pool} has ${size} members, and no more are taken: raise maxSessions of the voters`;
-      this.memory.outbox.report('POOL_FULL', text);
+      this.context.outbox.report('POOL_FULL', text);
     }
     return undefined;
   }
@@ -324,31 +330,31 @@ export class PoolVoting {
   /** Forgets a session whose promise has ended, or that was silent for long (rule P5). It will repeat its claims. */
   protected forget(session: KnownSession, nowMs: number): void {
     for (const election of session.elections) this.#elections.leave(session, election);
-    this.#elections.shareOut(session, [], nowMs);
+    this.#elections.setGroups(session, [], nowMs);
     this.#sessions.forget(session);
     this.#reportedFull = false;
   }
 
   #invite(nowMs: number): void {
-    if (nowMs < this.memory.votesFromMs) return;
+    if (nowMs < this.context.votesFromMs) return;
     const invited = new Map<Session, InvitedElection[]>();
     for (const { election, session } of this.#elections.invitations(nowMs)) {
       const list = invited.get(session) ?? [];
       list.push({ election, term: this.#newestTerm(election) });
       invited.set(session, list);
     }
-    const { settings, outbox } = this.memory;
+    const { settings, outbox } = this.context;
     for (const [session, elections] of invited) {
       outbox.invite(this.pool, { kind: 'invitation', voter: settings.id, session, elections });
     }
   }
 
-  #answer({ session, number }: Frame, relation: Relation, stances: readonly Stance[], after: WriteNumber): void {
-    const { settings, durable, outbox } = this.memory;
+  #answer({ session, number }: Frame, header: AnswerHeader, stances: readonly Stance[], after: WriteNumber): void {
+    const { settings, durable, outbox } = this.context;
     const { list } = durable;
     if (list === undefined) return;
     const { id: voter, promiseMs } = settings;
-    const { epoch, shares } = relation;
+    const { epoch, shares } = header;
     const { idleMs } = this.#sessions;
     const answer: Answer = {
       kind: 'answer',
@@ -364,7 +370,7 @@ export class PoolVoting {
     };
     outbox.answer(
       this.pool,
-      this.memory.hearsForeignSet ? { ...answer, hearsForeignSet: true } : answer,
+      this.context.hearsForeignSet ? { ...answer, hearsForeignSet: true } : answer,
       Math.max(after, this.writeBehindPromise()),
     );
   }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.js';
 import type { Frame } from '../messages.js';
-import { type Rhythm, rhythmOf, type VoterSettings } from '../options.js';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 
 /**
  * A session that a voter knows, in memory only (rule P2, memory). After it was forgotten, it starts again with a new
@@ -14,7 +14,7 @@ export interface KnownSession {
   newestFrame: FrameNumber;
   /**
    * The end of the promise that the newest frame has renewed (rule P4, promise). The promise binds the voter only while
-   * {@link stoodBy} is not empty.
+   * {@link granted} is not empty.
    */
   promisedUntilMs: number;
   /** The time after which a silent member counts as dead. It could have sent at least two frames by then. */
@@ -22,7 +22,7 @@ export interface KnownSession {
   /** The elections in which it takes part. */
   readonly elections: Set<ElectionName>;
   /** The elections in which this voter stands by it. The promise is about these. */
-  readonly stoodBy: Set<ElectionName>;
+  readonly granted: Set<ElectionName>;
   /** The shard groups of which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
 }
@@ -30,12 +30,12 @@ export interface KnownSession {
 /** The sessions of one pool that one voter knows. */
 export class Sessions {
   readonly #settings: VoterSettings;
-  readonly #rhythm: Rhythm;
+  readonly #intervals: PoolIntervals;
   readonly #known = new Map<Session, KnownSession>();
 
   constructor(settings: VoterSettings) {
     this.#settings = settings;
-    this.#rhythm = rhythmOf(settings.promiseMs);
+    this.#intervals = intervalsOf(settings.promiseMs);
   }
 
   get size(): number {
@@ -52,25 +52,25 @@ export class Sessions {
    * send at most a hundred frames a second (rule P7, invitations).
    */
   get idleMs(): number {
-    return Math.max(this.#rhythm.idleMs, this.#known.size * 10);
+    return Math.max(this.#intervals.idleMs, this.#known.size * 10);
   }
 
   get(session: Session): KnownSession | undefined {
     return this.#known.get(session);
   }
 
-  meet({ session, member }: Frame, epoch: Epoch): KnownSession {
+  register({ session, member }: Frame, epoch: Epoch): KnownSession {
     const elections = new Set<ElectionName>();
-    const stoodBy = new Set<ElectionName>();
+    const granted = new Set<ElectionName>();
     const groups = new Set<ElectionName>();
-    const heard = { newestFrame: 0, promisedUntilMs: 0, aliveUntilMs: 0 };
-    const known = { session, member, epoch, ...heard, elections, stoodBy, groups };
+    const initial = { newestFrame: 0, promisedUntilMs: 0, aliveUntilMs: 0 };
+    const known = { session, member, epoch, ...initial, elections, granted, groups };
     this.#known.set(session, known);
     return known;
   }
 
   /** Notes a frame of this session. */
-  hear(session: KnownSession, frame: FrameNumber, nowMs: number): void {
+  receive(session: KnownSession, frame: FrameNumber, nowMs: number): void {
     session.newestFrame = frame;
     session.promisedUntilMs = nowMs + this.#settings.promiseMs;
     session.aliveUntilMs = session.promisedUntilMs + 2 * this.idleMs;
@@ -81,8 +81,8 @@ export class Sessions {
   }
 
   /** Returns the time at which to forget a session if it stays silent. */
-  knownUntilMs({ stoodBy, promisedUntilMs, aliveUntilMs }: KnownSession): number {
-    return stoodBy.size > 0 ? promisedUntilMs : aliveUntilMs;
+  knownUntilMs({ granted, promisedUntilMs, aliveUntilMs }: KnownSession): number {
+    return granted.size > 0 ? promisedUntilMs : aliveUntilMs;
   }
 
   /** Returns the sessions that have been silent for too long. */

@@ -5,7 +5,7 @@ import type { VoterSettings } from '../options.js';
 import type { JournalRecord, VoterDurableState } from './journal.js';
 
 /** The arguments of {@link VoterRules}. */
-export interface VoterStart {
+export interface VoterRulesOptions {
   readonly settings: VoterSettings;
   /** A number from 1 to 2^48 - 1, drawn at random at every start. The voter's epochs begin here (rule P5, lease). */
   readonly incarnation: number;
@@ -66,7 +66,7 @@ export type VoterEffect =
   /** Send an introduction to every other voter. It may get lost. If several wait, the newest is enough. */
   | { readonly kind: 'introduce'; readonly introduction: Introduction; readonly after: WriteNumber }
   /** Send a message about the list to every other voter. It may get lost. */
-  | { readonly kind: 'tellVoters'; readonly message: ListMessage; readonly after: WriteNumber };
+  | { readonly kind: 'sendToVoters'; readonly message: ListMessage; readonly after: WriteNumber };
 
 /** The result of one input. */
 export interface VoterOutcome {
@@ -115,8 +115,8 @@ export class VoterOutbox {
     this.#messages.push({ kind: 'introduce', introduction, after: this.newestWrite });
   }
 
-  tellVoters(message: ListMessage): void {
-    this.#messages.push({ kind: 'tellVoters', message, after: this.newestWrite });
+  sendToVoters(message: ListMessage): void {
+    this.#messages.push({ kind: 'sendToVoters', message, after: this.newestWrite });
   }
 
   /** Returns the effects since the last call, in order. */

@@ -2,14 +2,14 @@ import type { NodeId } from '../../../base/names.js';
 import type { PoolName } from '../ids.js';
 import type { Introduction, ListMessage } from '../messages.js';
 import type { VoterSettings } from '../options.js';
-import { FirstStart, Newcomer, type NewcomerStart } from '../reconfiguration/first-start.js';
-import { ListKeeper } from '../reconfiguration/list-acceptor.js';
+import { FirstStart, Newcomer, type NewcomerOptions } from '../reconfiguration/first-start.js';
+import { ListAcceptor } from '../reconfiguration/list-acceptor.js';
 import { SetGuard } from '../reconfiguration/set-guard.js';
 import { introductionOf } from '../reconfiguration/voter-sets.js';
 import type { VoterMembershipKind, VoterStatus } from '../status.js';
 import type { VoterDurableState } from './journal.js';
-import { PoolVoting, type VoterMemory } from './pool-voting.js';
-import type { VoterInput, VoterOutcome, VoterStart } from './voter-io.js';
+import { PoolVoting, type VoterContext } from './pool-voting.js';
+import type { VoterInput, VoterOutcome, VoterRulesOptions } from './voter-io.js';
 import { VoterOutbox } from './voter-io.js';
 
 /** The most pools that one voter serves at a time (rule P11, limits). */
@@ -22,7 +22,7 @@ const MAX_POOLS = 10_000;
  * ```text
  * VoterRules ── FirstStart           until all voters have met (rule P9, first start)
  *       ├────── Newcomer             until a voter with a new directory has a seat (rule P9, lost disk)
- *       ├────── ListKeeper           accepts and takes over other lists of voters
+ *       ├────── ListAcceptor           accepts and takes over other lists of voters
  *       ├────── SetGuard             keeps other voter sets away from these three (rule P13, voter sets)
  *       ├────── PoolVoting           for each pool: frames, votes, answers
  *       │         ├── Sessions       the members that it knows
@@ -35,24 +35,24 @@ export class VoterRules {
   readonly settings: VoterSettings;
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
-  readonly #memory: VoterMemory;
+  readonly #context: VoterContext;
   readonly #firstStart: FirstStart;
   readonly #newcomer: Newcomer;
-  readonly #listKeeper: ListKeeper;
+  readonly #listAcceptor: ListAcceptor;
   readonly #setGuard: SetGuard;
   readonly #pools = new Map<PoolName, PoolVoting>();
   /** The time of the next search for elections that nobody wants. */
-  #tidyMs = Number.POSITIVE_INFINITY;
+  #cleanupMs = Number.POSITIVE_INFINITY;
 
-  constructor({ settings, incarnation, durable }: VoterStart) {
+  constructor({ settings, incarnation, durable }: VoterRulesOptions) {
     this.settings = settings;
     this.#durable = durable;
     this.#outbox = new VoterOutbox(durable);
     this.#firstStart = this.createFirstStart(this.#outbox, durable);
     this.#newcomer = this.createNewcomer({ settings, durable, outbox: this.#outbox, proposer: incarnation });
-    this.#listKeeper = this.createListKeeper(this.#outbox, durable);
+    this.#listAcceptor = this.createListAcceptor(this.#outbox, durable);
     this.#setGuard = this.createSetGuard(this.#outbox, durable);
-    this.#memory = {
+    this.#context = {
       settings,
       durable,
       outbox: this.#outbox,
@@ -68,20 +68,20 @@ export class VoterRules {
     return new FirstStart(this.settings, durable, outbox);
   }
 
-  protected createNewcomer(start: NewcomerStart): Newcomer {
-    return new Newcomer(start);
+  protected createNewcomer(options: NewcomerOptions): Newcomer {
+    return new Newcomer(options);
   }
 
-  protected createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
-    return new ListKeeper(this.settings, durable, outbox);
+  protected createListAcceptor(outbox: VoterOutbox, durable: VoterDurableState): ListAcceptor {
+    return new ListAcceptor(this.settings, durable, outbox);
   }
 
   protected createSetGuard(outbox: VoterOutbox, durable: VoterDurableState): SetGuard {
     return new SetGuard(this.settings, durable, outbox);
   }
 
-  protected createPool(pool: PoolName, memory: VoterMemory): PoolVoting {
-    return new PoolVoting(pool, memory);
+  protected createPool(pool: PoolName, context: VoterContext): PoolVoting {
+    return new PoolVoting(pool, context);
   }
 
   /**
@@ -100,29 +100,29 @@ export class VoterRules {
         this.#start(nowMs);
         break;
       case 'frame':
-        this.#memory.hearsForeignSet = this.foreignVoters(nowMs).length > 0;
+        this.#context.hearsForeignSet = this.foreignVoters(nowMs).length > 0;
         // Until all voters have met, nobody can vote, and members get no answer. Nor do they get any from a voter that
         // was replaced.
-        if (this.#durable.hasBegun && this.#durable.isListed) this.#poolOf(input.pool)?.takeFrame(input.frame, nowMs);
+        if (this.#durable.hasBegun && this.#durable.isListed) this.#poolOf(input.pool)?.onFrame(input.frame, nowMs);
         break;
       case 'introduction':
-        this.#hearIntroduction(input.introduction, nowMs);
+        this.#onIntroduction(input.introduction, nowMs);
         break;
       case 'listMessage':
-        this.#hearOfList(input.message, nowMs);
+        this.#onListMessage(input.message, nowMs);
         break;
       case 'deadline':
-        this.#wake(nowMs);
+        this.#onDeadline(nowMs);
         break;
     }
     this.#newcomer.abandonUnless((list) => this.#setGuard.isOwn(list, nowMs));
-    this.#newcomer.goOn(nowMs);
-    this.#listKeeper.goOn(nowMs);
+    this.#newcomer.advance(nowMs);
+    this.#listAcceptor.advance(nowMs);
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs() };
   }
 
   status(nowMs: number): VoterStatus {
-    const { votesFromMs, outOfStepMs } = this.#memory;
+    const { votesFromMs, outOfStepMs } = this.#context;
     const { hasBegun, isListed, list } = this.#durable;
     const votes = hasBegun && isListed && nowMs >= votesFromMs;
     return {
@@ -147,57 +147,57 @@ export class VoterRules {
     return this.#durable.isListed ? 'listed' : 'replaced';
   }
 
-  #hearIntroduction(introduction: Introduction, nowMs: number): void {
+  #onIntroduction(introduction: Introduction, nowMs: number): void {
     const { voter, hasBegun, list } = introduction;
     if (hasBegun && list !== undefined) {
       if (!this.#setGuard.admits(voter, list, nowMs)) return;
-      this.#listKeeper.takeOver(list);
+      this.#listAcceptor.adopt(list);
     } else if (this.#setGuard.blocksFirstStart(nowMs)) return;
-    this.#firstStart.hear(introduction, nowMs);
+    this.#firstStart.receive(introduction, nowMs);
   }
 
-  #hearOfList(message: ListMessage, nowMs: number): void {
+  #onListMessage(message: ListMessage, nowMs: number): void {
     if (message.kind === 'listRequest') {
-      if (message.list === undefined || this.#setGuard.isOwn(message.list, nowMs)) this.#listKeeper.hear(message);
+      if (message.list === undefined || this.#setGuard.isOwn(message.list, nowMs)) this.#listAcceptor.receive(message);
       // The proposer may be a new directory of this set that has heard only a stray voter so far.
       else if (this.#durable.hasBegun) this.#outbox.introduce(introductionOf(this.settings.id, this.#durable));
       return;
     }
     if (!this.#setGuard.admits(message.voter, message.list, nowMs)) return;
-    const waitMs = this.#newcomer.hear(message, nowMs);
+    const waitMs = this.#newcomer.receive(message, nowMs);
     if (waitMs === undefined) return;
-    this.#memory.votesFromMs = nowMs + waitMs;
+    this.#context.votesFromMs = nowMs + waitMs;
     this.#firstStart.start(nowMs);
   }
 
   #start(nowMs: number): void {
-    this.#memory.votesFromMs = nowMs + this.waitAfterStartMs();
-    this.#tidyMs = nowMs + this.settings.forgetAfterMs;
+    this.#context.votesFromMs = nowMs + this.waitAfterStartMs();
+    this.#cleanupMs = nowMs + this.settings.forgetAfterMs;
     for (const pool of this.#durable.pools()) this.#poolOf(pool);
-    this.#listKeeper.start();
+    this.#listAcceptor.start();
     this.#firstStart.start(nowMs);
   }
 
-  #wake(nowMs: number): void {
-    if (this.#setGuard.blocksFirstStart(nowMs)) this.#firstStart.refuseToBeginAlone();
+  #onDeadline(nowMs: number): void {
+    if (this.#setGuard.blocksFirstStart(nowMs)) this.#firstStart.blockSoloStart();
     this.#firstStart.onDeadline(nowMs);
-    for (const pool of this.#pools.values()) if (nowMs >= pool.nextDeadlineMs()) pool.wake(nowMs);
-    if (nowMs < this.#tidyMs) return;
-    this.#tidyMs = nowMs + this.settings.forgetAfterMs;
+    for (const pool of this.#pools.values()) if (nowMs >= pool.nextDeadlineMs()) pool.onDeadline(nowMs);
+    if (nowMs < this.#cleanupMs) return;
+    this.#cleanupMs = nowMs + this.settings.forgetAfterMs;
     for (const pool of this.#pools.values()) pool.forgetElections();
   }
 
   #poolOf(name: PoolName): PoolVoting | undefined {
     const known = this.#pools.get(name);
     if (known !== undefined || this.#pools.size >= MAX_POOLS) return known;
-    const pool = this.createPool(name, this.#memory);
+    const pool = this.createPool(name, this.#context);
     this.#pools.set(name, pool);
     return pool;
   }
 
   #nextDeadlineMs(): number {
-    const listMs = Math.min(this.#newcomer.nextDeadlineMs, this.#listKeeper.nextDeadlineMs);
-    let nextMs = Math.min(this.#firstStart.nextDeadlineMs, listMs, this.#tidyMs);
+    const listMs = Math.min(this.#newcomer.nextDeadlineMs, this.#listAcceptor.nextDeadlineMs);
+    let nextMs = Math.min(this.#firstStart.nextDeadlineMs, listMs, this.#cleanupMs);
     for (const pool of this.#pools.values()) nextMs = Math.min(nextMs, pool.nextDeadlineMs());
     return nextMs;
   }

@@ -2,21 +2,21 @@ import type { Instant } from '../../../../src/base/instants.js';
 import type { Rng } from '../../../../src/base/random.js';
 import type { ElectionName } from '../../../../src/core/pool/ids.js';
 import type { ElectionClaim } from '../../../../src/core/pool/jetstream/bucket-election.js';
-import { BucketElections, type BucketElectionsStart } from '../../../../src/core/pool/jetstream/bucket-elections.js';
+import { BucketElections, type BucketElectionsDeps } from '../../../../src/core/pool/jetstream/bucket-elections.js';
 import {
   BucketIdentity,
-  type BucketIdentityStart,
+  type BucketIdentityDeps,
   OtherBuckets,
 } from '../../../../src/core/pool/jetstream/bucket-identity.js';
 import type {
+  BucketDeps,
   BucketMemberInput,
   BucketMemberOutcome,
-  MemberParts,
 } from '../../../../src/core/pool/jetstream/bucket-member-io.js';
 import { BucketMemberRules } from '../../../../src/core/pool/jetstream/bucket-member-rules.js';
 import {
   OtherSession,
-  type OtherSessionStart,
+  type OtherSessionOptions,
   OtherSessions,
 } from '../../../../src/core/pool/jetstream/other-sessions.js';
 import { OwnSession } from '../../../../src/core/pool/jetstream/own-session.js';
@@ -27,7 +27,7 @@ import type { ReadValue, SessionRecord } from '../../../../src/core/pool/jetstre
 /** Makes a member whose own session is of the given class. */
 function renewingAs(Own: typeof OwnSession): typeof BucketMemberRules {
   return class extends BucketMemberRules {
-    protected override createOwnSession(parts: MemberParts, rng: Rng): OwnSession {
+    protected override createOwnSession(parts: BucketDeps, rng: Rng): OwnSession {
       return new Own(parts, rng);
     }
   };
@@ -36,9 +36,9 @@ function renewingAs(Own: typeof OwnSession): typeof BucketMemberRules {
 /** Makes a member that keeps the state of other sessions in the given class. */
 function seeingOthersAs(Other: typeof OtherSession): typeof BucketMemberRules {
   return class extends BucketMemberRules {
-    protected override createOtherSessions({ settings }: MemberParts): OtherSessions {
+    protected override createOtherSessions({ settings }: BucketDeps): OtherSessions {
       return new (class extends OtherSessions {
-        protected override create(start: OtherSessionStart): OtherSession {
+        protected override create(start: OtherSessionOptions): OtherSession {
           return new Other(start);
         }
       })(settings);
@@ -49,7 +49,7 @@ function seeingOthersAs(Other: typeof OtherSession): typeof BucketMemberRules {
 /** Makes a member whose elections are of the given class. */
 function electingAs(Elections: typeof BucketElections): typeof BucketMemberRules {
   return class extends BucketMemberRules {
-    protected override createElections(start: BucketElectionsStart): BucketElections {
+    protected override createElections(start: BucketElectionsDeps): BucketElections {
       return new Elections(start);
     }
   };
@@ -103,8 +103,8 @@ function withPromise(input: BucketMemberInput, promiseMs: number): BucketMemberI
 /** Without rule J3 (end of a session): any renewal that is heard counts as a sign of life. */
 export const WithAttemptsAsSignsOfLife = seeingOthersAs(
   class extends OtherSession {
-    override hear(record: SessionRecord, nowMs: number): void {
-      super.hear({ ...record, confirmed: record.renewal }, nowMs);
+    override receive(record: SessionRecord, nowMs: number): void {
+      super.receive({ ...record, confirmed: record.renewal }, nowMs);
     }
   },
 );
@@ -174,7 +174,7 @@ export class WithCountedTokens extends BucketMemberRules {
 
 /** Without rule J10 (limits): each input is followed by a pass through all elections. */
 export class WithPassAfterEachInput extends BucketMemberRules {
-  protected override pauseBetweenPassesMs(): number {
+  protected override passIntervalMs(): number {
     return 0;
   }
 }
@@ -182,7 +182,7 @@ export class WithPassAfterEachInput extends BucketMemberRules {
 /** Makes a member that tracks its bucket with the given class. */
 function identifyingAs(Identity: typeof BucketIdentity): typeof BucketMemberRules {
   return class extends BucketMemberRules {
-    protected override createIdentity(start: BucketIdentityStart): BucketIdentity {
+    protected override createIdentity(start: BucketIdentityDeps): BucketIdentity {
       return new Identity(start);
     }
   };
@@ -226,7 +226,7 @@ export const WithOwnPromiseInNewBucket = identifyingAs(
 export class WithOtherBucketsIgnored extends BucketMemberRules {
   protected override createOtherBuckets(): OtherBuckets {
     return new (class extends OtherBuckets {
-      override hear(): boolean {
+      override receive(): boolean {
         return false;
       }
     })();

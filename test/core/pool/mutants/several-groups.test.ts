@@ -7,7 +7,7 @@ import { WithoutLearningLeaders } from './without.js';
 
 /** Needs as long to repeat one shard as all members need for a thousand. */
 class SlowlyRepeating extends MemberRules {
-  protected override mostRepeated(): number {
+  protected override maxResent(): number {
     return 1;
   }
 }

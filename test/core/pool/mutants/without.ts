@@ -6,15 +6,15 @@ import type { Participation } from '../../../../src/core/pool/member/participati
 import { type Pace, type VoterLink, VoterLinks } from '../../../../src/core/pool/member/voter-links.js';
 import type { MemberInput, MemberOutcome } from '../../../../src/core/pool/member-io.js';
 import type { Answer, VoterList } from '../../../../src/core/pool/messages.js';
-import { FirstStart, Newcomer, type NewcomerStart } from '../../../../src/core/pool/reconfiguration/first-start.js';
-import { ListKeeper } from '../../../../src/core/pool/reconfiguration/list-acceptor.js';
-import { ListChange, type ListChangeStart } from '../../../../src/core/pool/reconfiguration/list-change.js';
+import { FirstStart, Newcomer, type NewcomerOptions } from '../../../../src/core/pool/reconfiguration/first-start.js';
+import { ListAcceptor } from '../../../../src/core/pool/reconfiguration/list-acceptor.js';
+import { ListChange, type ListChangeOptions } from '../../../../src/core/pool/reconfiguration/list-change.js';
 import { SetGuard } from '../../../../src/core/pool/reconfiguration/set-guard.js';
 import type { MemberStatus } from '../../../../src/core/pool/status.js';
 import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
-import { PoolVoting, type VoterMemory } from '../../../../src/core/pool/voter/pool-voting.js';
+import { PoolVoting, type VoterContext } from '../../../../src/core/pool/voter/pool-voting.js';
 import type { KnownSession } from '../../../../src/core/pool/voter/sessions.js';
-import type { VoterOutbox, VoterStart } from '../../../../src/core/pool/voter/voter-io.js';
+import type { VoterOutbox, VoterRulesOptions } from '../../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
 
 // Voters and members without one of their protections. Everything else is the real code.
@@ -22,7 +22,7 @@ import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
 /** Makes a voter whose pools are of the given class. */
 function votingAs(Voting: typeof PoolVoting): typeof VoterRules {
   return class extends VoterRules {
-    protected override createPool(pool: PoolName, memory: VoterMemory): PoolVoting {
+    protected override createPool(pool: PoolName, memory: VoterContext): PoolVoting {
       return new Voting(pool, memory);
     }
   };
@@ -140,7 +140,7 @@ export const WithSharesAtOnce = votingAs(
 /** Without rule P11 (limits): members are invited to all free elections at once. */
 export const WithAllInvitedAtOnce = votingAs(
   class extends PoolVoting {
-    protected override mostInvited(): number {
+    protected override maxInvited(): number {
       return Number.POSITIVE_INFINITY;
     }
   },
@@ -187,9 +187,9 @@ export class WithoutContradiction extends ListChange {
 /** Makes a voter that takes its seat by changes of the given class. */
 function changingBy(Change: typeof ListChange): typeof VoterRules {
   return class extends VoterRules {
-    protected override createNewcomer(start: NewcomerStart): Newcomer {
+    protected override createNewcomer(start: NewcomerOptions): Newcomer {
       return new (class extends Newcomer {
-        protected override createChange(change: ListChangeStart): ListChange {
+        protected override createChange(change: ListChangeOptions): ListChange {
           return new Change(change);
         }
       })(start);
@@ -225,8 +225,8 @@ export class WithTermsGoingOn extends changingBy(
     }
   },
 ) {
-  protected override createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
-    return new (class extends ListKeeper {
+  protected override createListAcceptor(outbox: VoterOutbox, durable: VoterDurableState): ListAcceptor {
+    return new (class extends ListAcceptor {
       protected override isAboveAllTerms(): boolean {
         return true;
       }
@@ -236,7 +236,7 @@ export class WithTermsGoingOn extends changingBy(
 
 /** Without rule P9: a new list begins above all votes, and not above the floors of forgotten elections. */
 export class WithFloorsLeftOut extends VoterRules {
-  constructor(start: VoterStart) {
+  constructor(start: VoterRulesOptions) {
     super(start);
     const { durable } = start;
     durable.greatestTerm = () => {
@@ -268,7 +268,7 @@ export const WithTooFewLeft = changingBy(
 
 /** Without rule P9 (lost disk): a new journal votes at once, though the old one has promised to stand by somebody. */
 export class WithoutNewcomerWait extends VoterRules {
-  protected override createNewcomer(start: NewcomerStart): Newcomer {
+  protected override createNewcomer(start: NewcomerOptions): Newcomer {
     return new (class extends Newcomer {
       protected override waitFor(): number {
         return 0;
@@ -279,9 +279,9 @@ export class WithoutNewcomerWait extends VoterRules {
 
 /** Without rule P9: a voter gives any round to anybody, and accepts lists of earlier rounds. */
 export class WithRoundsGivenTwice extends VoterRules {
-  protected override createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
-    return new (class extends ListKeeper {
-      protected override mayGive(): boolean {
+  protected override createListAcceptor(outbox: VoterOutbox, durable: VoterDurableState): ListAcceptor {
+    return new (class extends ListAcceptor {
+      protected override mayPromiseRound(): boolean {
         return true;
       }
     })(this.settings, durable, outbox);
@@ -290,8 +290,8 @@ export class WithRoundsGivenTwice extends VoterRules {
 
 /** Without rule P9: a voter that has missed the end of a change does not ask for it. */
 export class WithChangesMissed extends VoterRules {
-  protected override createListKeeper(outbox: VoterOutbox, durable: VoterDurableState): ListKeeper {
-    return new (class extends ListKeeper {
+  protected override createListAcceptor(outbox: VoterOutbox, durable: VoterDurableState): ListAcceptor {
+    return new (class extends ListAcceptor {
       protected override isInDoubt(): boolean {
         return false;
       }
@@ -372,7 +372,7 @@ export const WithOldAnswersTaken = linkedBy(
 /** Without rule P9 (list of voters): a replaced voter that comes back counts. */
 export const WithReplacedVotersCounted = linkedBy(
   class extends VoterLinks {
-    protected override isSeated(): boolean {
+    protected override isListedJournal(): boolean {
       return true;
     }
   },
@@ -381,7 +381,7 @@ export const WithReplacedVotersCounted = linkedBy(
 /** Without rule P9: of a newer list only the number is taken over, so promises of former journals count. */
 export const WithOnlyTheNumberTakenOver = linkedBy(
   class extends VoterLinks {
-    protected override isSameSeat(): boolean {
+    protected override isSameJournal(): boolean {
       return true;
     }
   },
@@ -414,7 +414,7 @@ export class WithAnswersThatRenewAll extends MemberRules {
 
 /** Without rule P5: answers count even if they are from an earlier epoch. */
 export class WithWordsOfAnyEpoch extends MemberRules {
-  protected override forgetStancesOf(): void {}
+  protected override forgetGrantsOf(): void {}
 }
 
 /** Without rule P5: a lease does not end by wall time. */
@@ -441,9 +441,9 @@ export class WithEndlessCandidacies extends MemberRules {
 
 /** Without rule P6: a member says only once that it has given an election up. */
 export class WithGivingUpSaidOnce extends MemberRules {
-  protected override hasToSay(participation: Participation): boolean {
+  protected override mustSend(participation: Participation): boolean {
     const wasSaid = participation.kind === 'leaves' && participation.claimedIn < this.voters.nextFrame;
-    return !wasSaid && super.hasToSay(participation);
+    return !wasSaid && super.mustSend(participation);
   }
 }
 
@@ -466,14 +466,14 @@ export class WithLeaseKeptInHandover extends MemberRules {
 
 /** Without rule P11 (limits): members repeat all their claims to voters that have not answered yet. */
 export class WithAllRepeated extends MemberRules {
-  protected override mostRepeatedUnheard(): number {
+  protected override maxResentUnacked(): number {
     return Number.POSITIVE_INFINITY;
   }
 }
 
 /** Without rule P11 (limits): each member repeats a whole frame of claims, however many members do so. */
 export class WithAllShardsRepeatedAtOnce extends MemberRules {
-  protected override mostRepeated(): number {
+  protected override maxResent(): number {
     return Number.POSITIVE_INFINITY;
   }
 }
@@ -501,14 +501,14 @@ export class WithInvitationsThatExpire extends MemberRules {
 
 /** Without rule P12 (fair share): elections are handed over all at once. */
 export class WithAllHandedOverAtOnce extends MemberRules {
-  protected override mostHandedOver(shards: number): number {
+  protected override maxHandedOver(shards: number): number {
     return shards;
   }
 }
 
 /** Without rule P12: a member keeps all that it leads, also if that is more than its share. */
 export class WithoutSurplusHandedOver extends MemberRules {
-  protected override mostHandedOver(): number {
+  protected override maxHandedOver(): number {
     return 0;
   }
 }

@@ -31,7 +31,7 @@ const STORIES: readonly Story[] = [
       stage
         .kill('v2')
         .kill('v3')
-        .change({ kind: 'goOnWithout', voters: [V2, V3] }),
+        .change({ kind: 'forceRemove', voters: [V2, V3] }),
     staying: ['v1'],
   },
 ];

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../../src/base/names.js';
 import type { Introduction, VoterList } from '../../../../src/core/pool/messages.js';
-import { settleVoter } from '../../../../src/core/pool/options.js';
+import { parseVoterSettings } from '../../../../src/core/pool/options.js';
 import { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
 import type { VoterEffect } from '../../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
@@ -18,7 +18,7 @@ const LIST: VoterList = {
 class Newcomer {
   readonly durable = new VoterDurableState({ id: 1, createdMs: 1_500 });
   readonly #voter = new VoterRules({
-    settings: settleVoter({ id: 'v1', voters: ['v1', 'v2', 'v3'] }),
+    settings: parseVoterSettings({ id: 'v1', voters: ['v1', 'v2', 'v3'] }),
     incarnation: 0,
     durable: this.durable,
   });

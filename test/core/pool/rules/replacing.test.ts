@@ -129,7 +129,7 @@ describe('when two of three voters are lost for good', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(2_000);
     stage.kill('v2').kill('v3').loseDisk('v2').loseDisk('v3').startVoters('v2', 'v3').run(3_000);
     expect(stage.leaders()).toEqual([]);
-    stage.change({ kind: 'goOnWithout', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(6_000);
+    stage.change({ kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(6_000);
     expect(stage.leaders()).toEqual(['m1']);
     expect(['v1', 'v2', 'v3'].map((id) => stage.voter(id)?.status(stage.nowMs).membership)).toEqual(
       Array(3).fill('listed'),
@@ -241,14 +241,14 @@ describe('a new directory', () => {
 describe('a person who lets the voters that are left go on', () => {
   test('changes nothing if a voter answers that was given up', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(2_000).kill('v3');
-    stage.change({ kind: 'goOnWithout', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(3_000);
+    stage.change({ kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(3_000);
     expect(stage.changedTo()).toBeUndefined();
     expect(stage.reports).toEqual([]);
   });
 
   test('twin: gives up a voter that works, if its answer does not count', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(2_000).kill('v3');
-    const change = { kind: 'goOnWithout', voters: [parseNodeId('v2'), parseNodeId('v3')] } as const;
+    const change = { kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] } as const;
     stage.change(change, WithoutContradiction).run(3_000);
     expect(stage.changedTo()).toEqual(['v1']);
     expect(stage.reports).toEqual(['v2: VOTER_REPLACED']);
@@ -259,7 +259,7 @@ describe('a person who lets the voters that are left go on', () => {
     stage.kill('v1').addMachine('v4').startVoters('v4').run(3_000);
     stage.kill(stage.leaders()[0] ?? '').run(2_000);
     stage.kill('v2').kill('v3').kill('v4').run(1_000).startVoters('v1').run(1_000);
-    stage.change({ kind: 'goOnWithout', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(10_000);
+    stage.change({ kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(10_000);
     expect(stage.leaders()).toHaveLength(1);
     const tokens = stage.events.flatMap((event) => /leads (\d+)/.exec(event)?.[1] ?? []).map(Number);
     expect(tokens).toEqual([...new Set(tokens)].sort((one, other) => one - other));

@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../../src/base/names.js';
 import type { ElectionName, PoolName, Session } from '../../../../src/core/pool/ids.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
-import type { MemberEffect, MemberStart } from '../../../../src/core/pool/member-io.js';
+import type { MemberEffect, MemberRulesOptions } from '../../../../src/core/pool/member-io.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
 import type { MemberCommand } from '../commands.js';
 import type { Surroundings } from './surroundings.js';
 
-export type MakeMember = (start: MemberStart) => MemberRules;
+export type MakeMember = (start: MemberRulesOptions) => MemberRules;
 
 /** A machine without a disk, with at most one process: a bare member. */
 export class MemberMachine {
@@ -97,7 +97,7 @@ export class MemberMachine {
   #boot(): void {
     if (this.#member !== undefined) return;
     this.#surroundings.invariants.onStart(this);
-    const { random, makeMember = (start: MemberStart) => new MemberRules(start) } = this.#surroundings;
+    const { random, makeMember = (start: MemberRulesOptions) => new MemberRules(start) } = this.#surroundings;
     this.#member = makeMember({
       settings: { name: this.name, maxClockDrift: 0.05 },
       session: 1 + Math.floor(random() * 2 ** 40),

@@ -1,6 +1,6 @@
 import type { ListReply, VoterList } from '../../../../src/core/pool/messages.js';
 import type { VoterSettings } from '../../../../src/core/pool/options.js';
-import { ListChange, type SeatChange } from '../../../../src/core/pool/reconfiguration/list-change.js';
+import { ListChange, type ListEdit } from '../../../../src/core/pool/reconfiguration/list-change.js';
 import type { Surroundings } from './surroundings.js';
 import { VoterMachine } from './voter-machine.js';
 
@@ -94,19 +94,19 @@ export class VoterGroup {
   }
 
   /** Does the work of the command that removes a voter. It runs until it has succeeded. */
-  #change(change: SeatChange, name: string): void {
+  #change(change: ListEdit, name: string): void {
     const { timeline, network, random } = this.#options;
     const made = new ListChange({ change, proposer: 1 + Math.floor(random() * 2 ** 40), promiseMs: 500 });
     let isDone = false;
     this.#pending += 1;
     const ask = (): void => {
       if (isDone) return;
-      const request = made.ask(timeline.nowMs);
+      const request = made.poll(timeline.nowMs);
       if (request !== undefined) network.toVoters({ name }, { kind: 'listMessage', message: request });
       timeline.in(Math.max(1, made.nextDeadlineMs - timeline.nowMs), ask);
     };
     network.listen(name, (reply: ListReply) => {
-      if (isDone || made.hear(reply, timeline.nowMs) === undefined) return;
+      if (isDone || made.receive(reply, timeline.nowMs) === undefined) return;
       isDone = true;
       this.#pending -= 1;
     });

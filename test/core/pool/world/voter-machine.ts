@@ -3,7 +3,7 @@ import type { PoolName, WriteNumber } from '../../../../src/core/pool/ids.js';
 import type { Frame, Introduction, ListMessage } from '../../../../src/core/pool/messages.js';
 import type { VoterSettings } from '../../../../src/core/pool/options.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
-import type { VoterEffect, VoterStart } from '../../../../src/core/pool/voter/voter-io.js';
+import type { VoterEffect, VoterRulesOptions } from '../../../../src/core/pool/voter/voter-io.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
 import type { VoterCommand } from '../commands.js';
@@ -15,7 +15,7 @@ type VoterMessage =
   | { readonly kind: 'listMessage'; readonly message: ListMessage };
 type Held = Extract<VoterEffect, { readonly after: WriteNumber }>;
 
-export type MakeVoter = (start: VoterStart) => VoterRules;
+export type MakeVoter = (start: VoterRulesOptions) => VoterRules;
 
 /** A machine with a disk and at most one process: a bare voter. It does the work of the voter's runtime. */
 export class VoterMachine {
@@ -110,7 +110,7 @@ export class VoterMachine {
 
   #boot(): void {
     if (this.#voter !== undefined) return;
-    const { random, makeVoter = (start: VoterStart) => new VoterRules(start) } = this.#surroundings;
+    const { random, makeVoter = (start: VoterRulesOptions) => new VoterRules(start) } = this.#surroundings;
     this.#header ??= { id: 1 + Math.floor(random() * 2 ** 40), createdMs: Math.floor(this.#host.instant().wallMs) };
     const durable = this.#read(this.#header);
     const incarnation = 1 + Math.floor(random() * 2 ** 40);
@@ -149,7 +149,7 @@ export class VoterMachine {
         break;
       case 'answer':
       case 'introduce':
-      case 'tellVoters':
+      case 'sendToVoters':
         if (effect.after <= this.#durable) this.#letOut(effect);
         else this.#hold(effect);
         break;
@@ -169,7 +169,7 @@ export class VoterMachine {
     const { network } = this.#surroundings;
     if (effect.kind === 'introduce')
       network.toVoters(this, { kind: 'introduction', introduction: effect.introduction });
-    else if (effect.kind === 'tellVoters') network.toVoters(this, { kind: 'listMessage', message: effect.message });
+    else if (effect.kind === 'sendToVoters') network.toVoters(this, { kind: 'listMessage', message: effect.message });
     else network.toMember(this, effect.to, { kind: 'answer', answer: effect.answer });
   }
 

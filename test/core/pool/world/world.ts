@@ -1,5 +1,5 @@
 import { parsePoolName } from '../../../../src/core/pool/ids.js';
-import { settleVoter } from '../../../../src/core/pool/options.js';
+import { parseVoterSettings } from '../../../../src/core/pool/options.js';
 import { seededRandom } from '../../../support/seeded-random.js';
 import { Links } from '../../../verification/simulation/cores/links.js';
 import { Timeline } from '../../../verification/simulation/cores/timeline.js';
@@ -76,7 +76,7 @@ export class PoolWorld {
     const pool = parsePoolName('orders');
     const rateOf = (index: number) => plan.rates[index] ?? 1;
     const settingsOf = (id: string) =>
-      settleVoter({
+      parseVoterSettings({
         ...{ id, promiseMs, forgetAfterMs, replace: true, add: true },
         voters: [...new Set([...plan.voters, id])],
       });

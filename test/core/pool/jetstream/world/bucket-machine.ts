@@ -4,8 +4,8 @@ import type { NodeId } from '../../../../../src/base/names.js';
 import type { ElectionName } from '../../../../../src/core/pool/ids.js';
 import type { BucketMemberEffect, BucketMemberInput } from '../../../../../src/core/pool/jetstream/bucket-member-io.js';
 import {
+  type BucketMemberOptions,
   BucketMemberRules,
-  type BucketMemberStart,
 } from '../../../../../src/core/pool/jetstream/bucket-member-rules.js';
 import type { BucketAnswer } from '../../../../../src/core/pool/jetstream/records.js';
 import type { ShardGroup } from '../../../../../src/core/pool/shards.js';
@@ -16,7 +16,7 @@ import type { SimulatedBucket } from './simulated-bucket.js';
 
 type Without<Time, Input> = Input extends unknown ? Omit<Input, keyof Time> : never;
 export type BucketCommand = Without<Instant, BucketMemberInput>;
-export type MakeBucketMember = (start: BucketMemberStart) => BucketMemberRules;
+export type MakeBucketMember = (start: BucketMemberOptions) => BucketMemberRules;
 
 /** The objects that all machines of one world use. */
 export interface BucketSurroundings {
@@ -136,7 +136,7 @@ export class BucketMachine {
   #boot(): void {
     if (this.#member !== undefined) return;
     this.#surroundings.invariants.onStart(this);
-    const { random, makeMember = (start: BucketMemberStart) => new BucketMemberRules(start) } = this.#surroundings;
+    const { random, makeMember = (start: BucketMemberOptions) => new BucketMemberRules(start) } = this.#surroundings;
     const settings = { name: this.name, maxClockDrift: 0.05, promiseMs: this.#promiseMs };
     this.#member = makeMember({ settings, rng: { next: random } });
     this.take({ kind: 'start' });
