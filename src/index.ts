@@ -6,6 +6,7 @@
 export { GraftError, type GraftErrorCode } from './base/errors.js';
 export type { Incarnation, Refusal, Term, VoteRefusal } from './base/messages.js';
 export type { NodeId } from './base/names.js';
+export type { NodeEvents, StateChange } from './base/node-events.js';
 export type { Rng } from './base/random.js';
 export type { ChangeReason, ReplicaStatus, State, WorkState } from './base/states.js';
 export type { Timings, TimingsName } from './base/timings.js';
@@ -21,13 +22,13 @@ export {
 export type { Measured, Spread } from './core/tuning/measured.js';
 export type { ElectionNode, TransferOptions } from './node/election-node.js';
 export { ChanHandler, type ChanHandlerOptions, type ObservedChange } from './node/events/handlers/chan-handler.js';
-export type { Handler, StateChange } from './node/events/handlers/handler.js';
+export type { Handler } from './node/events/handlers/handler.js';
 export type { ElectionEvent, Origin, TraceEvents, TraceMessage, VoteEvent } from './node/events/trace-events.js';
 export type { NodeStatus } from './node/health/status.js';
 export { Node } from './node/node.js';
 export type { NodeOptions } from './node/options.js';
 export type { Clock, Timer } from './runtime/clock.js';
-export type { Listener, NodeEvents } from './runtime/events.js';
+export type { Listener } from './runtime/events.js';
 export type { LoggerLike } from './runtime/logger.js';
 export type { Waiting } from './runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from './runtime/work/lead-options.js';

@@ -1,14 +1,30 @@
-import { GraftError } from './errors.js';
+import { GraftError, type GraftErrorCode } from './errors.js';
+import { MAX_TIMER_MS } from './instants.js';
 import { describe } from './names.js';
 
-/** Lists every option of `Options`. The compiler reports a missing name and a surplus one. */
+/** Which values an option accepts. Any other value is rejected as `NAME is VALUE: ADVICE`. */
+export interface OptionRule {
+  readonly accepts: (value: unknown) => boolean;
+  readonly advice: string | ((value: unknown) => string);
+  /** Default `INVALID_OPTION`. */
+  readonly code?: GraftErrorCode;
+  /** Also applies the rule if the option is undefined. */
+  readonly isRequired?: boolean;
+}
+
+/** Lists every key of `Options`. The compiler reports a missing name and a surplus one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** Options of one kind. */
+/** Gives every option of `Options` its rule, or `true` if the caller checks the value itself. */
+export type OptionTable<Options> = Readonly<Record<keyof Options, OptionRule | true>>;
+
+/** The options of one object. */
 export interface OptionGroup {
-  /** The way its options are written: `timings.`, or nothing for those of the outermost object. */
+  /** The path to its options in messages: `timings.`, or empty for the outermost object. */
   readonly prefix: string;
-  readonly names: Readonly<Record<string, true>>;
+  readonly names: Readonly<Record<string, OptionRule | true>>;
+  /** The method that takes the object, such as `start`. Named in the message if the argument is not an object. */
+  readonly call?: string;
 }
 
 /** Handles input that would have no effect: throws the error, or warns where an earlier release accepted the input. */
@@ -20,10 +36,11 @@ export function throwIgnored(error: GraftError): never {
 }
 
 /**
- * Refuses unknown options: to ignore a typo would silently apply the default. An option that is `undefined` counts as
- * not given.
+ * Checks an options object against its table: first the names, since a typo would silently apply the default, then the
+ * values in the table's order. An option that is `undefined` counts as not given.
  * @param elsewhere other groups in which an unknown name may belong.
- * @throws GraftError `INVALID_OPTION`, with the name and what is likely to be meant.
+ * @param onIgnored handles an unknown name.
+ * @throws GraftError `INVALID_OPTION` with the name that was probably meant, or the error of a rule.
  */
 export function checkOptions(
   given: object,
@@ -31,8 +48,11 @@ export function checkOptions(
   elsewhere: readonly OptionGroup[] = [],
   onIgnored: OnIgnored = throwIgnored,
 ): void {
-  const { prefix, names } = group;
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
+  const { prefix, names, call } = group;
+  if (call !== undefined && !isObject(given)) {
+    throw new GraftError('INVALID_OPTION', `${call}() was given ${describe(given)}: give it an object of options`);
+  }
+  if (!isObject(given) || Array.isArray(given)) {
     const what = prefix === '' ? 'the options are' : `${prefix.slice(0, -1)} is`;
     throw new GraftError('INVALID_OPTION', `${what} ${describe(given)}: give an object with ${listed(names)}`);
   }
@@ -42,13 +62,77 @@ export function checkOptions(
     const advice = meant === undefined ? `the options are ${listed(names)}` : `did you mean ${meant}?`;
     onIgnored(new GraftError('INVALID_OPTION', `${prefix}${name} is not an option: ${advice}`));
   }
+  for (const [name, rule] of Object.entries(names)) {
+    if (rule === true) continue;
+    const value: unknown = Reflect.get(given, name);
+    if (value !== undefined || rule.isRequired) checkValue(prefix + name, value, rule);
+  }
+}
+
+/** Returns `value` if the rule accepts it. For values outside a table, and for rules that depend on another option. */
+export function checkValue<Value>(name: string, value: Value, { accepts, advice, code }: OptionRule): Value {
+  if (accepts(value)) return value;
+  throw invalidOption(name, value, typeof advice === 'string' ? advice : advice(value), code);
+}
+
+/** Creates the error `NAME is VALUE: ADVICE`. */
+export function invalidOption(
+  name: string,
+  value: unknown,
+  advice: string,
+  code: GraftErrorCode = 'INVALID_OPTION',
+): GraftError {
+  return new GraftError(code, `${name} is ${describe(value)}: ${advice}`);
+}
+
+export function numberIn(min: number, max: number, advice = `a number from ${min} to ${max}`): OptionRule {
+  return { accepts: (value) => typeof value === 'number' && value >= min && value <= max, advice };
+}
+
+export function integerIn(min: number, max: number, advice = `a whole number from ${min} to ${max}`): OptionRule {
+  const { accepts } = numberIn(min, max);
+  return { accepts: (value) => Number.isInteger(value) && accepts(value), advice };
+}
+
+export function milliseconds(min: number, max: number = MAX_TIMER_MS): OptionRule {
+  return numberIn(min, max, `milliseconds, from ${min} to ${max}`);
+}
+
+export function oneOf(...values: readonly (string | boolean)[]): OptionRule {
+  const listed = values.map((value) => (typeof value === 'string' ? `'${value}'` : value));
+  return { accepts: (given) => values.some((value) => value === given), advice: `give ${listed.join(' or ')}` };
+}
+
+export function ofType(type: 'string' | 'function' | 'object', advice: string): OptionRule {
+  return { accepts: (value) => typeof value === type && value !== null, advice };
+}
+
+export function withMethods(methods: readonly string[], advice: string): OptionRule {
+  return {
+    accepts: (value) => isObject(value) && methods.every((name) => typeof Reflect.get(value, name) === 'function'),
+    advice,
+  };
+}
+
+/** Makes an option mandatory. */
+export function required(rule: OptionRule, code: GraftErrorCode = 'INVALID_OPTION'): OptionRule {
+  return { ...rule, code, isRequired: true };
+}
+
+/** Also accepts `null`, for options that treat it as not given. */
+export function orNull(rule: OptionRule): OptionRule {
+  return { ...rule, accepts: (value) => value === null || rule.accepts(value) };
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }
 
 function listed(names: OptionGroup['names']): string {
   return Object.keys(names).join(', ');
 }
 
-/** Finds the option that `name` is, or nearly is, as it is written; `undefined` where none comes close. */
+/** Finds the option that `name` matches or nearly matches, with its prefix. */
 function nearestOption(name: string, groups: readonly OptionGroup[]): string | undefined {
   for (const { prefix, names } of groups) if (Object.hasOwn(names, name)) return `${prefix}${name}`;
   for (const { prefix, names } of groups) {
@@ -59,8 +143,8 @@ function nearestOption(name: string, groups: readonly OptionGroup[]): string | u
 }
 
 /**
- * Finds the one of `names` that was probably meant by `name`; `undefined` where none comes close. A name is close when
- * it differs in one letter of four at most, or when one of the two begins or ends with the other.
+ * Finds the entry of `names` that `name` probably means. A name is close if at most one letter in four differs, or if
+ * one is a prefix or suffix of the other.
  */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
   const given = name.toLowerCase();
@@ -79,7 +163,7 @@ export function nearestName(name: string, names: readonly string[]): string | un
   return nearest;
 }
 
-/** Counts the letters to insert, remove or replace to make one text of the other (Levenshtein's distance). */
+/** The Levenshtein distance. */
 function distanceOf(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, index) => index);
   for (let at = 1; at <= one.length; at++) {

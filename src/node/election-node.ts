@@ -1,9 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import type { OptionNames } from '../base/options.js';
+import type { NodeEvents } from '../base/node-events.js';
+import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { State } from '../base/states.js';
-import type { Listener, NodeEvents } from '../runtime/events.js';
+import type { Settings } from '../core/election/options.js';
+import type { Listener } from '../runtime/events.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
@@ -41,3 +45,16 @@ export interface ElectionNode extends AsyncDisposable {
 export const TRANSFER_GROUPS: WaitingGroups = {
   group: { prefix: '', names: { to: true, signal: true } satisfies OptionNames<TransferOptions> },
 };
+
+/**
+ * Warns with `NEVER_LEADS` on an observer (rule 12, observers). Its `lead()` waits like any other, since voters and
+ * observers often run the same program.
+ */
+export function warnIfObserver({ id, observer, membership }: Settings, warn: OnIgnored): void {
+  if (!observer) return;
+  const voters = membership.voters === undefined ? '' : ` (${membership.voters.join(', ')})`;
+  const text =
+    `node ${id} is an observer, and observers never lead, so lead() runs nothing: call it on the voters${voters}, ` +
+    'or make this node one of them: leave observer out, and add its id to cluster.voters on every node';
+  warn(new GraftError('NEVER_LEADS', text));
+}

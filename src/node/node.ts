@@ -3,26 +3,25 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import { type NodeId, parseNodeId } from '../base/names.js';
+import type { NodeEvents } from '../base/node-events.js';
 import type { ReplicaStatus, State } from '../base/states.js';
 import type { Effect } from '../core/election/effects.js';
 import { Elector } from '../core/election/elector.js';
 import { type Settings, settle } from '../core/election/options.js';
-import type { Listener, NodeEvents } from '../runtime/events.js';
-import { SharedClock } from '../runtime/host.js';
-import { drawIncarnation, ownId, ownLocation } from '../runtime/identity.js';
+import type { Listener } from '../runtime/events.js';
+import { drawIncarnation, ownLocation } from '../runtime/identity.js';
 import type { Waiting } from '../runtime/timeouts.js';
 import { checkWaiting, untilAborted, WAITING_GROUPS } from '../runtime/timeouts.js';
-import { LastWarmUp, WarmUpSchedule } from '../runtime/warm-up.js';
-import { type LeadOptions, parseLead, warnIfObserver } from '../runtime/work/lead-options.js';
+import type { WarmUpSchedule } from '../runtime/warm-up.js';
+import { type LeadOptions, parseLead } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { LeaderTasks } from '../runtime/work/leader-tasks.js';
 import type { DurableState } from '../storage/vote-file/term-log.js';
 import { warmUpDriver } from '../transport/rpc-driver.js';
 import { checkRecovered } from './check-recovered.js';
 import type { ElectionNode, TransferOptions } from './election-node.js';
-import { TRANSFER_GROUPS } from './election-node.js';
-import { EventLogger } from './events/event-logger.js';
-import { Notifier } from './events/notifier.js';
+import { TRANSFER_GROUPS, warnIfObserver } from './election-node.js';
+import { NodeReporter } from './events/notifier.js';
 import { Tracer } from './events/tracer.js';
 import { firstTermOf } from './first-term.js';
 import { EventLoopDelay } from './health/event-loop-delay.js';
@@ -33,7 +32,7 @@ import { StatusView } from './health/status-view.js';
 import { TimingsWatch } from './health/timings-watch.js';
 import type { HostedNode, NodeHost } from './host.js';
 import { Loop } from './loop/loop.js';
-import { type NodeOptions, type NodeSettings, parseNodeOptions } from './options.js';
+import { type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
 import { attempt, releaseResources } from './release-resources.js';
 import { untilLeaderHeard } from './waiting/until-leader-heard.js';
 import { WarmUp } from './warm-up/warm-up.js';
@@ -65,7 +64,7 @@ export class Node implements ElectionNode {
   readonly #view: StatusView;
   readonly #location: ProcessLocation;
   readonly #trace: Tracer;
-  readonly #notifier: Notifier;
+  readonly #notifier: NodeReporter;
   readonly #loop: Loop;
   readonly #delay: EventLoopDelay;
   readonly #measurements: Measurements;
@@ -133,7 +132,7 @@ export class Node implements ElectionNode {
     this.#node = node;
     this.id = ownId(node, recovered);
     this.#settings = settle(this.id, { ...node.election, firstTerm: firstTermOf(node.election, clock) });
-    node.rpc.shared?.get(SharedClock).keepPaceWith(this.#settings.timings.heartbeatIntervalMs);
+    node.host.keepPaceWith(this.#settings.timings.heartbeatIntervalMs);
     this.#location = ownLocation(clock);
     this.#elector = new Elector({
       settings: this.#settings,
@@ -144,9 +143,8 @@ export class Node implements ElectionNode {
     });
     this.#view = new StatusView(this.#elector, clock.nowMs());
     this.#trace = new Tracer(this.#elector);
-    const origin = { cluster: this.#settings.membership.name, id: this.id };
-    const logger = writeLine === undefined ? undefined : new EventLogger(writeLine, origin);
-    this.#notifier = new Notifier(handler, clock, { trace: this.#trace, logger });
+    this.#notifier = new NodeReporter(handler, clock);
+    this.#notifier.identify(this.#trace.origin, writeLine);
     const report = (error: GraftError): void => this.#notifier.report(error);
     this.#delay = new EventLoopDelay({ leaseMs: this.#settings.leaseMs, inThread: host !== undefined, report });
     this.#measurements = new Measurements(this.#elector);
@@ -207,14 +205,11 @@ export class Node implements ElectionNode {
       report,
     });
     const { observer, interop } = this.#settings;
-    // A simulated clock has no `watchDelay`. Nothing takes any time there, so a warm-up would gain nothing. Observers
-    // never elect, and interop mode elects in another way than the warm-up does.
-    if (clock.watchDelay !== undefined && !observer && !interop) {
-      this.#warmUps = new WarmUpSchedule({
-        clock,
+    // Observers never campaign, and interop mode runs other code than the warm-up does.
+    if (!observer && !interop) {
+      this.#warmUps = node.host.warmUps('election', {
         rng,
         timers: this.#loop,
-        last: this.#node.rpc.shared?.get(LastWarmUp) ?? new LastWarmUp(),
         run: (pause) => new WarmUp(this.#elector.nextTerm, (message) => this.#warmUpMessage(message)).run(pause),
       });
     }
@@ -248,7 +243,7 @@ export class Node implements ElectionNode {
     // A new id, or a log that was taken over, is written down before anybody hears of this node (rule 4, identity).
     // Otherwise a crash could make one process vote under two ids.
     if (recovered.nodeId === undefined) await this.#save(recovered);
-    await this.#warmUp(signal);
+    await (this.#warmUps?.start(signal) ?? untilAborted(Promise.resolve(), signal));
     const { membership, interop, timings } = this.#settings;
     await rpc.init(
       {
@@ -282,15 +277,6 @@ export class Node implements ElectionNode {
     this.#leaderWatch.note(undefined);
     this.#delay.watch(this.#node.clock, (lateMs) => this.#loop.wake(lateMs));
     this.#warmUps?.goOn();
-  }
-
-  async #warmUp(signal: AbortSignal | undefined): Promise<void> {
-    try {
-      await untilAborted(this.#warmUps?.warmUp() ?? Promise.resolve(), signal);
-    } catch (reason) {
-      this.#warmUps?.stop();
-      throw reason;
-    }
   }
 
   // ---------------------------------------------------------------- questions
@@ -502,7 +488,7 @@ export class Node implements ElectionNode {
     this.#delay.unwatch();
     this.#loop.stop();
     this.#view.close();
-    this.#notifier.closed(this.term);
+    this.#trace.stateChange(this.#notifier.closed(this.term));
   }
 
   #assertOpen(what: string): void {
@@ -603,7 +589,8 @@ export class Node implements ElectionNode {
           this.#eligibility.update();
         }
         if (to === 'LEADER') this.#leaderTasks.renew();
-        this.#notifier.change({ from, to, term, reason });
+        this.#notifier.stateChange({ from, to, term, reason });
+        this.#trace.stateChange(effect);
         // A listener of the change may have blocked until the lease was over.
         if (to === 'LEADER' && this.fencingToken === term) this.#leaderTasks.begin(term);
         return;

@@ -1,7 +1,15 @@
 import { GraftError } from '../base/errors.js';
-import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
+import {
+  checkOptions,
+  checkValue,
+  milliseconds,
+  type OptionGroup,
+  type OptionTable,
+  orNull,
+  required,
+  withMethods,
+} from '../base/options.js';
 import type { Rng } from '../base/random.js';
 import { parseTimings, TIMINGS_GROUP } from '../base/timings.js';
 import {
@@ -11,13 +19,13 @@ import {
   parseCluster,
   settle,
 } from '../core/election/options.js';
-import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
-import { SharedClock } from '../runtime/host.js';
+import type { Clock } from '../runtime/clock.js';
+import { CLOCK, Host, RNG } from '../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
-import { checkSignal } from '../runtime/timeouts.js';
+import { ABORT_SIGNAL } from '../runtime/timeouts.js';
 import { FileLog } from '../storage/vote-file/file-log.js';
 import { MemoryLog } from '../storage/vote-file/memory-log.js';
-import type { TermLog } from '../storage/vote-file/term-log.js';
+import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkHandler } from './events/handlers/check-handler.js';
 import type { Handler } from './events/handlers/handler.js';
@@ -71,19 +79,31 @@ export interface CommonSettings {
 export interface NodeSettings extends CommonSettings {
   readonly rpc: RpcDriver;
   readonly log: TermLog;
+  readonly host: Host;
   readonly clock: Clock;
   readonly rng: Rng;
 }
 
-export const COMMON_OPTIONS: OptionNames<CommonOptions> = {
+export const COMMON_OPTIONS: OptionTable<CommonOptions> = {
   ...ELECTION_OPTIONS,
   id: true,
   handler: true,
-  drainTimeoutMs: true,
+  drainTimeoutMs: milliseconds(0),
   logger: true,
-  signal: true,
+  signal: ABORT_SIGNAL,
 };
-const NODE_OPTIONS: OptionNames<NodeOptions> = { ...COMMON_OPTIONS, rpc: true, log: true, clock: true, rng: true };
+const NODE_OPTIONS: OptionTable<NodeOptions> = {
+  ...COMMON_OPTIONS,
+  rpc: true,
+  log: true,
+  clock: orNull(CLOCK),
+  rng: orNull(RNG),
+};
+
+const DRIVER = required(
+  withMethods(['init', 'broadcast', 'send', 'close'], 'give an RpcDriver, for example new NatsRpcDriver({ servers })'),
+  'MISSING_DRIVER',
+);
 
 const DEFAULT_DRAIN_TIMEOUT_MS = 5000;
 
@@ -93,23 +113,11 @@ const DEFAULT_DRAIN_TIMEOUT_MS = 5000;
  */
 export function parseNodeOptions(options: NodeOptions): NodeSettings {
   const common = parseCommonOptions(options, NODE_OPTIONS);
-  const { rpc } = options;
-  if (!hasMethods(rpc, ['init', 'broadcast', 'send', 'close'])) {
-    throw new GraftError(
-      'MISSING_DRIVER',
-      `rpc is ${describe(rpc)}: give an RpcDriver, for example new NatsRpcDriver({ servers })`,
-    );
-  }
-  const clock = options.clock ?? rpc.shared?.get(SharedClock).clock ?? steplessClock(systemClock);
+  const rpc = checkValue('rpc', options.rpc, DRIVER);
+  const host = Host.of(options.clock, rpc.shared);
   const rng = options.rng ?? { next: Math.random };
-  if (!hasMethods(clock, ['nowMs', 'wallMs', 'setTimer', 'afterPendingInput'])) {
-    throw new GraftError('INVALID_OPTION', `clock is ${describe(clock)}: give a Clock, such as a SimulatedClock`);
-  }
-  if (!hasMethods(rng, ['next'])) {
-    throw new GraftError('INVALID_OPTION', `rng is ${describe(rng)}: give an Rng, such as seededRng(1)`);
-  }
   // The spread comes last. Otherwise V8 gives the settings of each node a hidden class of their own.
-  return { rpc, log: parseLog(options), clock, rng, ...common };
+  return { rpc, log: parseLog(options), host, clock: host.clock, rng, ...common };
 }
 
 /**
@@ -120,13 +128,10 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
  */
 export function parseCommonOptions(
   options: CommonOptions,
-  names: OptionNames<CommonOptions>,
+  names: OptionTable<CommonOptions>,
   groups: readonly OptionGroup[] = [],
 ): CommonSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
-  }
-  checkOptions(options, { prefix: '', names }, [TIMINGS_GROUP, CLUSTER_GROUP, ...groups]);
+  checkOptions(options, { call: 'start', prefix: '', names }, [TIMINGS_GROUP, CLUSTER_GROUP, ...groups]);
   const { handler = {}, drainTimeoutMs = DEFAULT_DRAIN_TIMEOUT_MS } = options;
   parseCluster(options.cluster);
   parseTimings(options.timings === undefined ? {} : options.timings);
@@ -134,13 +139,6 @@ export function parseCommonOptions(
   // Without an id, these checks wait until the log has been read.
   if (id !== undefined) settle(id, options);
   checkHandler(handler);
-  checkSignal(options.signal);
-  if (typeof drainTimeoutMs !== 'number' || !(drainTimeoutMs >= 0 && drainTimeoutMs <= MAX_TIMER_MS)) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `drainTimeoutMs is ${describe(drainTimeoutMs)}: milliseconds, from 0 to ${MAX_TIMER_MS}`,
-    );
-  }
   return {
     id,
     election: { ...options },
@@ -153,7 +151,7 @@ export function parseCommonOptions(
 
 function parseLog({ log, observer }: NodeOptions): TermLog {
   if (typeof log === 'string' && log !== '') return new FileLog(log);
-  if (typeof log === 'object' && log !== null && hasMethods(log, ['open', 'save', 'close'])) return log;
+  if (typeof log === 'object' && withMethods(['open', 'save', 'close'], '').accepts(log)) return log;
   if (log === undefined && observer === true) return new MemoryLog();
   throw new GraftError(
     'MISSING_LOG',
@@ -161,6 +159,35 @@ function parseLog({ log, observer }: NodeOptions): TermLog {
   );
 }
 
-function hasMethods<T extends object>(value: T, names: readonly (keyof T)[]): boolean {
-  return typeof value === 'object' && value !== null && names.every((name) => typeof value[name] === 'function');
+/** The length of the ids that Go graft generates. */
+const ID_LENGTH = 26;
+
+/**
+ * Finds the id of a node: the id that was given, or the one in the log, or a new one (rule 4, identity).
+ * @throws GraftError `LOG_OWNED_BY_OTHER_ID` when the given id is not the one in the log; `INVALID_OPTION` when the
+ *   cluster lists its voters and this voter has no id.
+ */
+export function ownId({ id, rng, election }: NodeSettings, { nodeId }: DurableState): NodeId {
+  if (id !== undefined && nodeId !== undefined && nodeId !== id) {
+    throw new GraftError(
+      'LOG_OWNED_BY_OTHER_ID',
+      `the log belongs to node ${describe(nodeId)} and id is ${describe(id)}: give that id, or a log of its own to this node`,
+    );
+  }
+  const known = id ?? nodeId;
+  if (known !== undefined) return known;
+  if ('voters' in election.cluster && election.cluster.voters !== undefined && election.observer !== true) {
+    throw new GraftError(
+      'INVALID_OPTION',
+      `id is missing, and the log holds none: say which of cluster.voters (${election.cluster.voters.join(', ')}) this node is`,
+    );
+  }
+  return drawId(rng);
+}
+
+/** Draws an id for a node that has none. It is then kept in the node's log. */
+function drawId(rng: Rng): NodeId {
+  let id = '';
+  for (let index = 0; index < ID_LENGTH; index++) id += Math.floor(rng.next() * 16).toString(16);
+  return parseNodeId(id);
 }

@@ -6,7 +6,7 @@ import type {
 } from '../core/replication/replication-state.js';
 import { Replicator } from '../core/replication/replicator.js';
 import type { Clock } from '../runtime/clock.js';
-import { DeadlineTimer } from '../runtime/deadline-timer.js';
+import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 
 /** An input without its instant. The loop adds the time, and what the election says then. */
 export type ReplicationInput = ReplicatorInput extends infer Input
@@ -30,20 +30,27 @@ export interface ReplicationLoopPorts {
 /** Feeds inputs to a {@link Replicator}, one at a time, and has the effects carried out. */
 export class ReplicationLoop {
   readonly #ports: ReplicationLoopPorts;
-  readonly #timer: DeadlineTimer;
-  /** Inputs that came up while another one was taken. */
-  readonly #waiting: ReplicationInput[] = [];
+  readonly #loop: StepLoop<ReplicationInput, ReplicatorEffect>;
   #replicator: Replicator | undefined;
-  #nextDeadlineMs = Number.POSITIVE_INFINITY;
-  #isBusy = false;
+  /** The replicator whose effects are being performed. */
+  #stepping: Replicator | undefined;
   #isStopped = false;
 
   constructor(ports: ReplicationLoopPorts) {
     this.#ports = ports;
-    this.#timer = new DeadlineTimer(ports.clock, {
-      nextDeadlineMs: () => this.#nextDeadlineMs,
-      due: () => this.post({ kind: 'look' }),
-      delayed: () => undefined,
+    this.#loop = new StepLoop(ports.clock, {
+      handle: (input) => this.#handle(input.kind === 'deadline' ? { kind: 'look' } : input),
+      perform: (effect) => {
+        // A write may have failed at once, and ended this replicator.
+        if (this.#replicator === this.#stepping) ports.carryOut(effect);
+      },
+      afterStep: () => {
+        if (this.#stepping !== undefined) ports.after();
+      },
+      failed: ({ cause }) => {
+        this.stop();
+        ports.crashed(cause);
+      },
     });
   }
 
@@ -55,7 +62,7 @@ export class ReplicationLoop {
   /** Begins with the content of a log that was opened. Everything that was known before is forgotten (rule 18). */
   begin(start: ReplicatorStart): void {
     if (this.#isStopped) return;
-    this.#waiting.length = 0;
+    this.#loop.reset();
     this.#replicator = new Replicator(start);
     this.post({ kind: 'look' });
   }
@@ -63,43 +70,24 @@ export class ReplicationLoop {
   /** Takes no more inputs: the log has failed, or the replica closes. */
   end(): void {
     this.#replicator = undefined;
-    this.#waiting.length = 0;
-    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+    this.#loop.reset();
   }
 
   /** Takes no more inputs, even if the log is opened again. */
   stop(): void {
     this.#isStopped = true;
     this.end();
-    this.#timer.stop();
+    this.#loop.stop();
   }
 
   post(input: ReplicationInput): void {
-    this.#waiting.push(input);
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    try {
-      for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) this.#take(next);
-    } catch (cause) {
-      // The replicator may be half changed, for example with an entry that it never gave to the disk.
-      this.stop();
-      this.#ports.crashed(cause);
-    } finally {
-      this.#isBusy = false;
-    }
-    this.#timer.arm();
+    this.#loop.post(input);
   }
 
-  #take(input: ReplicationInput): void {
-    const replicator = this.#replicator;
-    if (replicator === undefined) return;
-    const { clock, election, carryOut, after } = this.#ports;
-    const outcome = replicator.handle({ nowMs: clock.nowMs(), election: election(), ...input });
-    this.#nextDeadlineMs = outcome.nextDeadlineMs;
-    for (const effect of outcome.effects) {
-      // A write may have failed at once, and ended this replicator.
-      if (this.#replicator === replicator) carryOut(effect);
-    }
-    after();
+  #handle(input: ReplicationInput): StepResult<ReplicatorEffect> {
+    const { clock, election } = this.#ports;
+    this.#stepping = this.#replicator;
+    const outcome = this.#replicator?.handle({ nowMs: clock.nowMs(), election: election(), ...input });
+    return outcome ?? { effects: [], nextDeadlineMs: Number.POSITIVE_INFINITY };
   }
 }

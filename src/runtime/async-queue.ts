@@ -1,127 +1,67 @@
-import { GraftError } from '../base/errors.js';
-
-/** Options of a {@link NewestQueue}. */
-interface NewestQueueOptions<T> {
-  /** The most entries that wait. */
+export interface AsyncQueueOptions<T> {
+  /** The maximum number of buffered values. */
   readonly capacity: number;
-  /** Makes one entry out of the two oldest. Called when there are too many. */
-  readonly merge: (older: T, newer: T) => T;
-  /** Called when the reader leaves its loop. */
-  readonly onReturn: () => void;
+  /**
+   * What happens when the consumer falls further behind. `merge` combines the two oldest values, so the newest is always
+   * kept. `fail` drops all values and ends the iteration with its error.
+   */
+  readonly overflow: { readonly merge: (older: T, newer: T) => T } | { readonly fail: () => Error };
+  /** Called when the queue has ended, also because the consumer left its loop. */
+  readonly onEnd: () => void;
 }
 
-/**
- * A bounded queue, read by one async iterator. When it is full, its two oldest entries are merged. The newest is always
- * kept.
- */
-export class NewestQueue<T> implements AsyncIterableIterator<T> {
-  readonly #options: NewestQueueOptions<T>;
-  readonly #entries: T[] = [];
-  readonly #readers: ((result: IteratorResult<T>) => void)[] = [];
-  #ended = false;
+/** A bounded queue with one consumer, who reads it as an async iterator. The producer never waits. */
+export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
+  readonly #options: AsyncQueueOptions<T>;
+  readonly #values: T[] = [];
+  /** Pending calls of `next()`, oldest first. Empty while values are buffered. */
+  readonly #pending: ((result: IteratorResult<T, undefined>) => void)[] = [];
+  #end: { readonly error: Error | undefined } | undefined;
 
-  constructor(options: NewestQueueOptions<T>) {
+  constructor(options: AsyncQueueOptions<T>) {
     this.#options = options;
   }
 
-  push(entry: T): void {
-    if (this.#ended) return;
-    const reader = this.#readers.shift();
-    if (reader !== undefined) {
-      reader({ done: false, value: entry });
-      return;
-    }
-    this.#entries.push(entry);
-    if (this.#entries.length <= this.#options.capacity) return;
-    const [oldest, next] = this.#entries;
-    if (oldest === undefined || next === undefined) return;
-    this.#entries.splice(0, 2, this.#options.merge(oldest, next));
+  push(value: T): void {
+    if (this.#end !== undefined) return;
+    const resolve = this.#pending.shift();
+    if (resolve !== undefined) resolve({ done: false, value });
+    else if (this.#values.push(value) > this.#options.capacity) this.#overflow();
   }
 
-  /** Ends the queue. Entries that wait can still be read. */
+  /** Ends the iteration after the buffered values. */
   end(): void {
-    this.#ended = true;
-    for (const reader of this.#readers.splice(0)) reader({ done: true, value: undefined });
+    this.#end ??= { error: undefined };
+    this.#options.onEnd();
+    for (const resolve of this.#pending.splice(0)) resolve({ done: true, value: undefined });
   }
 
-  next(): Promise<IteratorResult<T>> {
-    const entry = this.#entries.shift();
-    if (entry !== undefined) return Promise.resolve({ done: false, value: entry });
-    if (this.#ended) return Promise.resolve({ done: true, value: undefined });
-    return new Promise((resolve) => {
-      this.#readers.push(resolve);
-    });
+  next(): Promise<IteratorResult<T, undefined>> {
+    const value = this.#values.shift();
+    if (value !== undefined) return Promise.resolve({ done: false, value });
+    if (this.#end?.error !== undefined) return Promise.reject(this.#end.error);
+    if (this.#end !== undefined) return Promise.resolve({ done: true, value: undefined });
+    return new Promise((resolve) => this.#pending.push(resolve));
   }
 
-  return(): Promise<IteratorResult<T>> {
-    this.#entries.length = 0;
+  return(): Promise<IteratorResult<T, undefined>> {
+    this.#values.length = 0;
     this.end();
-    this.#options.onReturn();
     return Promise.resolve({ done: true, value: undefined });
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
-}
 
-/** The most changes that wait for one reader. */
-const MOST_WAITING = 10_000;
-
-/** Changes on their way to one reader, who takes them as quickly as it can. */
-export class ChangeFeed<Change> implements AsyncIterableIterator<Change, undefined> {
-  readonly #ended: () => void;
-  /** The changes that wait for a call of `next()`. */
-  #changes: Change[] = [];
-  /** The calls of `next()` that wait for a change, the oldest first. */
-  readonly #calls: ((answer: IteratorResult<Change, undefined>) => void)[] = [];
-  #end: { readonly error: GraftError | undefined } | undefined;
-
-  /** @param ended called when the reader has stopped, or has fallen behind. */
-  constructor(ended: () => void) {
-    this.#ended = ended;
-  }
-
-  /** Gives the reader a change. One that has fallen too far behind gets an error in its place. */
-  push(change: Change): void {
-    if (this.#end !== undefined) return;
-    const call = this.#calls.shift();
-    if (call !== undefined) {
-      call({ done: false, value: change });
+  #overflow(): void {
+    const { overflow } = this.#options;
+    if ('merge' in overflow) {
+      this.#values.unshift(this.#values.splice(0, 2).reduce((older, newer) => overflow.merge(older, newer)));
       return;
     }
-    if (this.#changes.length < MOST_WAITING) {
-      this.#changes.push(change);
-      return;
-    }
-    this.#changes = [];
-    const text = `more than ${MOST_WAITING} changes waited to be read: read the whole state, and then the changes again`;
-    this.end(new GraftError('CHANGES_MISSED', text));
-  }
-
-  /** Ends the changes after those that wait, with an error or without. */
-  end(error: GraftError | undefined): void {
-    this.#end ??= { error };
-    this.#ended();
-    // While calls wait, no changes do.
-    for (const call of this.#calls.splice(0)) call({ done: true, value: undefined });
-  }
-
-  async next(): Promise<IteratorResult<Change, undefined>> {
-    const change = this.#changes.shift();
-    if (change !== undefined) return { done: false, value: change };
-    if (this.#end?.error !== undefined) throw this.#end.error;
-    if (this.#end !== undefined) return { done: true, value: undefined };
-    return await new Promise((resolve) => this.#calls.push(resolve));
-  }
-
-  async return(): Promise<IteratorResult<Change, undefined>> {
-    this.#changes = [];
-    this.end(undefined);
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
+    this.#values.length = 0;
+    this.#end = { error: overflow.fail() };
+    this.end();
   }
 }

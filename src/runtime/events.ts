@@ -1,31 +1,8 @@
 import { EventEmitter } from 'eventemitter3';
 import { GraftError } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { describe, type NodeId } from '../base/names.js';
+import { describe } from '../base/names.js';
+import type { NodeEvents } from '../base/node-events.js';
 import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../base/options.js';
-import type { StateChange } from '../node/events/handlers/handler.js';
-
-/** The events of a node: each name, and the value that listeners receive. */
-export interface NodeEvents {
-  /** The state of this node has changed. */
-  readonly stateChange: StateChange;
-  /** This node leads from now on. */
-  readonly elected: { readonly term: Term };
-  /** This node no longer leads. `term` is the term that it led. */
-  readonly deposed: { readonly term: Term; readonly reason: StateChange['reason'] };
-  /** Another leader is known, or none is known any more. */
-  readonly leaderChange: { readonly leader: NodeId | undefined; readonly term: Term };
-  /** The same error that `Handler.asyncError` receives. */
-  readonly asyncError: GraftError;
-}
-
-export const NODE_EVENTS: OptionNames<NodeEvents> = {
-  stateChange: true,
-  elected: true,
-  deposed: true,
-  leaderChange: true,
-  asyncError: true,
-};
 
 /** A listener of one event, by default of a node. */
 export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: Events[Name]) => void;
@@ -34,12 +11,12 @@ export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: E
  * An emitter of typed events. When a listener throws or rejects, that is reported, and the other listeners are still
  * called.
  */
-export class GuardedEvents<Events = NodeEvents> {
+export class GuardedEvents<Events> {
   readonly #emitter = new EventEmitter<string>();
   readonly #guard: (what: string, call: () => unknown) => void;
   readonly #names: OptionNames<Events>;
   readonly #onIgnored: OnIgnored;
-  /** Undefined until the first listener: a process may have thousands of nodes, and most listen to few. */
+  /** Created with the first listener, since a process may have thousands of nodes without any. */
   #guarded: WeakMap<object, Map<string, (event: unknown) => void>> | undefined;
 
   /**

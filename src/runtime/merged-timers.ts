@@ -30,7 +30,7 @@ export class MergedTimers {
   }
 
   /** Rests for no longer than `ms` from now on. The shortest limit that was ever given holds. */
-  limitRest(ms: number): void {
+  limitBatching(ms: number): void {
     this.#longestRestMs = Math.min(this.#longestRestMs, ms);
   }
 

@@ -1,65 +1,12 @@
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { errorLevel } from '../node/events/event-logger.js';
-import { UserHooks } from '../node/events/user-hooks.js';
+import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { Clock } from './clock.js';
+import { GuardedEvents } from './events.js';
 import type { LogLevel, WriteLine } from './logger.js';
 import { warn } from './warnings.js';
 
-/** The options of a {@link Reporter}. */
-export interface ReporterOptions {
-  readonly clock: Clock;
-  /** The beginning of every line in the log: `graft pool orders/m1`. */
-  readonly name: string;
-  /** The fields that are added to every line, for programs that filter. */
-  readonly fields: object;
-  readonly writeLine: WriteLine | undefined;
-  /**
-   * Tells the listeners of `asyncError`.
-   * @returns false if there are none.
-   */
-  readonly emit: (error: GraftError) => boolean;
-}
-
-/** Reports errors to the user, and writes the log. */
-export class Reporter {
-  readonly #options: ReporterOptions;
-  readonly #reports: ErrorReports;
-  readonly #hooks: UserHooks;
-
-  constructor(options: ReporterOptions) {
-    this.#options = options;
-    this.#reports = new ErrorReports(options.clock, (error) => this.#deliver(error));
-    this.#hooks = new UserHooks({}, { report: (error, source) => this.#reports.report(error, source), warn });
-  }
-
-  /** The number of times that each error has occurred. */
-  get errorCounts(): Partial<Record<GraftErrorCode, number>> {
-    return this.#reports.counts();
-  }
-
-  readonly report = (error: GraftError, source?: string): void => this.#reports.report(error, source);
-
-  /** Calls a function of the user. If it throws, that is reported as `HANDLER_FAILED`. */
-  readonly guard = (what: string, call: () => unknown): void => this.#hooks.guard(what, call);
-
-  log(level: LogLevel, text: string, fields: object = {}): void {
-    const { writeLine, name, fields: always } = this.#options;
-    if (writeLine !== undefined)
-      this.guard('logger', () => writeLine(level, `${name}: ${text}`, { ...always, ...fields }));
-  }
-
-  #deliver(error: GraftError): void {
-    const isHeard = this.#options.emit(error);
-    const { code, message } = error;
-    // pino, and tools that read its log, expect an error in the field `err`.
-    this.log(errorLevel(code), `${code}: ${message}`, { code, err: error });
-    // An error that nobody listens for becomes a warning of the process, so that none is lost.
-    if (!isHeard && this.#options.writeLine === undefined) warn(error);
-  }
-}
-
-/** Errors that other processes, or a short trouble of this machine, can cause thousands of times a second. */
-const FLOODABLE: ReadonlySet<GraftErrorCode> = new Set([
+/** Errors that peers, or a transient fault of this machine, can cause thousands of times a second. */
+const THROTTLED: ReadonlySet<GraftErrorCode> = new Set([
   'MALFORMED_MESSAGE',
   'UNLISTED_VOTER',
   'PLAIN_GRAFT_PEER',
@@ -70,60 +17,124 @@ const FLOODABLE: ReadonlySet<GraftErrorCode> = new Set([
   'LOG_WRITE_FAILED',
   'EVENT_LOOP_BLOCKED',
 ]);
-/** The least time between two reports of one source. */
-const INTERVAL_MS = 1000;
+const THROTTLE_INTERVAL_MS = 1000;
 
-interface Flood {
-  /** The number of errors since the last report. */
-  unreported: number;
-  nextMs: number;
+/** Errors with an external cause that the process survives. They are logged as warnings; all others need an operator. */
+const TRANSIENT: ReadonlySet<GraftErrorCode> = new Set([
+  'DRIVER_DISCONNECTED',
+  'MALFORMED_MESSAGE',
+  'UNLISTED_VOTER',
+  'NO_SUCCESSOR',
+  'LOG_WRITE_HANGS',
+  'EVENT_LOOP_BLOCKED',
+  'TIMINGS_TOO_TIGHT',
+  'TIMINGS_SLACK',
+]);
+
+/** Where a {@link Reporter} logs to, and under which name. */
+export interface LogTarget {
+  /** Undefined if the user gave no logger. */
+  readonly writeLine?: WriteLine | undefined;
+  /** The prefix of every line, such as `graft pool orders/m1`. */
+  readonly name?: string;
+  /** Added to the fields of every line. */
+  readonly fields?: object;
+}
+
+export interface ReporterOptions<Events> extends LogTarget {
+  readonly clock: Clock;
+  readonly events: OptionNames<Events>;
+  /** Handles a listener for an event that does not exist. Default: throws. */
+  readonly onUnknownEvent?: OnIgnored;
 }
 
 /**
- * Counts errors and passes them on. Errors that can come in floods are passed on once a second at most; the report then
- * says how many were left out.
+ * Everything that a node, pool or voter tells its user: events, errors and log lines. It counts errors, throttles those
+ * that can flood, and keeps exceptions of the user's callbacks away from the election.
  */
-export class ErrorReports {
+export class Reporter<Events extends { readonly asyncError: GraftError } = { readonly asyncError: GraftError }> {
+  readonly events: GuardedEvents<Events>;
   readonly #clock: Clock;
-  readonly #deliver: (error: GraftError) => void;
   readonly #counts = new Map<GraftErrorCode, number>();
-  readonly #floods = new Map<string, Flood>();
+  readonly #throttles = new Map<string, { suppressed: number; nextMs: number }>();
+  #target: LogTarget;
 
-  constructor(clock: Clock, deliver: (error: GraftError) => void) {
+  constructor({ clock, events, onUnknownEvent, ...target }: ReporterOptions<Events>) {
     this.#clock = clock;
-    this.#deliver = deliver;
+    this.#target = target;
+    this.events = new GuardedEvents(this.guard, events, onUnknownEvent);
   }
 
-  /** The number of errors of each code. */
-  counts(): Partial<Record<GraftErrorCode, number>> {
+  /** How often each error has occurred, suppressed reports included. */
+  get errorCounts(): Partial<Record<GraftErrorCode, number>> {
     return Object.fromEntries(this.#counts);
   }
 
   /**
-   * @param source limits the reports of this source to one a second, whatever the code is. Without it, one broken hook
-   *   could hide the errors of another. Must be one of a few names, since each one is remembered.
+   * Counts an error and delivers it. A throttled error is delivered at most once a second, with the number suppressed.
+   * @param source throttles by this key instead of by code, so that one broken hook cannot hide the errors of another.
+   *   Every key is remembered, so it must come from a small set.
    */
-  report(error: GraftError, source?: string): void {
+  readonly report = (error: GraftError, source?: string): void => {
     this.#counts.set(error.code, (this.#counts.get(error.code) ?? 0) + 1);
-    if (source === undefined && !FLOODABLE.has(error.code)) this.#deliver(error);
-    else this.#deliverSparingly(error, source ?? error.code);
+    if (source === undefined && !THROTTLED.has(error.code)) this.deliver(error);
+    else this.#deliverThrottled(error, source ?? error.code);
+  };
+
+  /** Calls the user's code, and reports an exception or a rejection as `HANDLER_FAILED`. */
+  readonly guard = (what: string, call: () => unknown): void => {
+    try {
+      catchRejection(call(), (cause) => this.callbackFailed(what, cause));
+    } catch (cause) {
+      this.callbackFailed(what, cause);
+    }
+  };
+
+  callbackFailed(what: string, cause: unknown): void {
+    this.report(new GraftError('HANDLER_FAILED', `${what} failed: ${causeText(cause)}`, { cause }), what);
   }
 
-  #deliverSparingly(error: GraftError, source: string): void {
+  /** Delivers an error without counting or throttling it, for one that was already reported in another thread. */
+  deliver(error: GraftError): void {
+    const isHandled = this.emitError(error);
+    const { code, message } = error;
+    // pino, and tools that read its output, expect the error in the field `err`.
+    this.log(TRANSIENT.has(code) ? 'warn' : 'error', `${code}: ${message}`, { code, err: error });
+    // No error is lost: without a listener or a logger, it becomes a process warning.
+    if (!isHandled && this.#target.writeLine === undefined) warn(error);
+  }
+
+  log(level: LogLevel, text: string, fields: object = {}): void {
+    const { writeLine, name, fields: common } = this.#target;
+    if (writeLine === undefined) return;
+    this.guard('logger', () => writeLine(level, `${name}: ${text}`, { ...common, ...fields }));
+  }
+
+  /** Sets the log target, for an owner that learns its name after construction. */
+  logTo(target: LogTarget): void {
+    this.#target = target;
+  }
+
+  /** @returns whether anyone received the error. */
+  protected emitError(error: GraftError): boolean {
+    return this.events.emit('asyncError', error as Events['asyncError']);
+  }
+
+  #deliverThrottled(error: GraftError, key: string): void {
     const nowMs = this.#clock.nowMs();
-    const flood = this.#floods.get(source) ?? { unreported: 0, nextMs: Number.NEGATIVE_INFINITY };
-    this.#floods.set(source, flood);
-    if (nowMs < flood.nextMs) {
-      flood.unreported += 1;
+    const throttle = this.#throttles.get(key);
+    if (throttle !== undefined && nowMs < throttle.nextMs) {
+      throttle.suppressed += 1;
       return;
     }
-    const left = flood.unreported;
-    flood.unreported = 0;
-    flood.nextMs = nowMs + INTERVAL_MS;
-    if (left === 0) this.#deliver(error);
-    else
-      this.#deliver(
-        new GraftError(error.code, `${error.message} (and ${left} more since the last report)`, { cause: error }),
-      );
+    this.#throttles.set(key, { suppressed: 0, nextMs: nowMs + THROTTLE_INTERVAL_MS });
+    const suppressed = throttle?.suppressed ?? 0;
+    const text = `${error.message} (and ${suppressed} more since the last report)`;
+    this.deliver(suppressed === 0 ? error : new GraftError(error.code, text, { cause: error }));
   }
+}
+
+/** Handles the rejection of a callback that turned out to be async. Nothing awaits it, so it would end the process. */
+export function catchRejection(returned: unknown, onRejected: (cause: unknown) => void): void {
+  if (returned instanceof Promise) returned.catch(onRejected);
 }

@@ -2,89 +2,128 @@ import { causeText, GraftError } from '../base/errors.js';
 import type { Clock } from './clock.js';
 import { DeadlineTimer } from './deadline-timer.js';
 
-/** The answer of a state machine to one input. */
+/** What a pure core returns for one input. */
 export interface StepResult<Effect> {
   readonly effects: readonly Effect[];
+  /** When the core wants a {@link Deadline} input, by the monotonic clock; `Infinity` for never. */
   readonly nextDeadlineMs: number;
 }
 
-/** The functions that connect a {@link StepLoop}. None of them may throw. */
-export interface MachineLoopPorts<Happening, Effect> {
-  /** Hands an input to the machine, together with the present time. */
-  readonly handle: (happening: Happening | { readonly kind: 'deadline' }) => StepResult<Effect>;
-  readonly perform: (effect: Effect) => void;
-  /** The machine has thrown, and gets no more inputs. Called once. Default: the error is thrown. */
-  readonly failed?: (error: GraftError) => void;
-  /** The timer fired `delayMs` milliseconds late. */
-  readonly delayed?: (delayMs: number) => void;
+/** The input that the loop posts when `nextDeadlineMs` is reached. */
+export interface Deadline {
+  readonly kind: 'deadline';
+}
+
+/** Connects a pure core to its I/O. */
+export interface StepHandler<Input, Effect> {
+  /** Adds the current time to the input and passes it to the core. */
+  handle(input: Input | Deadline): StepResult<Effect>;
+  perform(effect: Effect): void;
+  /** Called after all effects of an input were performed. */
+  afterStep?(): void;
+  /** The loop has failed and accepts no more inputs. Called once, never during a step. Default: throws the error. */
+  failed?(error: GraftError): void;
+  /** The start of the error message if a step throws, such as `the election of node a has failed`. */
+  readonly failureText?: string;
+  /** The timer fired `delayMs` late, and everything that was due has been handled. Must not throw. */
+  delayed?(delayMs: number): void;
+  /** The deadline that unread input may postpone, such as the election timeout. See {@link DeadlineTimer}. */
+  timeoutAtMs?(): number;
 }
 
 /**
- * Feeds a state machine one input after the other. All effects of an input are performed before the next input is
- * taken. A listener of the user may cause further inputs at once; they wait for their turn.
+ * Runs a pure core: one input at a time, and all effects of an input before the next input. Inputs that are posted
+ * during a step, by a listener for example, are queued.
+ *
+ * If a step throws, the core may be half updated, for example with a vote that was never written. The loop then fails
+ * permanently. Its timer keeps serving alarms, because shutdown relies on them.
  */
-export class StepLoop<Happening, Effect> {
-  /** The only timer of the machine and of everything around it. */
+export class StepLoop<Input, Effect> {
+  /** The only timer of the core and of everything around it. */
   readonly timer: DeadlineTimer;
-  readonly #ports: MachineLoopPorts<Happening, Effect>;
-  readonly #waiting: (Happening | { readonly kind: 'deadline' })[] = [];
+  readonly #handler: StepHandler<Input, Effect>;
+  /** Read by index and cleared at once, since each `shift()` would move the thousands of inputs that may be queued. */
+  readonly #queue: (Input | Deadline)[] = [];
+  #queueStart = 0;
   #isBusy = false;
   #isStopped = false;
-  #hasFailed = false;
+  #failure: GraftError | undefined;
   #nextDeadlineMs = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, ports: MachineLoopPorts<Happening, Effect>) {
-    this.#ports = ports;
+  constructor(clock: Clock, handler: StepHandler<Input, Effect>) {
+    this.#handler = handler;
     this.timer = new DeadlineTimer(clock, {
       nextDeadlineMs: () => this.#nextDeadlineMs,
-      due: () => this.#take({ kind: 'deadline' }),
-      delayed: (delayMs) => ports.delayed?.(delayMs),
+      due: () => this.post({ kind: 'deadline' }),
+      timeoutAtMs: () => handler.timeoutAtMs?.() ?? Number.POSITIVE_INFINITY,
+      delayed: (delayMs) => handler.delayed?.(delayMs),
     });
   }
 
-  /** True once the machine has thrown. Timers still fire, since closing relies on them. */
   get hasFailed(): boolean {
-    return this.#hasFailed;
+    return this.#failure !== undefined;
   }
 
-  post(happening: Happening): void {
-    this.#take(happening);
+  /** Handles the input now, or right after the current step. */
+  post(input: Input | Deadline): void {
+    if (this.#isStopped || this.hasFailed) return;
+    if (this.#isBusy) {
+      this.#queue.push(input);
+      return;
+    }
+    this.#isBusy = true;
+    try {
+      for (let next: Input | Deadline | undefined = input; next !== undefined; next = this.#dequeue()) this.#step(next);
+    } catch (cause) {
+      const text = `${this.#handler.failureText ?? 'the state machine has failed'}: ${causeText(cause)}`;
+      this.#failure ??= new GraftError('INTERNAL', text, { cause });
+    }
+    this.#isBusy = false;
+    if (this.#queue.length > 0) this.#clearQueue();
+    if (this.#failure !== undefined) this.#halt(this.#failure);
+    this.timer.arm();
   }
 
-  /** Takes no more inputs, and stops the timer. */
+  /** Fails the loop as an exception in a step would. The current step, if any, is completed first. */
+  fail(error: GraftError): void {
+    if (this.hasFailed) return;
+    this.#failure = error;
+    if (!this.#isBusy) this.#halt(error);
+  }
+
+  /** Drops the queued inputs and the deadline, for a handler that replaces its core. */
+  reset(): void {
+    this.#clearQueue();
+    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Accepts no more inputs, and cancels the timer with all its alarms. */
   stop(): void {
     this.#isStopped = true;
-    this.#waiting.length = 0;
+    this.#clearQueue();
     this.timer.stop();
   }
 
-  #take(first: Happening | { readonly kind: 'deadline' }): void {
-    if (this.#isStopped || this.#hasFailed) return;
-    this.#waiting.push(first);
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    // Inputs are removed all at once: each `shift()` would move the thousands that may wait.
-    try {
-      for (const next of this.#waiting) {
-        const { effects, nextDeadlineMs } = this.#ports.handle(next);
-        this.#nextDeadlineMs = nextDeadlineMs;
-        for (const effect of effects) this.#ports.perform(effect);
-      }
-    } catch (cause) {
-      this.#fail(cause);
-    } finally {
-      this.#waiting.length = 0;
-      this.#isBusy = false;
-      this.timer.arm();
-    }
+  #step(input: Input | Deadline): void {
+    const handler = this.#handler;
+    const { effects, nextDeadlineMs } = handler.handle(input);
+    this.#nextDeadlineMs = nextDeadlineMs;
+    for (const effect of effects) handler.perform(effect);
+    handler.afterStep?.();
   }
 
-  /** The machine may be half changed, for example with a vote that was never written. So it must not go on. */
-  #fail(cause: unknown): void {
-    this.#hasFailed = true;
-    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
-    if (this.#ports.failed === undefined) throw cause;
-    const text = `the pool's election has failed in this process, and closes: ${causeText(cause)}`;
-    this.#ports.failed(new GraftError('INTERNAL', text, { cause }));
+  #dequeue(): Input | Deadline | undefined {
+    return this.hasFailed || this.#queueStart >= this.#queue.length ? undefined : this.#queue[this.#queueStart++];
+  }
+
+  #clearQueue(): void {
+    this.#queue.length = 0;
+    this.#queueStart = 0;
+  }
+
+  #halt(error: GraftError): void {
+    this.reset();
+    if (this.#handler.failed === undefined) throw error;
+    this.#handler.failed(error);
   }
 }

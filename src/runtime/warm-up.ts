@@ -1,5 +1,6 @@
 import type { Rng } from '../base/random.js';
 import type { Clock, Timer, Timers } from './clock.js';
+import { untilAborted } from './timeouts.js';
 
 /**
  * V8 drops the compiled form of code that has not run for about six collections of old garbage. The time between those
@@ -31,7 +32,7 @@ export class LastWarmUp {
 }
 
 /** Parts of a {@link WarmUpSchedule}. */
-export interface WarmUpScheduleParts {
+export interface WarmUpScheduleOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly timers: Timers;
@@ -57,13 +58,13 @@ export class WarmUpSchedule {
   readonly #rng: Rng;
   readonly #timers: Timers;
   readonly #last: LastWarmUp;
-  readonly #runOnce: WarmUpScheduleParts['run'];
+  readonly #runOnce: WarmUpScheduleOptions['run'];
   #waitMs = LONGEST_WAIT_MS;
   #endsAtMs = Number.POSITIVE_INFINITY;
   #pause: Timer | undefined;
   #stopped = false;
 
-  constructor({ clock, rng, timers, last, run }: WarmUpScheduleParts) {
+  constructor({ clock, rng, timers, last, run }: WarmUpScheduleOptions) {
     this.#clock = clock;
     this.#rng = rng;
     this.#timers = timers;
@@ -80,6 +81,16 @@ export class WarmUpSchedule {
     this.#last.beganMs = nowMs;
     this.#endsAtMs = nowMs + LONGEST_MS;
     this.#waitMs = (await this.#runInARow()) ? SHORTEST_WAIT_MS : Math.min(LONGEST_WAIT_MS, 2 * this.#waitMs);
+  }
+
+  /** Runs the first warm-up. Stops and rejects with the reason of `signal` when that aborts. */
+  async start(signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await untilAborted(this.warmUp(), signal);
+    } catch (reason) {
+      this.stop();
+      throw reason;
+    }
   }
 
   /** Warms up again and again, until {@link stop}. Leaves out what another node of the process has done meanwhile. */

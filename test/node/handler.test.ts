@@ -1,7 +1,8 @@
 /** A handler hears every change and error. The election goes on, whatever the user's code does (docs/guide/elections.md). */
 import { describe, expect, test } from 'vitest';
 import type { GraftError } from '../../src/base/errors.js';
-import type { Handler, StateChange } from '../../src/node/events/handlers/handler.js';
+import type { StateChange } from '../../src/base/node-events.js';
+import type { Handler } from '../../src/node/events/handlers/handler.js';
 import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { JumpingClock } from './jumping-clock.js';
 import { processWarnings, Recorder, Sim } from './sim.js';

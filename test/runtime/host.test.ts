@@ -1,20 +1,42 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
 import { expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../src/index.js';
-import { SharedClock, SharedParts } from '../../src/runtime/host.js';
+import { Host, SharedParts } from '../../src/runtime/host.js';
 import { MergedTimers } from '../../src/runtime/merged-timers.js';
-import { LastWarmUp } from '../../src/runtime/warm-up.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
 
-test('each part is made once, for all that have the same shared parts', () => {
+test('the users of the same shared parts get one host, unless they bring their own clock', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];
-  expect(link.get(SharedClock)).toBe(link.get(SharedClock));
-  expect(link.get(LastWarmUp)).toBe(link.get(LastWarmUp));
-  expect(link.get(SharedClock)).not.toBe(other.get(SharedClock));
+  expect(Host.of(undefined, link)).toBe(Host.of(undefined, link));
+  expect(Host.of(undefined, link)).not.toBe(Host.of(undefined, other));
+  expect(Host.of(undefined, undefined)).not.toBe(Host.of(undefined, undefined));
+  const clock = new SimulatedClock();
+  expect(Host.of(clock, link).clock).toBe(clock);
 });
 
-test('the timers of a shared clock ring, and a cancelled one does not', async () => {
-  const { clock } = new SharedParts().get(SharedClock);
+test('a schedule skips its warm-up if another of its kind on the same host has run meanwhile', async () => {
+  const host = new Host();
+  const alarms: (() => void)[] = [];
+  const timers = {
+    setTimer: (_delayMs: number, fire: () => void) => {
+      alarms.push(fire);
+      return { cancel: () => undefined };
+    },
+  };
+  const schedule = (kind: string) => host.warmUps(kind, { rng: { next: () => 0 }, timers, run: async () => true });
+  schedule('election')?.goOn();
+  await schedule('election')?.warmUp();
+  alarms[0]?.();
+  // Skipping sets the next alarm at once. A warm-up would set it only after it has ended.
+  expect(alarms).toHaveLength(2);
+  await schedule('pool')?.warmUp();
+  alarms[1]?.();
+  expect(alarms).toHaveLength(2);
+  await expect.poll(() => alarms).toHaveLength(3);
+});
+
+test('the timers of a shared clock fire, and a cancelled one does not', async () => {
+  const { clock } = new SharedParts().get(Host);
   const rung: string[] = [];
   await new Promise<void>((resolve) => {
     clock.setTimer(1, () => rung.push('first'));
@@ -25,8 +47,8 @@ test('the timers of a shared clock ring, and a cancelled one does not', async ()
   expect(rung).toEqual(['turn', 'first']);
 });
 
-test('a node with short timings shortens the rest of its link: 10 ms would be more than the margin of its lease', async () => {
-  using limitRest = vi.spyOn(MergedTimers.prototype, 'limitRest');
+test('a node with short timings shortens the timer batching of its link: 10 ms would be more than the margin of its lease', async () => {
+  using limitBatching = vi.spyOn(MergedTimers.prototype, 'limitBatching');
   const node = await Node.start({
     cluster: { name: 'quick', size: 1 },
     rpc: Object.assign(new MockRpcDriver(new MemoryNetwork()), { shared: new SharedParts() }),
@@ -34,5 +56,5 @@ test('a node with short timings shortens the rest of its link: 10 ms would be mo
     timings: { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 },
   });
   await node.close();
-  expect(limitRest).toHaveBeenCalledWith(1);
+  expect(limitBatching).toHaveBeenCalledWith(1);
 });

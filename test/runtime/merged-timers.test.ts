@@ -47,7 +47,7 @@ describe('merged timers', () => {
     { count: 5_000, limitsMs: [2, 50], wakeUps: 50, latestMs: 1 },
   ])('$count timers wake the process $wakeUps times in 99 ms, at most $latestMs ms late', async (expected) => {
     const { clock, timers } = merged();
-    for (const ms of expected.limitsMs ?? []) timers.limitRest(ms);
+    for (const ms of expected.limitsMs ?? []) timers.limitBatching(ms);
     const rung: { readonly atMs: number; readonly lateMs: number }[] = [];
     for (let dueMs = 1; dueMs <= expected.count; dueMs++) {
       const ring = () => rung.push({ atMs: clock.nowMs(), lateMs: clock.nowMs() - dueMs });

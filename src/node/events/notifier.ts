@@ -1,95 +1,85 @@
-import type { GraftError, GraftErrorCode } from '../../base/errors.js';
+import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { OnIgnored } from '../../base/options.js';
+import type { NodeEvents, StateChange } from '../../base/node-events.js';
+import type { OnIgnored, OptionNames } from '../../base/options.js';
 import type { State } from '../../base/states.js';
 import type { Clock } from '../../runtime/clock.js';
-import { GuardedEvents, NODE_EVENTS } from '../../runtime/events.js';
-import { ErrorReports } from '../../runtime/reporter.js';
-import { warn, warnIgnoredOnce } from '../../runtime/warnings.js';
-import type { EventLogger } from './event-logger.js';
-import type { Handler, StateChange } from './handlers/handler.js';
-import type { TraceEvents } from './trace-events.js';
-import type { Tracer } from './tracer.js';
+import type { LogLevel, WriteLine } from '../../runtime/logger.js';
+import { Reporter } from '../../runtime/reporter.js';
+import { warnIgnoredOnce } from '../../runtime/warnings.js';
+import type { Handler } from './handlers/handler.js';
+import type { Origin } from './trace-events.js';
+import { CHANNELS } from './tracer.js';
 import { UserHooks } from './user-hooks.js';
 
-/** Receivers of a node's events, beside its handler and its listeners. */
-export interface EventSinks {
-  readonly trace: Pick<Tracer, 'stateChange' | 'leaderChange' | 'error'>;
-  readonly logger: EventLogger | undefined;
-}
+const NODE_EVENTS: OptionNames<NodeEvents> = {
+  stateChange: true,
+  elected: true,
+  deposed: true,
+  leaderChange: true,
+  asyncError: true,
+};
 
-/**
- * Tells the user about changes and errors: the handler first, then listeners, then the diagnostics channels and the
- * logger.
- */
-export class Notifier {
+/** Reports a node's changes and errors: to the handler first, then to listeners, diagnostics channels and the logger. */
+export class NodeReporter extends Reporter<NodeEvents> {
   readonly hooks: UserHooks;
-  readonly events: GuardedEvents;
   /** Warns about arguments of the node's methods that have no effect. */
-  readonly warnIgnored: OnIgnored = warnIgnoredOnce();
-  readonly #reports: ErrorReports;
-  readonly #eventSinks: EventSinks;
-  #told: State = 'FOLLOWER';
+  readonly warnIgnored: OnIgnored;
+  #origin: Origin | undefined;
+  #reportedState: State = 'FOLLOWER';
 
-  constructor(handler: Handler, clock: Clock, eventSinks: EventSinks) {
-    this.#eventSinks = eventSinks;
-    this.#reports = new ErrorReports(clock, (error) => this.#deliver(error));
-    this.hooks = new UserHooks(handler, { report: (error, source) => this.#reports.report(error, source), warn });
-    this.events = new GuardedEvents((what, call) => this.hooks.guard(what, call), NODE_EVENTS, this.warnIgnored);
+  constructor(handler: Handler, clock: Clock) {
+    const warnIgnored = warnIgnoredOnce();
+    super({ clock, events: NODE_EVENTS, onUnknownEvent: warnIgnored });
+    this.warnIgnored = warnIgnored;
+    this.hooks = new UserHooks(handler, this);
   }
 
-  /** The number of errors of each code. */
-  get errorCounts(): Partial<Record<GraftErrorCode, number>> {
-    return this.#reports.counts();
+  /** Starts logging and publishing. A node in a worker thread knows its id only after it has joined. */
+  identify(origin: Origin, writeLine: WriteLine | undefined): void {
+    const { cluster, id } = origin;
+    this.#origin = origin;
+    this.logTo({ writeLine, name: `graft ${cluster}/${id}`, fields: { cluster, id } });
   }
 
-  /** Reports an error. See {@link ErrorReports.report} for `source`. */
-  report(error: GraftError, source?: string): void {
-    this.#reports.report(error, source);
-  }
-
-  /** Passes on an error that was reported and counted elsewhere. */
-  pass(error: GraftError): void {
-    this.#deliver(error);
-  }
-
-  change(change: StateChange): void {
+  stateChange(change: StateChange): void {
     const { from, to, term, reason } = change;
-    this.#told = to;
+    this.#reportedState = to;
     this.hooks.stateChange(change);
     this.events.emit('stateChange', change);
     if (from === 'LEADER') this.events.emit('deposed', { term, reason });
     if (to === 'LEADER') this.events.emit('elected', { term });
-    this.#eventSinks.trace.stateChange(change);
-    this.#log((journal) => journal.stateChange(change));
+    CHANNELS.stateChange.publish(this.#origin, { from, to, term, reason });
+    this.log(levelOf(change), `${from} -> ${to} in term ${term} (${reason})`, { from, to, term, reason });
   }
 
-  leaderChange(known: TraceEvents['graft-election:leader-change']): void {
-    this.events.emit('leaderChange', known);
-    this.#eventSinks.trace.leaderChange(known);
-    this.#log((journal) => journal.leaderChange(known));
+  leaderChange({ leader, term }: NodeEvents['leaderChange']): void {
+    this.events.emit('leaderChange', { leader, term });
+    CHANNELS.leaderChange.publish(this.#origin, { leader, term });
+    const text = leader === undefined ? 'no leader is known' : `${leader} leads`;
+    this.log('info', `${text} in term ${term}`, { leader, term });
   }
 
   /**
-   * Reports the change to `CLOSED`, the last one. It starts from the last state that was reported: a change that a
-   * hanging disk held back was never seen by anybody.
+   * Reports the final change, to `CLOSED`. It starts from the last reported state, since the user never saw a change
+   * that a stalled disk held back.
    */
-  closed(term: Term): void {
-    this.change({ from: this.#told, to: 'CLOSED', term, reason: 'closed' });
+  closed(term: Term): StateChange {
+    const change: StateChange = { from: this.#reportedState, to: 'CLOSED', term, reason: 'closed' };
+    this.stateChange(change);
+    return change;
   }
 
-  #deliver(error: GraftError): void {
-    const heard = this.hooks.asyncError(error);
-    const listened = this.events.emit('asyncError', error);
-    this.#eventSinks.trace.error(error);
-    this.#log((journal) => journal.error(error));
-    // No error is lost. Without a listener it becomes a warning of the process.
-    if (!heard && !listened && this.#eventSinks.logger === undefined) warn(error);
+  protected override emitError(error: GraftError): boolean {
+    const isHandled = this.hooks.asyncError(error);
+    const hasListener = super.emitError(error);
+    CHANNELS.error.publish(this.#origin, { code: error.code, error });
+    return isHandled || hasListener;
   }
+}
 
-  /** The logger is the user's code, so an error that it throws is reported too. */
-  #log(write: (journal: EventLogger) => void): void {
-    const { logger } = this.#eventSinks;
-    if (logger !== undefined) this.hooks.guard('logger', () => write(logger));
-  }
+/** An unplanned loss of leadership is a warning. */
+function levelOf({ from, to, reason }: StateChange): LogLevel {
+  if (from === 'LEADER') return reason === 'steppedDown' || reason === 'closed' ? 'info' : 'warn';
+  return to === 'LEADER' || to === 'CLOSED' ? 'info' : 'debug';
 }

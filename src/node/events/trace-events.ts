@@ -1,7 +1,7 @@
 import type { GraftErrorCode } from '../../base/errors.js';
 import type { Incarnation, Term, VoteRefusal } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { StateChange } from './handlers/handler.js';
+import type { StateChange } from '../../base/node-events.js';
 
 /** The node that an event is about. */
 export interface Origin {

@@ -1,4 +1,3 @@
-import type { GraftError } from '../../base/errors.js';
 import type {
   HeartbeatResponse,
   Message,
@@ -8,14 +7,14 @@ import type {
   VoteRequest,
 } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { StateChange } from '../../base/node-events.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { Input } from '../../core/election/inputs.js';
-import type { StateChange } from './handlers/handler.js';
 import type { Origin, TraceEvents } from './trace-events.js';
 import { TypedChannel } from './typed-channel.js';
 
 /** The channels of all nodes. Each event says which node it is about. */
-const CHANNELS = Object.freeze({
+export const CHANNELS = Object.freeze({
   stateChange: new TypedChannel('graft-election:state-change'),
   leaderChange: new TypedChannel('graft-election:leader-change'),
   election: new TypedChannel('graft-election:election'),
@@ -32,7 +31,7 @@ const CHANNELS = Object.freeze({
  */
 export class Tracer {
   readonly #elector: Elector;
-  readonly #origin: Origin;
+  readonly origin: Origin;
 
   /** The term in which this node is a candidate and the outcome is open. */
   #standingIn: Term | undefined;
@@ -46,7 +45,7 @@ export class Tracer {
   constructor(elector: Elector) {
     const { settings, incarnation } = elector;
     this.#elector = elector;
-    this.#origin = { cluster: settings.membership.name, id: settings.id, incarnation };
+    this.origin = { cluster: settings.membership.name, id: settings.id, incarnation };
   }
 
   // ---------------------------------------------------------------- around an input
@@ -81,12 +80,12 @@ export class Tracer {
       const { response, roundTripMs } = this.#answered;
       this.#answered = undefined;
       const { term, voter, round } = response;
-      CHANNELS.heartbeat.publish({ ...this.#origin, term, voter, round, roundTripMs });
+      CHANNELS.heartbeat.publish(this.origin, { term, voter, round, roundTripMs });
     }
     if (this.#leaseLeftMs === undefined) return;
     const leaseLeftMs = this.#elector.leaseLeftMs(input);
     if (leaseLeftMs > this.#leaseLeftMs) {
-      CHANNELS.lease.publish({ ...this.#origin, term: this.#elector.term, leaseLeftMs });
+      CHANNELS.lease.publish(this.origin, { term: this.#elector.term, leaseLeftMs });
     }
     this.#leaseLeftMs = undefined;
   }
@@ -100,10 +99,10 @@ export class Tracer {
       // Without pre-vote, a candidacy that failed is followed by the next one at once.
       if (this.#standingIn !== undefined) this.#lost('electionTimeout');
       this.#standingIn = term;
-      CHANNELS.election.publish({ ...this.#origin, outcome: 'started', term, transfer: message.transferTerm > 0 });
+      CHANNELS.election.publish(this.origin, { outcome: 'started', term, transfer: message.transferTerm > 0 });
     } else if (message.kind === 'heartbeat' && term === this.#standingIn) {
       this.#standingIn = undefined;
-      CHANNELS.election.publish({ ...this.#origin, outcome: 'won', term });
+      CHANNELS.election.publish(this.origin, { outcome: 'won', term });
     }
   }
 
@@ -122,8 +121,7 @@ export class Tracer {
     if (asked === undefined) return;
     const { request, refusal } = asked;
     this.#asked = undefined;
-    CHANNELS.vote.publish({
-      ...this.#origin,
+    CHANNELS.vote.publish(this.origin, {
       candidate: to,
       term: request.term,
       preVote: message.preVote,
@@ -136,26 +134,17 @@ export class Tracer {
 
   /** A write to the log has ended. */
   persisted(ended: TraceEvents['graft-election:persist']): void {
-    if (CHANNELS.persist.wanted) CHANNELS.persist.publish({ ...this.#origin, ...ended });
+    CHANNELS.persist.publish(this.origin, ended);
   }
 
-  stateChange({ from, to, term, reason }: StateChange): void {
-    if (CHANNELS.stateChange.wanted) CHANNELS.stateChange.publish({ ...this.#origin, from, to, term, reason });
-    if (from === 'CANDIDATE' && to !== 'LEADER' && this.#standingIn !== undefined) this.#lost(reason);
-  }
-
-  leaderChange({ leader, term }: TraceEvents['graft-election:leader-change']): void {
-    if (CHANNELS.leaderChange.wanted) CHANNELS.leaderChange.publish({ ...this.#origin, leader, term });
-  }
-
-  error(error: GraftError): void {
-    if (CHANNELS.error.wanted) CHANNELS.error.publish({ ...this.#origin, code: error.code, error });
+  stateChange({ from, to, reason }: StateChange): void {
+    if (from === 'CANDIDATE' && to !== 'LEADER') this.#lost(reason);
   }
 
   #lost(reason: StateChange['reason']): void {
     const term = this.#standingIn;
     this.#standingIn = undefined;
-    if (term !== undefined) CHANNELS.election.publish({ ...this.#origin, outcome: 'lost', term, reason });
+    if (term !== undefined) CHANNELS.election.publish(this.origin, { outcome: 'lost', term, reason });
   }
 }
 

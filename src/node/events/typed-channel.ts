@@ -1,5 +1,5 @@
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { TraceEvents, TraceMessage } from './trace-events.js';
+import type { Origin, TraceEvents } from './trace-events.js';
 
 /** One diagnostics channel, with the type of its messages. */
 export class TypedChannel<Name extends keyof TraceEvents> {
@@ -15,7 +15,8 @@ export class TypedChannel<Name extends keyof TraceEvents> {
     return this.#channel.hasSubscribers;
   }
 
-  publish(message: TraceMessage<Name>): void {
-    this.#channel.publish(message);
+  /** Publishes nothing while the node's origin is unknown. */
+  publish(origin: Origin | undefined, event: TraceEvents[Name]): void {
+    if (origin !== undefined && this.wanted) this.#channel.publish({ ...origin, ...event });
   }
 }

@@ -1,42 +1,41 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
-import type { Handler, StateChange } from './handlers/handler.js';
+import type { StateChange } from '../../base/node-events.js';
+import { catchRejection, type Reporter } from '../../runtime/reporter.js';
+import { warn } from '../../runtime/warnings.js';
+import type { Handler } from './handlers/handler.js';
 
 /** The longest position that may be sent, in bytes. It is half of the longest message. */
 const LONGEST_POSITION = 32_768;
 
-/** Receives the errors of the hooks themselves. */
-export interface HookPorts {
-  /** Reports an error. Errors of one `source` are reported once a second at most. */
-  readonly report: (error: GraftError, source: string) => void;
-  /** Reports an error of `asyncError`. Reporting it through `asyncError` would go round in circles. */
-  readonly warn: (error: GraftError) => void;
-}
+type HookReporter = Pick<Reporter, 'guard' | 'callbackFailed'>;
 
 /** Calls the user's hooks. Errors that they throw, or reject with, reach neither the election nor the process. */
 export class UserHooks {
   readonly #handler: Handler;
-  readonly #ports: HookPorts;
+  readonly #reporter: HookReporter;
 
-  constructor(handler: Handler, ports: HookPorts) {
+  constructor(handler: Handler, reporter: HookReporter) {
     this.#handler = handler;
-    this.#ports = ports;
+    this.#reporter = reporter;
   }
 
   stateChange(change: StateChange): void {
-    if (this.#handler.stateChange) this.guard('handler.stateChange', () => this.#handler.stateChange?.(change));
+    if (this.#handler.stateChange)
+      this.#reporter.guard('handler.stateChange', () => this.#handler.stateChange?.(change));
   }
 
   /** @returns whether the user has taken notice of the error. */
   asyncError(error: GraftError): boolean {
     const onFailure = (cause: unknown): void => {
       const text = `handler.asyncError failed: ${causeText(cause)}; it was told: ${error.message}`;
-      this.#ports.warn(new GraftError('HANDLER_FAILED', text, { cause: error }));
+      // Reporting this through `asyncError` would loop.
+      warn(new GraftError('HANDLER_FAILED', text, { cause: error }));
     };
     try {
       if (!this.#handler.asyncError) return false;
       const answer = this.#handler.asyncError(error);
-      watch(answer, onFailure);
+      catchRejection(answer, onFailure);
       return answer !== false;
     } catch (cause) {
       onFailure(cause);
@@ -58,7 +57,7 @@ export class UserHooks {
       }
       return position.length === 0 ? undefined : new Uint8Array(position);
     } catch (cause) {
-      this.failed('handler.currentState', cause);
+      this.#reporter.callbackFailed('handler.currentState', cause);
       return 'unknown';
     }
   }
@@ -80,35 +79,14 @@ export class UserHooks {
       if (typeof answer !== 'boolean') throw new TypeError(`it answered ${refused(answer)}, not true or false`);
       return answer;
     } catch (cause) {
-      this.failed('handler.grantVote', cause);
+      this.#reporter.callbackFailed('handler.grantVote', cause);
       return false;
     }
-  }
-
-  /** Calls a function of the user's, and reports any error under the name `what`. */
-  guard(what: string, call: () => unknown): void {
-    try {
-      watch(call(), (cause) => this.failed(what, cause));
-    } catch (cause) {
-      this.failed(what, cause);
-    }
-  }
-
-  /** Reports an error of a function of the user's. */
-  failed(what: string, cause: unknown): void {
-    this.#ports.report(new GraftError('HANDLER_FAILED', `${what} failed: ${causeText(cause)}`, { cause }), what);
   }
 }
 
 /** Describes an answer that cannot be used. If it is a promise, its rejection must not end the process. */
 function refused(answer: unknown): string {
-  watch(answer, () => undefined);
+  catchRejection(answer, () => undefined);
   return answer instanceof Promise ? 'a promise' : causeText(answer);
-}
-
-/**
- * Handles the rejection of a hook that turned out to be async. Nobody waits for it, and it must not end the process.
- */
-function watch(returned: unknown, onFailure: (cause: unknown) => void): void {
-  if (returned instanceof Promise) returned.catch(onFailure);
 }

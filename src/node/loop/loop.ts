@@ -1,4 +1,4 @@
-import { causeText, GraftError } from '../../base/errors.js';
+import type { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
@@ -6,7 +6,7 @@ import type { Effect, Persist, Sending } from '../../core/election/effects.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { Input, InputContext } from '../../core/election/inputs.js';
 import type { Clock, Timer, Timers } from '../../runtime/clock.js';
-import { DeadlineTimer } from '../../runtime/deadline-timer.js';
+import { StepLoop, type StepResult } from '../../runtime/step-loop.js';
 import { LogWriter } from './log-writer.js';
 
 /** An input without its instant. The loop adds the instant when it hands the input to the elector. */
@@ -54,63 +54,51 @@ export class Loop implements Timers {
   readonly #elector: Elector;
   readonly #clock: Clock;
   readonly #ports: LoopPorts;
-  /** Inputs that were posted while the elector took another one, by the user's handler for example. */
-  readonly #waiting: LoopInput[] = [];
   readonly #onFinished: (() => void)[] = [];
   readonly #writer: LogWriter;
-  readonly #timer: DeadlineTimer;
-  #busy = false;
-  #stopped = false;
-  #failure: GraftError | undefined;
-  #nextDeadlineMs = Number.POSITIVE_INFINITY;
+  readonly #steps: StepLoop<LoopInput, Effect>;
+  #input: Input | undefined;
 
   constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
     this.#elector = elector;
     this.#clock = clock;
     this.#ports = ports;
-    this.#timer = new DeadlineTimer(clock, {
-      nextDeadlineMs: () => this.#nextDeadlineMs,
-      due: () => this.post({ kind: 'deadline' }),
+    this.#steps = new StepLoop<LoopInput, Effect>(clock, {
+      handle: (input) => this.#take(input),
+      perform: (effect) => this.#carryOut(effect),
+      afterStep: () => this.#input && ports.after(this.#input),
       timeoutAtMs: () => elector.electionTimeoutAtMs,
       delayed: ports.delayed,
+      failureText: `the election of node ${elector.settings.id} has failed, and the node closes`,
+      failed: ports.failed,
     });
     this.#writer = new LogWriter({
       persist: ports.persist,
       carry: (sending) => this.#carry(sending),
       held: ports.held,
-      ended: (input) => this.post(input),
+      ended: (input) => {
+        this.post(input);
+        if (this.#writer.isIdle) for (const resolve of this.#onFinished.splice(0)) resolve();
+      },
       timers: this,
       report: ports.report,
     });
   }
 
-  /** Hands an input to the elector: now, or right after the one that it is taking. */
-  post(posted: LoopInput): void {
-    if (this.#stopped) return;
-    if (this.#busy) {
-      this.#waiting.push(posted);
-      return;
-    }
-    if (this.#failure === undefined) this.#takeAll(posted);
-    this.#timer.arm();
-    if (this.#onFinished.length > 0 && this.#writer.isIdle) for (const resolve of this.#onFinished.splice(0)) resolve();
+  post(input: LoopInput): void {
+    this.#steps.post(input);
   }
 
-  /** Ends the election for good, as an exception in the elector does. Alarms still ring, since closing relies on them. */
   fail(error: GraftError): void {
-    if (this.#failure !== undefined) return;
-    this.#failure = error;
-    if (!this.#busy) this.#halt(error);
+    this.#steps.fail(error);
   }
 
-  /** {@inheritDoc DeadlineTimer.setTimer} */
-  setTimer(delayMs: number, ring: () => void): Timer {
-    return this.#timer.setTimer(delayMs, ring);
+  setTimer(delayMs: number, callback: () => void): Timer {
+    return this.#steps.timer.setTimer(delayMs, callback);
   }
 
-  /** {@inheritDoc DeadlineTimer.wake} */
   wake(lateMs: number): void {
-    this.#timer.wake(lateMs);
+    this.#steps.timer.wake(lateMs);
   }
 
   /** Resolves when everything that was posted before is finished, writes included. */
@@ -118,12 +106,9 @@ export class Loop implements Timers {
     if (!this.#writer.isIdle) await new Promise<void>((resolve) => this.#onFinished.push(resolve));
   }
 
-  /** Takes no more inputs and cancels the timer. */
   stop(): void {
-    this.#stopped = true;
-    this.#waiting.length = 0;
     this.#writer.stop();
-    this.#timer.stop();
+    this.#steps.stop();
   }
 
   /** The present instant, by both clocks. */
@@ -133,39 +118,13 @@ export class Loop implements Timers {
 
   // ---------------------------------------------------------------- inputs
 
-  /** Takes an input, and those that are posted meanwhile. */
-  #takeAll(first: LoopInput): void {
-    this.#busy = true;
-    try {
-      let next: LoopInput | undefined = first;
-      for (; next !== undefined && this.#failure === undefined; next = this.#waiting.shift()) this.#take(next);
-    } catch (cause) {
-      // The elector may be half changed, for example with a vote that was never written. So it must not go on.
-      const text = `the election of node ${this.#elector.settings.id} has failed, and the node closes: ${causeText(cause)}`;
-      this.#failure ??= new GraftError('INTERNAL', text, { cause });
-    }
-    this.#busy = false;
-    if (this.#failure !== undefined) this.#halt(this.#failure);
-  }
-
-  #halt(error: GraftError): void {
-    this.#waiting.length = 0;
-    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
-    this.#ports.failed(error);
-  }
-
-  #take(posted: LoopInput): void {
+  #take(posted: LoopInput): StepResult<Effect> {
     const input = this.#stamp(posted);
+    this.#input = input;
     this.#ports.before(input);
     const outcome = this.#elector.handle(input);
-    this.#nextDeadlineMs = outcome.nextDeadlineMs;
     this.#ports.taken();
-    const { effects } = outcome;
-    for (let index = 0; index < effects.length; index++) {
-      const effect = effects[index];
-      if (effect !== undefined) this.#carryOut(effect);
-    }
-    this.#ports.after(input);
+    return outcome;
   }
 
   #stamp(posted: LoopInput): Input {
@@ -201,7 +160,7 @@ export class Loop implements Timers {
   }
 
   #carry(sending: Sending): void {
-    if (this.#failure !== undefined) return;
+    if (this.#steps.hasFailed) return;
     if (sending.kind === 'send') this.#ports.send(sending.to, sending.message);
     else this.#ports.broadcast(sending.message);
   }

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
+import type { NodeEvents } from '../../base/node-events.js';
 import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 
@@ -8,7 +9,7 @@ import { untilAborted } from '../../runtime/timeouts.js';
  * @throws GraftError `NODE_CLOSED` when the node closes before; the reason of `signal` when that aborts.
  */
 export async function untilLeaderHeard(
-  events: GuardedEvents,
+  events: GuardedEvents<NodeEvents>,
   { id, signal }: { readonly id: NodeId; readonly signal: AbortSignal | undefined },
 ): Promise<NodeId> {
   let stop = (): void => undefined;

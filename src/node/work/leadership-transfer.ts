@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
+import type { NodeEvents } from '../../base/node-events.js';
 import type { Elector } from '../../core/election/elector.js';
 import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
@@ -11,7 +12,7 @@ export interface LeadershipTransferParts {
   readonly elector: Elector;
   readonly loop: Loop;
   readonly leaderTasks: LeaderTasks;
-  readonly events: GuardedEvents;
+  readonly events: GuardedEvents<NodeEvents>;
 }
 
 /**
@@ -31,7 +32,7 @@ export class LeadershipTransfer {
   readonly #elector: Elector;
   readonly #loop: Loop;
   readonly #leaderTasks: LeaderTasks;
-  readonly #events: GuardedEvents;
+  readonly #events: GuardedEvents<NodeEvents>;
   readonly #awaited = new Set<Promise<NodeId>>();
   /** Set by a host whose heirs need more than votes. */
   #prepare: PrepareHeir | undefined;

@@ -73,6 +73,7 @@ export class BucketMembership implements Membership {
       handle: (happening) => this.#handle(happening),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),
+      failureText: "the pool's election has failed in this process, and closes",
       failed: (error) => {
         ports.failed(error);
         this.#onClosed();

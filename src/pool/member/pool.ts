@@ -6,7 +6,7 @@ import type { NodeId } from '../../base/names.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
 import type { MemberEffect } from '../../core/pool/member-io.js';
 import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
-import { GuardedEvents, type Listener } from '../../runtime/events.js';
+import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
 import type { Waiting } from '../../runtime/timeouts.js';
 import { untilAborted } from '../../runtime/timeouts.js';
@@ -35,7 +35,7 @@ export class Pool implements AsyncDisposable {
   readonly member: NodeId;
   readonly #settings: PoolSettings;
   readonly #membership: Membership;
-  readonly #reporter: Reporter;
+  readonly #reporter: Reporter<PoolEvents>;
   readonly #events: GuardedEvents<PoolEvents>;
   readonly #elections = new Map<string, ElectionWork>();
   readonly #shardGroups = new Map<string, ShardedWork>();
@@ -64,14 +64,14 @@ export class Pool implements AsyncDisposable {
     this.name = pool;
     this.member = member.name;
     this.#settings = settings;
-    this.#reporter = new Reporter({
+    this.#reporter = new Reporter<PoolEvents>({
       clock,
       writeLine,
       name: `graft pool ${pool}/${member.name}`,
       fields: { pool, member: member.name },
-      emit: (error) => this.#events.emit('asyncError', error),
+      events: POOL_EVENTS,
     });
-    this.#events = new GuardedEvents(this.#reporter.guard, POOL_EVENTS);
+    this.#events = this.#reporter.events;
     this.#membership = createMembership(settings, {
       won: (effect) => this.#win(effect),
       lost: (effect) => this.#lose(effect),

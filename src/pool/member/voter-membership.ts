@@ -54,6 +54,7 @@ export class VoterMembership implements Membership {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
       delayed: (delayMs) => this.#noteDelay(delayMs),
+      failureText: "the pool's election has failed in this process, and closes",
       failed: (error) => {
         ports.failed(error);
         this.#onClosed();

@@ -10,7 +10,7 @@ import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/jou
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import type { Clock } from '../../runtime/clock.js';
-import { GuardedEvents, type Listener } from '../../runtime/events.js';
+import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import { drawIncarnation } from '../../runtime/identity.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
@@ -46,7 +46,7 @@ export class Voter implements AsyncDisposable {
   readonly #journal: VoterJournal;
   readonly #durable: VoterDurableState;
   readonly #loop: StepLoop<Happening, VoterEffect>;
-  readonly #reporter: Reporter;
+  readonly #reporter: Reporter<VoterEvents>;
   readonly #events: GuardedEvents<VoterEvents>;
   readonly #held = new HeldMessages();
   readonly #questions: QuestionAnswerer;
@@ -97,17 +97,18 @@ export class Voter implements AsyncDisposable {
         isDuplicate: this.#duplicates.isSuspended || undefined,
       }),
     });
-    this.#reporter = new Reporter({
+    this.#reporter = new Reporter<VoterEvents>({
       clock,
       writeLine,
       name: `graft voter ${settings.id}`,
       fields: { voter: settings.id },
-      emit: (error) => this.#events.emit('asyncError', error),
+      events: { asyncError: true },
     });
-    this.#events = new GuardedEvents<VoterEvents>(this.#reporter.guard, { asyncError: true });
+    this.#events = this.#reporter.events;
     this.#loop = new StepLoop(clock, {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
+      failureText: "the pool's election has failed in this process, and closes",
       failed: (error) => this.#endBy(error),
     });
     this.#duplicates = new DuplicateWatch({

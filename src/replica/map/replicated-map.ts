@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { ChangeFeed } from '../../runtime/async-queue.js';
+import { AsyncQueue } from '../../runtime/async-queue.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { JsonCheck, jsonCodec } from '../json-codec.js';
 import type { ReplicationOptions } from '../options.js';
@@ -186,7 +186,7 @@ function checkKey(key: unknown): string {
  * started again repeats changes that are old.
  */
 export class ChangeFeeds<Change> {
-  readonly #feeds = new Set<ChangeFeed<Change>>();
+  readonly #feeds = new Set<AsyncQueue<Change>>();
   #hasBegun = false;
   #isClosed = false;
 
@@ -201,9 +201,13 @@ export class ChangeFeeds<Change> {
   }
 
   /** Adds a reader. After {@link close}, its changes end at once. */
-  open(): ChangeFeed<Change> {
-    const feed = new ChangeFeed<Change>(() => this.#feeds.delete(feed));
-    if (this.#isClosed) feed.end(undefined);
+  open(): AsyncQueue<Change> {
+    const feed = new AsyncQueue<Change>({
+      capacity: MAX_BUFFERED_CHANGES,
+      overflow: { fail: changesMissed },
+      onEnd: () => this.#feeds.delete(feed),
+    });
+    if (this.#isClosed) feed.end();
     else this.#feeds.add(feed);
     return feed;
   }
@@ -217,6 +221,13 @@ export class ChangeFeeds<Change> {
   /** Ends the changes of all readers, after those that wait. */
   close(): void {
     this.#isClosed = true;
-    for (const feed of [...this.#feeds]) feed.end(undefined);
+    for (const feed of [...this.#feeds]) feed.end();
   }
+}
+
+const MAX_BUFFERED_CHANGES = 10_000;
+
+function changesMissed(): GraftError {
+  const text = `more than ${MAX_BUFFERED_CHANGES} changes waited to be read: read the whole state, and then the changes again`;
+  return new GraftError('CHANGES_MISSED', text);
 }

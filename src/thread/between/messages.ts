@@ -1,7 +1,7 @@
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { StateChange } from '../../base/node-events.js';
 import type { ElectionOptions, Settings } from '../../core/election/options.js';
-import type { StateChange } from '../../node/events/handlers/handler.js';
 import type { NodeStatus } from '../../node/health/status.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
 import type { PackedError } from './packed-error.js';

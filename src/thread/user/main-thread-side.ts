@@ -1,18 +1,19 @@
+import { channel } from 'node:diagnostics_channel';
 import { resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { leaseLeftMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import { Notifier } from '../../node/events/notifier.js';
+import { NodeReporter } from '../../node/events/notifier.js';
 import type { NodeStatus } from '../../node/health/status.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
 import type { FromWorker, NodeCall, WorkerNodeFacts, WorkerStart } from '../between/messages.js';
 import { unpackError, unpackGraftError } from '../between/packed-error.js';
 import { processClock } from '../between/process-clock.js';
+import { RELAYED, unpackTrace } from '../between/relayed-channels.js';
 import { SharedStatus, type SnapshotReading } from '../between/shared-status.js';
-import { MainThreadSinks } from './main-thread-sinks.js';
 import type { ThreadedSettings } from './options.js';
 import { PublishedPosition } from './published-position.js';
 import { Pulse } from './pulse.js';
@@ -36,13 +37,14 @@ interface StartWaiting {
  * shared memory, and writes a life sign of this thread there. Its counterpart is `WorkerSide`.
  */
 export class MainThreadSide {
-  readonly notifier: Notifier;
+  readonly notifier: NodeReporter;
   readonly leaderTasks: LeaderTasks;
   /** Resolves when the node has joined. Rejects when it cannot join; nothing is left running then. */
   readonly started: Promise<WorkerNodeFacts>;
   /** Resolves with the reason when the worker's node closes by itself. The thread runs on until it is told to close. */
   readonly failed: Promise<GraftError>;
-  readonly #sinks: MainThreadSinks;
+  readonly #writeLine: ThreadedSettings['writeLine'];
+  readonly #relayed = RELAYED.map((name) => channel(name));
   readonly #sharedStatus = new SharedStatus();
   readonly #link: WorkerLink;
   readonly #pulse: Pulse;
@@ -61,8 +63,8 @@ export class MainThreadSide {
   #closed = false;
 
   constructor(settings: ThreadedSettings) {
-    this.#sinks = new MainThreadSinks(settings);
-    this.notifier = new Notifier(settings.handler, processClock, this.#sinks);
+    this.#writeLine = settings.writeLine;
+    this.notifier = new NodeReporter(settings.handler, processClock);
     this.leaderTasks = new LeaderTasks({
       timers: processClock,
       nowMs: () => processClock.nowMs(),
@@ -93,7 +95,9 @@ export class MainThreadSide {
     const pulseMs = Math.min(LONGEST_PULSE_MS, Math.min(mainThreadTimeoutMs, positionMaxAgeMs) / PULSES_PER_LIMIT);
     this.#pulse = new Pulse(pulseMs, () => {
       if (hooks.currentState) position.renew();
-      this.#sharedStatus.want(this.#sinks.wanted);
+      this.#sharedStatus.want(
+        this.#relayed.reduce((bits, { hasSubscribers }, index) => bits | (hasSubscribers ? 1 << index : 0), 0),
+      );
       // The life sign comes last. It says that everything which was published before it is new.
       this.#sharedStatus.beat();
     });
@@ -188,7 +192,10 @@ export class MainThreadSide {
     switch (message.kind) {
       case 'started':
         this.#hasStarted = true;
-        this.#sinks.begin(message);
+        this.notifier.identify(
+          { cluster: message.settings.membership.name, id: message.settings.id, incarnation: message.incarnation },
+          this.#writeLine,
+        );
         this.#starting.resolve(message);
         return;
       case 'refused':
@@ -201,13 +208,13 @@ export class MainThreadSide {
         this.notifier.leaderChange({ leader: message.leader, term: message.term });
         return;
       case 'error':
-        this.notifier.pass(unpackGraftError(message.error));
+        this.notifier.deliver(unpackGraftError(message.error));
         return;
       case 'failed':
         this.#fail(unpackGraftError(message.error));
         return;
       case 'trace':
-        this.#sinks.relay(message.channel, message.message);
+        this.#relayed[message.channel]?.publish(unpackTrace(message.message));
         return;
       case 'errorCounts':
         this.#workerErrors = message.counts;
@@ -248,7 +255,7 @@ export class MainThreadSide {
     }
     if (change.to === 'LEADER') this.leaderTasks.renew();
     if (change.to === 'CLOSED') this.#closed = true;
-    this.notifier.change(change);
+    this.notifier.stateChange(change);
   }
 
   #onEnd(failure: GraftError | undefined): void {

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, type OptionGroup, type OptionNames, type OptionTable } from '../../base/options.js';
 import type { NodeOptions } from '../../node/options.js';
 import { COMMON_OPTIONS, type CommonSettings, parseCommonOptions } from '../../node/options.js';
 import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';
@@ -46,7 +46,7 @@ const THREAD_GROUP: OptionGroup = {
   names: { mainThreadTimeoutMs: true, positionMaxAgeMs: true } satisfies OptionNames<ThreadOptions>,
 };
 /** All options that are known. `clock` and `rng` are among them because they get an error of their own. */
-const THREADED_OPTIONS: OptionNames<ThreadedNodeOptions & Pick<NodeOptions, 'clock' | 'rng'>> = {
+const THREADED_OPTIONS: OptionTable<ThreadedNodeOptions & Pick<NodeOptions, 'clock' | 'rng'>> = {
   ...COMMON_OPTIONS,
   rpc: true,
   log: true,

@@ -1,8 +1,9 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
-import { NewestQueue } from '../../../runtime/async-queue.js';
+import type { StateChange } from '../../../base/node-events.js';
+import { AsyncQueue } from '../../../runtime/async-queue.js';
 import { checkHooks } from './check-handler.js';
-import type { Handler, StateChange } from './handler.js';
+import type { Handler } from './handler.js';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {
@@ -30,8 +31,8 @@ export class ChanHandler implements Handler {
   readonly currentState?: () => Uint8Array | undefined;
   readonly grantVote?: (position: Uint8Array) => boolean;
   readonly #capacity: number;
-  readonly #changeReaders = new Set<NewestQueue<ObservedChange>>();
-  readonly #errorReaders = new Set<NewestQueue<GraftError>>();
+  readonly #changeReaders = new Set<AsyncQueue<ObservedChange>>();
+  readonly #errorReaders = new Set<AsyncQueue<GraftError>>();
   #latest: ObservedChange | undefined;
 
   constructor(options: ChanHandlerOptions = {}) {
@@ -61,8 +62,6 @@ export class ChanHandler implements Handler {
     if (change.to !== 'CLOSED') return;
     for (const reader of this.#changeReaders) reader.end();
     for (const reader of this.#errorReaders) reader.end();
-    this.#changeReaders.clear();
-    this.#errorReaders.clear();
   }
 
   /**
@@ -78,10 +77,10 @@ export class ChanHandler implements Handler {
    * Reads state changes from now on, beginning with the latest one if there was one. Ends after the change to `CLOSED`.
    */
   stateChanges(): AsyncIterableIterator<ObservedChange> {
-    const reader = new NewestQueue<ObservedChange>({
+    const reader = new AsyncQueue<ObservedChange>({
       capacity: this.#capacity,
-      merge: (older, newer) => ({ ...newer, from: older.from, missed: older.missed + newer.missed + 1 }),
-      onReturn: () => this.#changeReaders.delete(reader),
+      overflow: { merge: (older, newer) => ({ ...newer, from: older.from, missed: older.missed + newer.missed + 1 }) },
+      onEnd: () => this.#changeReaders.delete(reader),
     });
     if (this.#latest !== undefined) reader.push(this.#latest);
     if (this.#latest?.to === 'CLOSED') reader.end();
@@ -94,10 +93,10 @@ export class ChanHandler implements Handler {
    * While nobody reads, errors become warnings of the process.
    */
   errors(): AsyncIterableIterator<GraftError> {
-    const reader = new NewestQueue<GraftError>({
+    const reader = new AsyncQueue<GraftError>({
       capacity: this.#capacity,
-      merge: (_older, newer) => newer,
-      onReturn: () => this.#errorReaders.delete(reader),
+      overflow: { merge: (_older, newer) => newer },
+      onEnd: () => this.#errorReaders.delete(reader),
     });
     if (this.#latest?.to === 'CLOSED') reader.end();
     else this.#errorReaders.add(reader);

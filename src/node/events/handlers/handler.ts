@@ -1,15 +1,5 @@
 import type { GraftError } from '../../../base/errors.js';
-import type { Term } from '../../../base/messages.js';
-import type { ChangeReason, State } from '../../../base/states.js';
-
-/** A change of a node's state. A change to `LEADER` is always followed by a change from it, before another to it. */
-export interface StateChange {
-  readonly from: State;
-  readonly to: State;
-  /** The term of the change. For a leadership that ends, the term that was led. */
-  readonly term: Term;
-  readonly reason: ChangeReason;
-}
+import type { StateChange } from '../../../base/node-events.js';
 
 /**
  * The hooks of a user's application. All of them are optional. They are called on the event loop, one at a time, and

@@ -1,0 +1,27 @@
+import type { GraftError } from './errors.js';
+import type { Term } from './messages.js';
+import type { NodeId } from './names.js';
+import type { ChangeReason, State } from './states.js';
+
+/** A change of a node's state. Changes to and from `LEADER` strictly alternate. */
+export interface StateChange {
+  readonly from: State;
+  readonly to: State;
+  /** The term of the change. When leadership ends, the term that was led. */
+  readonly term: Term;
+  readonly reason: ChangeReason;
+}
+
+/** The events of a node, by name, with the value that listeners receive. */
+export interface NodeEvents {
+  /** The state of this node has changed. */
+  readonly stateChange: StateChange;
+  /** This node has become the leader. */
+  readonly elected: { readonly term: Term };
+  /** This node has stopped being the leader. `term` is the term that it led. */
+  readonly deposed: { readonly term: Term; readonly reason: StateChange['reason'] };
+  /** The known leader has changed. `leader` is undefined if none is known. */
+  readonly leaderChange: { readonly leader: NodeId | undefined; readonly term: Term };
+  /** The same error that `Handler.asyncError` receives. */
+  readonly asyncError: GraftError;
+}
