@@ -1,4 +1,4 @@
-// `npm run chaos`: lets everything go wrong with real processes and real servers; see docs/chaos.md.
+// `npm run chaos`: lets everything go wrong with real processes and real servers; see docs/internals/verification.md.
 import { setMaxListeners } from 'node:events';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -9,7 +9,7 @@ const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const ownFolder = join(project, '.cache', 'bin');
 const executable = process.platform === 'win32' ? 'nats-server.exe' : 'nats-server';
 
-/** The oldest nats-server whose clusters may keep a pool's votes (docs/jetstream.md). */
+/** The oldest nats-server whose clusters may keep a pool's votes (docs/guide/pools.md). */
 export const FOR_JETSTREAM_CLUSTERS = '2.11';
 
 /**

@@ -1,4 +1,4 @@
-// `npm run fuzz`: sends random and damaged bytes to everything that reads bytes; see docs/fuzzing.md.
+// `npm run fuzz`: sends random and damaged bytes to everything that reads bytes; see docs/internals/verification.md.
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledOnce } from './compiled-once.mjs';

@@ -1,4 +1,4 @@
-// `npm run model`: visits every state of small clusters of real electors; see docs/model-checking.md.
+// `npm run model`: visits every state of small clusters of real electors; see docs/internals/verification.md.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,5 +1,5 @@
 // `npm run test:interop`: tests mixed clusters, the migration, and the messages between Go and JavaScript, against the
-// newest nats-server (test/verification/interop, docs/interop.md). Arguments after `--` go to vitest. Exits with code 3 if there is
+// newest nats-server (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
 // no Go toolchain.
 import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';

@@ -8,7 +8,7 @@ export async function checkCommand(user, server) {
   await checkRun(user, server);
 }
 
-/** Loads the page of docs/dashboard.md and all files that it needs. */
+/** Loads the page of docs/operations/monitoring.md and all files that it needs. */
 async function checkDashboard(user, { url }) {
   await check('graft dashboard serves its page and every file that it names, and ends when it is told to', async () => {
     const args = ['dashboard', '--cluster', 'packed', '--server', url, '--listen', '0', '--timeout', '100ms'];

@@ -1,4 +1,4 @@
-// docs/dashboard.md: what it shows is typed, and what it quotes is printed.
+// docs/operations/monitoring.md: what it shows is typed, and what it quotes is printed.
 import { tmpdir } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { MAX_LISTENERS } from '../../src/cli/dashboard/open-pages.js';
@@ -10,7 +10,7 @@ import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
 import { ShellCommand } from './shell-command.js';
 
-const { path, text } = await readPage('docs/dashboard.md');
+const { path, text } = await readPage('docs/operations/monitoring.md');
 const blocks = codeBlocks(path, text);
 const marked = (mark: string) => blocks.find((block) => block.mark === mark)?.code ?? '';
 const ADDRESS = 'http://127.0.0.1:7480/';

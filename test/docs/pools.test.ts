@@ -9,7 +9,7 @@ import { RunningService } from './running-service.js';
 import { ShellCommand } from './shell-command.js';
 import { UserProject } from './user-project.js';
 
-const blocks = (await Promise.all(['README.md', 'docs/jetstream.md', 'docs/guide/pools.md'].map(readPage))).flatMap(
+const blocks = (await Promise.all(['README.md', 'docs/guide/pools.md', 'docs/guide/pools.md'].map(readPage))).flatMap(
   ({ path, text }) => codeBlocks(path, text),
 );
 const shown = (mark: string) => blocks.find((each) => each.mark === `runs: ${mark}`)?.code ?? '';

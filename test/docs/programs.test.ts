@@ -8,8 +8,8 @@ import { UserProject } from './user-project.js';
 const PAGES = [
   'README.md',
   'docs/reference/errors.md',
-  'docs/fencing-token.md',
-  'docs/jetstream.md',
+  'docs/guide/elections.md',
+  'docs/guide/pools.md',
   'docs/guide/elections.md',
   'docs/reference/options.md',
   'docs/guide/pools.md',

@@ -83,7 +83,7 @@ export function defaultMargins(leaseMs: number): Margins {
 
 /**
  * Returns the margins for a lease on JetStream. It is renewed when a third of it is left, and a renewal may fail once
- * (docs/jetstream-design.md, rule J1), so the program is told late.
+ * (docs/internals/pools.md, rule J1), so the program is told late.
  */
 export function marginsOnJetstream(leaseMs: number): Margins {
   return { warnMs: Math.max(LEAST_KILL_MS, leaseMs * 0.15), killMs: Math.max(LEAST_KILL_MS, leaseMs * 0.1) };

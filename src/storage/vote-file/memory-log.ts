@@ -6,7 +6,7 @@ import type { DurableState, TermLog } from './term-log.js';
  * Keeps term and vote in memory, for tests. The state outlives `close` in this object, but not the process.
  *
  * After a restart the log is new. Its node waits for `electionTimeoutMax` before it votes (rule 7, stickiness). Two leases
- * still never overlap. Fencing tokens rise as long as the clocks are right (docs/fencing-token.md).
+ * still never overlap. Fencing tokens rise as long as the clocks are right (docs/guide/elections.md).
  */
 export class MemoryLog implements TermLog {
   #state: DurableState = NEW_STATE;

@@ -1,4 +1,4 @@
-// The requests that the server of graft dashboard accepts, for reading and for a step-down (docs/dashboard.md).
+// The requests that the server of graft dashboard accepts, for reading and for a step-down (docs/operations/monitoring.md).
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// docs/health.md, row by row: the alerts that fire on the library's own metrics, and no others.
+// docs/operations/health.md, row by row: the alerts that fire on the library's own metrics, and no others.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// graft dashboard in a real browser, over a real nats-server, with nodes in processes of their own (docs/dashboard.md).
+// graft dashboard in a real browser, over a real nats-server, with nodes in processes of their own (docs/operations/monitoring.md).
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';

@@ -1,4 +1,4 @@
-// graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/dashboard.md).
+// graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/operations/monitoring.md).
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** deploy/systemd: what docs/systemd.md says of the unit, and systemd's own opinion where there is one. */
+/** deploy/systemd: what docs/operations/deploying.md says of the unit, and systemd's own opinion where there is one. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -207,8 +207,8 @@ describe('while NATS is away', () => {
     await expect(Pool.join(optionsFor(server, options(server.url)))).rejects.toThrow('did not answer within 300 ms');
   });
 
-  test('the service of docs/jetstream.md serves, exits on SIGTERM, and leads when NATS comes after the default timeout', async () => {
-    const { path, text } = await readPage('docs/jetstream.md');
+  test('the service of docs/guide/pools.md serves, exits on SIGTERM, and leads when NATS comes after the default timeout', async () => {
+    const { path, text } = await readPage('docs/guide/pools.md');
     const { code } = codeBlocks(path, text).find(({ mark }) => mark === 'runs: while NATS is away');
     const server = await serve(await store());
     await server.kill();

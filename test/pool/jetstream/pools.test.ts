@@ -1,4 +1,4 @@
-// Pools on JetStream: members over one real server, with nothing else running. See docs/jetstream-design.md.
+// Pools on JetStream: members over one real server, with nothing else running. See docs/internals/pools.md.
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { PoolOptions } from '../../../src/pool/index.js';

@@ -8,9 +8,9 @@ import { readPage } from '../../docs/pages.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { NatsServer } from '../../support/nats-server.js';
 
-/** Users with the permissions in docs/jetstream.md and no others, and one for the tests themselves. */
-const { path, text } = await readPage('docs/jetstream.md');
-const shown = codeBlocks(path, text).find(({ mark }) => mark === 'tested: permissions')?.code ?? '';
+/** Users with the permissions in docs/guide/pools.md and no others, and one for the tests themselves. */
+const { path, text } = await readPage('docs/guide/pools.md');
+const shown = codeBlocks(path, text).find(({ mark }) => mark === 'tested: JetStream permissions')?.code ?? '';
 const CONFIG = `${shown.replace('users = [', 'users = [{ user: tests, password: x }').replaceAll(/\$\w+_PASSWORD/g, 'x')}
 no_auth_user: tests`;
 
@@ -26,7 +26,7 @@ const join = async (options: Partial<PoolOptions>): Promise<Pool> => {
   return pool;
 };
 
-describe('with the permissions in docs/jetstream.md', () => {
+describe('with the permissions in docs/guide/pools.md', () => {
   const jetstream = () => ({ servers: server.urls, user: 'orders', pass: 'x' });
 
   test('members create the bucket, elect and hand over, and graft asks them', async () => {

@@ -1,4 +1,4 @@
-// Shards in a pool on JetStream, over one real server (rule J9, fair share, in docs/jetstream-design.md).
+// Shards in a pool on JetStream, over one real server (rule J9, fair share, in docs/internals/pools.md).
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Pool, type ShardWork } from '../../../src/pool/index.js';
 import { graftHere } from '../../cli/graft-here.js';

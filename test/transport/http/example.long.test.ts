@@ -20,7 +20,7 @@ const terminals = new Map<string, { readonly process: ChildProcess; readonly out
 /** Makes the folder of a user: the example, and the package where `npm install` would put it. */
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'graft-example-'));
-  await cp(join(root, 'examples/http'), folder, { recursive: true });
+  await cp(join(root, 'examples/leader'), folder, { recursive: true });
   const installed = join(folder, 'node_modules/graft-election');
   await mkdir(installed, { recursive: true });
   await symlink(await compiledSourceDir(), join(installed, 'dist'), 'dir');
@@ -109,7 +109,7 @@ test('three terminals elect; curl shows the status, steps the leader down, and a
 test('docs/reference/http.md shows the example as it is', async () => {
   const [page, code] = await Promise.all([
     readFile(join(root, 'docs/reference/http.md'), 'utf8'),
-    readFile(join(root, 'examples/http/node.mjs'), 'utf8'),
+    readFile(join(root, 'examples/leader/node.mjs'), 'utf8'),
   ]);
   expect(page).toContain(code.slice(code.indexOf('import')).trim());
 });

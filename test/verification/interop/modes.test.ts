@@ -1,4 +1,4 @@
-// Which guarantees a cluster lacks while modes or kinds are mixed (docs/interop.md): each lack is shown here, so that the
+// Which guarantees a cluster lacks while modes or kinds are mixed (docs/operations/migrating-from-go.md): each lack is shown here, so that the
 // page cannot claim more than is so. Plain peers are the model (plain-graft.mjs).
 import { copyFile } from 'node:fs/promises';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';

@@ -1,5 +1,5 @@
 // A model of a plain graft peer, in a process of its own: node plain-graft.mjs <JSON of PlainGraftOptions>
-// It is OUR code, written from what docs/interop.md says of nats-io/graft, its defects included, and held against what
+// It is OUR code, written from what docs/operations/migrating-from-go.md says of nats-io/graft, its defects included, and held against what
 // real nodes of it did (plain-graft.test.ts). It shares no code with src/: a mistake of ours in the wire or the rules is
 // not repeated here. It is not nats-io/graft.
 // Says on stdout what test/verification/processes/entries.ts describes; `started` also carries its `id`, and the `term` and

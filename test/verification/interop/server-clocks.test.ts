@@ -1,5 +1,5 @@
 // Pools on JetStream whose servers have clocks that are far apart. No clock of a server has a part in a lease
-// (docs/jetstream-design.md, rule J2), so it must not matter which of them takes the writes.
+// (docs/internals/pools.md, rule J2), so it must not matter which of them takes the writes.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { joinAndLead, watchLeases } from '../../pool/jetstream/members.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';

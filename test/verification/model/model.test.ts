@@ -1,4 +1,4 @@
-// Exhaustive exploration of small clusters of real electors (docs/model-checking.md). The large ones run by
+// Exhaustive exploration of small clusters of real electors (docs/internals/verification.md). The large ones run by
 // `npm run model -- --ci`; these are small enough to run with every test.
 import { describe, expect, test } from 'vitest';
 import { Elector } from '../../../src/core/election/elector.js';

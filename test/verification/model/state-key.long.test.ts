@@ -36,7 +36,7 @@ describe('a change of any one value that an elector holds makes another state', 
   });
 });
 
-test('what is left out of a state is what docs/model-checking.md names, and no more', () => {
+test('what is left out of a state is what docs/internals/verification.md names, and no more', () => {
   const left = new Set<string>();
   for (const name of CONFIGURATIONS) {
     const { machines, heirs } = met(name);

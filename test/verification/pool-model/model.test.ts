@@ -1,5 +1,5 @@
 /**
- * Exhaustive exploration of small pools of real voters and members (docs/model-checking.md). `npm run model -- --ci`
+ * Exhaustive exploration of small pools of real voters and members (docs/internals/verification.md). `npm run model -- --ci`
  * runs the larger ones.
  */
 import { describe, expect, test } from 'vitest';

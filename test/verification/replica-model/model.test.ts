@@ -1,5 +1,5 @@
 /**
- * Exhaustive exploration of three real replicators (docs/model-checking.md). `npm run model -- --ci` runs the larger
+ * Exhaustive exploration of three real replicators (docs/internals/verification.md). `npm run model -- --ci` runs the larger
  * configurations.
  */
 import { expect, test } from 'vitest';

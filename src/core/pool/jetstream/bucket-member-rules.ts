@@ -23,7 +23,7 @@ export interface BucketMemberOptions {
 }
 
 /**
- * A member of a pool whose votes are kept by a bucket of JetStream (docs/jetstream-design.md). A function of its
+ * A member of a pool whose votes are kept by a bucket of JetStream (docs/internals/pools.md). A function of its
  * inputs, as `MemberRules` is.
  */
 export class BucketMemberRules {

@@ -76,7 +76,7 @@ export class JetstreamBucketDriver implements BucketDriver {
     setup: BucketSetup | undefined,
     signal: AbortSignal | undefined,
   ): Promise<SharedChannel> {
-    const permissions = 'what pools on JetStream need is in docs/jetstream.md, permissions';
+    const permissions = 'what pools on JetStream need is in docs/guide/pools.md, permissions';
     const start = { report, ended, subjects: bucket.listeners, kindOf: bucket.kindOf, permissions };
     return this.#channels.openNatsChannel(start, signal, setup);
   }

@@ -1,4 +1,4 @@
-// Rules J11 to J13 of docs/jetstream-design.md in simulated time: a bucket that is lost, and a pool with two buckets.
+// Rules J11 to J13 of docs/internals/pools.md in simulated time: a bucket that is lost, and a pool with two buckets.
 // Each rule has a twin that shows the harm without it.
 import { describe, expect, test } from 'vitest';
 import { BucketStage, ELECTION } from './stage.js';

@@ -1,4 +1,4 @@
-// Rule J10 (limits) of docs/jetstream-design.md: the work of a member does not grow with the square of its elections.
+// Rule J10 (limits) of docs/internals/pools.md: the work of a member does not grow with the square of its elections.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { BucketElections } from '../../../../src/core/pool/jetstream/bucket-elections.js';

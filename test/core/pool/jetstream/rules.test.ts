@@ -1,4 +1,4 @@
-// The rules of docs/jetstream-design.md, one fault at a time, in simulated time.
+// The rules of docs/internals/pools.md, one fault at a time, in simulated time.
 import { expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { BucketStage, ELECTION } from './stage.js';

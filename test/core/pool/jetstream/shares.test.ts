@@ -1,4 +1,4 @@
-// Rule J9 (fair share) of docs/jetstream-design.md: shards spread evenly over members that only a bucket connects.
+// Rule J9 (fair share) of docs/internals/pools.md: shards spread evenly over members that only a bucket connects.
 import { expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { electionOf } from '../../../../src/core/pool/shards.js';

@@ -1,4 +1,4 @@
-// Twins for the rules of docs/jetstream-design.md: each protection, taken away. The same story does no harm otherwise.
+// Twins for the rules of docs/internals/pools.md: each protection, taken away. The same story does no harm otherwise.
 import { describe, expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { BucketStage, ELECTION } from './stage.js';

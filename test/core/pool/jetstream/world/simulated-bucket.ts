@@ -126,7 +126,7 @@ export class SimulatedBucket {
     const key = keyOf(action);
     const { revision = 0, sinceMs = 0 } = this.#keys.get(key)?.at(-1) ?? {};
     // A write that is older than the revision that it expects has been in flight since a former bucket, and matches by
-    // chance. Real servers would take it. The rules do not cover that (docs/jetstream-design.md, rule J12).
+    // chance. Real servers would take it. The rules do not cover that (docs/internals/pools.md, rule J12).
     const matchesByChance = sinceMs > sentMs;
     if (this.#inProcess.has(key) || revision !== action.expected || matchesByChance) {
       answer({ kind: 'refused' });
