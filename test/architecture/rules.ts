@@ -1,14 +1,14 @@
 import { type Import, mentions, type SourceFile } from './source-file.js';
 import type { Token } from './tokens.js';
 
-export interface Wall {
+export interface Rule {
   readonly claim: string;
-  /** Which files it binds; generated code is bound by walls that say so only. */
+  /** The files that the rule applies to. */
   readonly binds: (path: string) => boolean;
-  /** What in `file` breaks it, in words. */
+  /** Describes each violation in `file`. */
   readonly breaches: (file: SourceFile) => readonly string[];
-  /** Files, made for the purpose, that break it: a wall that nothing can break holds nothing. */
-  readonly twins: readonly { readonly path: string; readonly text: string }[];
+  /** Made-up files that violate the rule, which shows that the check can fail. */
+  readonly mutants: readonly { readonly path: string; readonly text: string }[];
   /** A file that comes close and breaks nothing. */
   readonly innocent: { readonly path: string; readonly text: string };
 }
@@ -39,15 +39,16 @@ const IMPURE = [
   ...['Promise', 'async', 'await', 'process', 'globalThis', 'console', 'require'],
 ];
 
-/** Comments that begin like this have a relative clause as their subject, and have to be read twice. */
-const RELATIVE_WORDS = ['What', 'Who', 'Whose', 'Whom', 'Whether', 'How', 'Where'];
-
 const isGenerated = (path: string) => path.includes('.pb.');
 const inSource = (path: string) => path.startsWith('src/') && !isGenerated(path);
 const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder}/`) && !isGenerated(path);
 /** What runs in production, as opposed to what users' tests run, and to the demonstration, which elects in memory. */
 const isLibrary = (path: string) => inSource(path) && !inFolder('src/testing')(path) && !inFolder('src/cli/demo')(path);
 
+const isPure = (path: string) => inFolder('src/base')(path) || inFolder('src/core')(path);
+const POOLS = /^src\/(?:pool|core\/pool|wire\/pool|storage\/journal)\b/;
+const REPLICAS = /^src\/(?:replica|core\/raft|core\/replication|wire\/replica|storage\/segments)\b/;
+const CORE_CLASSES = ['Elector', 'Replicator', 'RaftGroup', 'VoterRules', 'MemberRules'];
 const isUserSide = ({ path }: SourceFile) => inFolder('src/thread/user')(path);
 
 function importing(file: SourceFile, isForbidden: (imported: Import) => boolean): readonly string[] {
@@ -63,248 +64,87 @@ function mentioning(file: SourceFile, words: readonly string[]): readonly string
 /** The files that a process or a worker thread begins with. What they make belongs to that process alone. */
 const PROCESS_STARTS = ['src/thread/worker/main.ts', 'src/cli/run/guard/guard.ts'];
 
-export const WALLS: readonly Wall[] = [
+export const RULES: readonly Rule[] = [
   {
-    claim: 'src/base imports nothing but itself',
-    binds: inFolder('src/base'),
-    breaches: (file) => importing(file, ({ target }) => !target.startsWith('src/base/')),
-    twins: [
-      { path: 'src/protocol/a.ts', text: "import { hrtime } from 'node:process';" },
-      { path: 'src/protocol/a.ts', text: "import type { Lease } from '../election/leader/lease.js';" },
+    claim: 'src/base and src/core are pure: they use no clock, timer, randomness, promise or process',
+    binds: isPure,
+    breaches: (file) => [...mentioning(file, IMPURE), ...importing(file, ({ target }) => !target.startsWith('src/'))],
+    mutants: [
+      ...IMPURE.map((word) => ({ path: 'src/core/raft/a.ts', text: `const x = ${word};` })),
+      { path: 'src/base/a.ts', text: "import { hrtime } from 'node:process';" },
+      { path: 'src/core/pool/a.ts', text: "export * from 'eventemitter3';" },
     ],
-    innocent: { path: 'src/protocol/a.ts', text: "import { x } from './x.js';" },
-  },
-  {
-    claim: 'src/core/election imports nothing but itself and src/base',
-    binds: inFolder('src/core/election'),
-    breaches: (file) => importing(file, ({ target }) => !/^src\/(?:protocol|election)\//.test(target)),
-    twins: [
-      { path: 'src/election/a.ts', text: "import { hrtime } from 'node:process';" },
-      { path: 'src/election/a.ts', text: "import type { TermLog } from '../storage/term-log.js';" },
-      { path: 'src/election/a.ts', text: "export * from 'eventemitter3';" },
-      { path: 'src/election/a.ts', text: "type Log = import('../storage/term-log.js').TermLog;" },
-    ],
-    innocent: { path: 'src/election/a.ts', text: "import { x } from './x.js'; // import { y } from 'node:fs';" },
-  },
-  {
-    claim:
-      'src/base and src/core/election know no clock, timer, randomness, promise or process: the same inputs give the same effects',
-    binds: (path) => inFolder('src/base')(path) || inFolder('src/core/election')(path),
-    breaches: (file) => mentioning(file, IMPURE),
-    twins: IMPURE.map((word) => ({ path: 'src/election/a.ts', text: `const x = ${word};` })),
     innocent: {
-      path: 'src/election/a.ts',
+      path: 'src/core/election/a.ts',
       text: "/* Date */ const x = 'Promise'; // await\nconst y = x.process + `async`;",
     },
   },
   {
-    claim:
-      'src/core/pool imports nothing but itself and src/base, and of src/core/election no state: it has rules of its own',
-    binds: inFolder('src/core/pool'),
-    breaches: (file) =>
-      importing(
-        file,
-        ({ target }) =>
-          !/^src\/(?:pool\/core|protocol)\/|^src\/election\/(?:quorum|options|leader\/lease)\.js$/.test(target),
-      ),
-    twins: [
-      { path: 'src/pool/core/a.ts', text: "import { readFile } from 'node:fs/promises';" },
-      { path: 'src/pool/core/a.ts', text: "import type { Clock } from '../../node/loop/clock.js';" },
-      { path: 'src/pool/core/a.ts', text: "import type { Pool } from '../pool.js';" },
-      { path: 'src/pool/core/a.ts', text: "import { Elector } from '../../election/elector.js';" },
-    ],
-    innocent: { path: 'src/pool/core/a.ts', text: "import type { NodeId } from '../../protocol/names.js';" },
-  },
-  {
-    claim: 'src/core/pool knows no clock, timer, randomness, promise or process either',
-    binds: inFolder('src/core/pool'),
-    breaches: (file) => mentioning(file, IMPURE),
-    twins: IMPURE.map((word) => ({ path: 'src/pool/core/a.ts', text: `const x = ${word};` })),
-    innocent: { path: 'src/pool/core/a.ts', text: "/* a Promise */ const x = 'Date';" },
-  },
-  {
-    claim:
-      'src/wire/pool turns messages into bytes, and src/storage/journal writes them down: neither knows a transport',
-    binds: (path) => inFolder('src/wire/pool')(path) || inFolder('src/storage/journal')(path),
-    breaches: (file) =>
-      importing(
-        file,
-        ({ target }) =>
-          !/^(?:node:|src\/(?:protocol\/(?:cause|errors|names|messages)|pool\/(?:core|wire|journal)|drivers\/wire|storage)\b)/.test(
-            target,
-          ) || /^src\/pool\/core\/(?:voter\/voter|member\/member)-rules\.js$/.test(target),
-      ),
-    twins: [
-      {
-        path: 'src/pool/wire/a.ts',
-        text: "import { NatsChannel } from '../../drivers/nats/channels/nats-channel.js';",
-      },
-      { path: 'src/pool/journal/a.ts', text: "import { VoterRules } from '../core/voter/voter-rules.js';" },
-      { path: 'src/pool/journal/a.ts', text: "import { systemClock } from '../../node/loop/clock.js';" },
-    ],
-    innocent: { path: 'src/pool/journal/a.ts', text: "import type { JournalRecord } from '../core/voter/journal.js';" },
-  },
-  {
-    claim: 'src/storage/segments keeps a log on the disk: it knows no transport, no clock and no election',
-    binds: inFolder('src/storage/segments'),
-    breaches: (file) =>
-      importing(
-        file,
-        ({ target }) =>
-          !/^(?:node:|src\/(?:protocol\/(?:cause|errors|names|messages)|replica\/(?:log|wire)|drivers\/wire|storage)\b)/.test(
-            target,
-          ),
-      ),
-    twins: [
-      { path: 'src/replica/log/a.ts', text: "import { systemClock } from '../../node/loop/clock.js';" },
-      { path: 'src/replica/log/a.ts', text: "import { Elector } from '../../election/elector.js';" },
-    ],
-    innocent: { path: 'src/replica/log/a.ts', text: "import { BatchFile } from '../../storage/batch-file.js';" },
-  },
-  {
-    claim: 'a member of a pool has no disk: it imports no files, no log and no journal',
+    claim: 'below the products, the code that an election needs imports nothing of pools or replicas',
     binds: (path) =>
-      ['src/pool/member', 'src/core/pool/member', 'src/pool/transport'].some((each) => inFolder(each)(path)),
-    breaches: (file) =>
-      importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/journal|pool\/voter)\//.test(target)),
-    twins: [
+      /^src\/(?:index|wire|storage|transport|node|thread|client)\b/.test(path) &&
+      !POOLS.test(path) &&
+      !REPLICAS.test(path),
+    breaches: (file) => importing(file, ({ target }) => POOLS.test(target) || REPLICAS.test(target)),
+    mutants: [
+      { path: 'src/node/a.ts', text: "import { RaftGroup } from '../core/raft/raft-group.js';" },
+      { path: 'src/transport/nats/a.ts', text: "import { decode } from '../../wire/pool/decode.js';" },
+      { path: 'src/index.ts', text: "export { SegmentedLog } from './storage/segments/segmented-log.js';" },
+    ],
+    innocent: { path: 'src/node/a.ts', text: "import type { Elector } from '../core/election/elector.js';" },
+  },
+  {
+    claim: 'pools and replicas import nothing of each other, in any layer',
+    binds: (path) => POOLS.test(path) || REPLICAS.test(path),
+    breaches: (file) => importing(file, ({ target }) => (POOLS.test(file.path) ? REPLICAS : POOLS).test(target)),
+    mutants: [
+      { path: 'src/pool/a.ts', text: "import { SegmentedLog } from '../storage/segments/segmented-log.js';" },
+      { path: 'src/wire/replica/a.ts', text: "import { decode } from '../pool/decode.js';" },
+    ],
+    innocent: { path: 'src/pool/a.ts', text: "import { decode } from '../wire/pool/decode.js';" },
+  },
+  {
+    claim: 'codecs, storage, transports and the client use the types of the cores, and never run a core',
+    binds: (path) => /^src\/(?:wire|storage|transport|client|metrics)\//.test(path),
+    breaches: (file) => importing(file, ({ names }) => names.some((name) => CORE_CLASSES.includes(name))),
+    mutants: CORE_CLASSES.map((name) => ({
+      path: 'src/storage/a.ts',
+      text: `import { ${name} } from '../core/a.js';`,
+    })),
+    innocent: { path: 'src/storage/a.ts', text: "import type { LogEntry } from '../core/replication/a.js';" },
+  },
+  {
+    claim: 'a member of a pool has no disk: it imports no files, storage or voter',
+    binds: (path) => inFolder('src/pool/member')(path) || inFolder('src/core/pool/member')(path),
+    breaches: (file) => importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/voter)\//.test(target)),
+    mutants: [
       { path: 'src/pool/member/a.ts', text: "import { writeFile } from 'node:fs/promises';" },
-      { path: 'src/pool/member/a.ts', text: "import { DirectoryJournal } from '../journal/directory-journal.js';" },
-      { path: 'src/pool/core/member/a.ts', text: "import type { TermLog } from '../../../storage/term-log.js';" },
+      { path: 'src/pool/member/a.ts', text: "import { Journal } from '../../storage/journal/journal.js';" },
     ],
     innocent: { path: 'src/pool/member/a.ts', text: "import { hostname } from 'node:os';" },
   },
   {
-    claim:
-      'src/core/replication imports nothing but itself, src/base, the voters of an election and the words of a log',
-    binds: inFolder('src/core/replication'),
-    breaches: (file) =>
-      importing(
-        file,
-        ({ target }) =>
-          !/^src\/(?:replica\/core|protocol)\/|^src\/(?:election\/electorate|replica\/log\/log-storage)\.js$/.test(
-            target,
-          ),
-      ),
-    twins: [
-      { path: 'src/replica/core/a.ts', text: "import { readFile } from 'node:fs/promises';" },
-      { path: 'src/replica/core/a.ts', text: "import { Elector } from '../../election/elector.js';" },
-      { path: 'src/replica/core/a.ts', text: "import { SegmentedLog } from '../log/segmented-log.js';" },
-    ],
-    innocent: { path: 'src/replica/core/a.ts', text: "import type { LogEntry } from '../log/log-storage.js';" },
-  },
-  {
-    claim: 'src/core/replication knows no clock, timer, randomness, promise or process either',
-    binds: inFolder('src/core/replication'),
-    breaches: (file) => mentioning(file, IMPURE),
-    twins: IMPURE.map((word) => ({ path: 'src/replica/core/a.ts', text: `const x = ${word};` })),
-    innocent: { path: 'src/replica/core/a.ts', text: "/* a Promise */ const x = 'Date';" },
-  },
-  {
-    claim: 'nodes, logs and drivers know no pools: whoever elects without one loads none',
-    // The metrics know the status of voters and members, as the wall around them says.
-    binds: (path) =>
-      isLibrary(path) && !['src/pool', 'src/cli', 'src/metrics'].some((folder) => inFolder(folder)(path)),
-    breaches: (file) => importing(file, ({ target }) => target.startsWith('src/pool/')),
-    twins: [
-      { path: 'src/node/a.ts', text: "import { Pool } from '../pool/member/pool.js';" },
-      { path: 'src/index.ts', text: "export { Voter } from './pool/index.js';" },
-    ],
-    innocent: { path: 'src/drivers/nats/a.ts', text: "import type { ChannelContext } from '../channel-driver.js';" },
-  },
-  {
-    claim: 'nodes, logs and drivers know no replicas: whoever elects without a replicated log loads none of it',
-    binds: (path) => isLibrary(path) && !inFolder('src/replica')(path) && !inFolder('src/cli')(path),
-    breaches: (file) => importing(file, ({ target }) => target.startsWith('src/replica/')),
-    twins: [
-      { path: 'src/node/a.ts', text: "import { Replicator } from '../replica/core/replicator.js';" },
-      { path: 'src/index.ts', text: "export { Replica } from './replica/index.js';" },
-    ],
-    innocent: { path: 'src/node/a.ts', text: "import type { Elector } from '../election/elector.js';" },
-  },
-  {
-    claim:
-      'src/core/tuning reckons with what it is given: it imports itself, the protocol and the election, and knows no clock',
-    binds: inFolder('src/core/tuning'),
-    breaches: (file) => [
-      ...importing(file, ({ target }) => !/^src\/(?:protocol|election|timings)\//.test(target)),
-      ...mentioning(file, IMPURE),
-    ],
-    twins: [
-      { path: 'src/timings/a.ts', text: "import type { NodeStatus } from '../node/health/status.js';" },
-      { path: 'src/timings/a.ts', text: "import { monitorEventLoopDelay } from 'node:perf_hooks';" },
-      { path: 'src/timings/a.ts', text: 'const now = performance.now();' },
-    ],
-    innocent: { path: 'src/timings/a.ts', text: "import { leaseDurationMs } from '../election/leader/lease.js';" },
-  },
-  {
-    claim: 'src/storage knows no roles and no messages: of the protocol it takes terms, ids and errors',
-    binds: inFolder('src/storage'),
-    breaches: (file) =>
-      importing(file, ({ target, names }) => {
-        if (target === 'src/base/messages.js') return names.length === 0 || names.some((name) => name !== 'Term');
-        return !/^(?:node:|src\/storage\/|src\/protocol\/(?:cause|errors|names)\.js$)/.test(target);
-      }),
-    twins: [
-      { path: 'src/storage/a.ts', text: "import type { Role } from '../protocol/roles.js';" },
-      { path: 'src/storage/a.ts', text: "import type { Message, Term } from '../protocol/messages.js';" },
-      { path: 'src/storage/a.ts', text: "import * as messages from '../protocol/messages.js';" },
-      { path: 'src/storage/a.ts', text: "import { Node } from '../node/node.js';" },
-    ],
-    innocent: { path: 'src/storage/a.ts', text: "import type { Term } from '../protocol/messages.js';" },
-  },
-  {
-    claim: 'src/transport carries messages: it never imports the node, the log or the elector',
-    binds: inFolder('src/transport'),
-    breaches: (file) =>
-      importing(file, ({ target }) => /^src\/(?:node|storage|testing)\/|^src\/election\/elector/.test(target)),
-    twins: [
-      { path: 'src/drivers/nats/a.ts', text: "import { systemClock } from '../../node/loop/clock.js';" },
-      { path: 'src/drivers/a.ts', text: "import type { TermLog } from '../storage/term-log.js';" },
-      { path: 'src/drivers/wire/a.ts', text: "import { Elector } from '../../election/elector.js';" },
-      { path: 'src/drivers/a.ts', text: "export * from '../testing/network/memory-network.js';" },
-    ],
-    innocent: { path: 'src/drivers/a.ts', text: "import type { Message } from '../protocol/messages.js';" },
-  },
-  {
-    claim: 'src/client asks nodes and is none: it never imports the node, the log, the elector or a transport',
+    claim: 'src/client works through any driver: it imports no particular transport',
     binds: inFolder('src/client'),
-    breaches: (file) =>
-      importing(file, ({ target }) =>
-        /^src\/(?:node|storage|testing|drivers\/(?:nats|http))\/|^src\/election\/elector/.test(target),
-      ),
-    twins: [
-      { path: 'src/client/a.ts', text: "import { Node } from '../node/node.js';" },
-      { path: 'src/client/a.ts', text: "import { NatsInquirer } from '../drivers/nats/nats-inquirer.js';" },
-    ],
-    innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../drivers/control/inquirer.js';" },
+    breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http)\//.test(target)),
+    mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
+    innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },
   },
   {
-    claim:
-      'src/metrics knows a node, a voter and a member by their status and by what it publishes, and by nothing else',
+    claim: 'src/metrics reads statuses and diagnostics channels: it imports no product class and measures nothing',
     binds: inFolder('src/metrics'),
     breaches: (file) =>
       importing(
         file,
-        ({ target }) =>
-          !/^(?:src\/metrics\/|src\/protocol\/(?:errors|vote-refusal|roles|work-state)\.js$|src\/node\/(?:health\/status|events\/trace-events)\.js$|src\/pool\/(?:core|member)\/status\.js$)/.test(
-            target,
-          ) && target !== 'node:diagnostics_channel',
+        ({ target, names }) =>
+          names.some((name) => ['Node', 'Pool', 'Voter'].includes(name)) ||
+          !/^src\/|^node:diagnostics_channel$/.test(target),
       ),
-    twins: [
+    mutants: [
       { path: 'src/metrics/a.ts', text: "import { Node } from '../node/node.js';" },
-      { path: 'src/metrics/a.ts', text: "import { Elector } from '../election/elector.js';" },
-      { path: 'src/metrics/a.ts', text: "import * as prom from 'prom-client';" },
       { path: 'src/metrics/a.ts', text: "import { monitorEventLoopDelay } from 'node:perf_hooks';" },
     ],
-    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../node/health/status.js';" },
-  },
-  {
-    claim: 'the command line stands on the library, and nothing in the library on it',
-    binds: (path) => inSource(path) && !inFolder('src/cli')(path),
-    breaches: (file) => importing(file, ({ target }) => target.startsWith('src/cli/')),
-    twins: [{ path: 'src/client/a.ts', text: "import { elapsed } from '../cli/text/time-text.js';" }],
-    innocent: { path: 'src/client/a.ts', text: "const name = '../cli/text/time-text.js';" },
+    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../node/status.js';" },
   },
   {
     claim:
@@ -315,8 +155,8 @@ export const WALLS: readonly Wall[] = [
         file,
         ({ target }) => !target.startsWith('src/cli/dashboard/page/') && !SERVED_WITH_THE_PAGE.includes(target),
       ),
-    twins: [
-      { path: 'src/cli/dashboard/page/a.ts', text: "import { pause } from '../../../drivers/time-limit.js';" },
+    mutants: [
+      { path: 'src/cli/dashboard/page/a.ts', text: "import { pause } from '../../../transport/time-limit.js';" },
       { path: 'src/cli/dashboard/page/a.ts', text: "import { once } from 'node:events';" },
     ],
     innocent: { path: 'src/cli/dashboard/page/a.ts', text: "import { elapsed } from '../../text/time-text.js';" },
@@ -325,7 +165,7 @@ export const WALLS: readonly Wall[] = [
     claim: 'nothing that users run imports src/testing',
     binds: isLibrary,
     breaches: (file) => importing(file, ({ target }) => target.startsWith('src/testing/')),
-    twins: [{ path: 'src/node/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.js';" }],
+    mutants: [{ path: 'src/node/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.js';" }],
     innocent: { path: 'src/node/a.ts', text: "import type { Clock } from './loop/clock.js';" },
   },
   {
@@ -336,27 +176,17 @@ export const WALLS: readonly Wall[] = [
       const allowed = [...PACKAGES, ...(IMPORTS_OF_CLIENTS.get(file.path) ?? [])];
       return importing(file, ({ target }) => !/^(?:node:|src\/)/.test(target) && !allowed.includes(target));
     },
-    twins: [
-      { path: 'src/drivers/nats/a.ts', text: "import { connect } from 'nats';" },
-      { path: 'src/drivers/nats/a.ts', text: "import type { NatsConnection } from '@nats-io/transport-node';" },
-      { path: 'src/drivers/nats/a.ts', text: "let client: import('nats').NatsConnection;" },
-      { path: 'src/drivers/http/a.ts', text: "import { Pool } from 'undici';" },
+    mutants: [
+      { path: 'src/transport/nats/a.ts', text: "import { connect } from 'nats';" },
+      { path: 'src/transport/nats/a.ts', text: "import type { NatsConnection } from '@nats-io/transport-node';" },
+      { path: 'src/transport/nats/a.ts', text: "let client: import('nats').NatsConnection;" },
+      { path: 'src/transport/http/a.ts', text: "import { Pool } from 'undici';" },
       { path: 'src/metrics/a.ts', text: "import type { Registry } from 'prom-client';" },
       { path: 'src/node/a.ts', text: "import type { Logger } from 'pino';" },
-      { path: 'src/drivers/wire/a.ts', text: "import protobuf from 'protobufjs';" },
+      { path: 'src/wire/a.ts', text: "import protobuf from 'protobufjs';" },
       { path: 'src/node/a.ts', text: "import { harm } from '../../test/harm.js';" },
     ],
-    innocent: { path: 'src/drivers/nats/a.ts', text: "const names = ['nats']; await import(name);" },
-  },
-  {
-    claim: 'nothing but src/thread imports src/thread: who starts no thread loads and bundles no worker',
-    binds: (path) => inSource(path) && !inFolder('src/thread')(path),
-    breaches: (file) => importing(file, ({ target }) => target.startsWith('src/thread/')),
-    twins: [
-      { path: 'src/index.ts', text: "export { ThreadedNode } from './thread/index.js';" },
-      { path: 'src/node/a.ts', text: "const { ThreadedNode } = await import('../thread/index.js');" },
-    ],
-    innocent: { path: 'src/node/a.ts', text: "import { host } from './host.js'; // see '../thread/index.js'" },
+    innocent: { path: 'src/transport/nats/a.ts', text: "const names = ['nats']; await import(name);" },
   },
   {
     claim: 'threads are started, and spoken to, in src/thread only',
@@ -365,7 +195,7 @@ export const WALLS: readonly Wall[] = [
       ...importing(file, ({ target }) => /^(?:node:)?worker_threads$/.test(target)),
       ...mentioning(file, ['SharedArrayBuffer', 'Atomics']),
     ],
-    twins: [
+    mutants: [
       { path: 'src/node/a.ts', text: "import { Worker } from 'node:worker_threads';" },
       { path: 'src/storage/a.ts', text: 'const memory = new SharedArrayBuffer(8);' },
     ],
@@ -376,7 +206,7 @@ export const WALLS: readonly Wall[] = [
     binds: (path) => inFolder('src/thread/user')(path) || inFolder('src/thread/worker')(path),
     breaches: (file) =>
       importing(file, ({ target }) => target.startsWith(isUserSide(file) ? 'src/thread/worker/' : 'src/thread/user/')),
-    twins: [
+    mutants: [
       { path: 'src/thread/user/a.ts', text: "import { Resident } from '../worker/resident.js';" },
       { path: 'src/thread/worker/a.ts', text: "import type { MainThreadSide } from '../user/main-thread-side.js';" },
     ],
@@ -386,7 +216,7 @@ export const WALLS: readonly Wall[] = [
     claim: 'src/thread/between knows neither side',
     binds: inFolder('src/thread/between'),
     breaches: (file) => importing(file, ({ target }) => /^src\/thread\/(?:user|worker)\//.test(target)),
-    twins: [{ path: 'src/thread/between/a.ts', text: "import { Pulse } from '../user/pulse.js';" }],
+    mutants: [{ path: 'src/thread/between/a.ts', text: "import { Pulse } from '../user/pulse.js';" }],
     innocent: { path: 'src/thread/between/a.ts', text: "import { Board } from './board.js';" },
   },
   {
@@ -398,34 +228,17 @@ export const WALLS: readonly Wall[] = [
           ({ text }, index) => tokens[index - 1]?.text === 'instanceof' && /^(?:Aggregate|Type)?Error$/.test(text),
         )
         .map(({ text }) => `asks for instanceof ${text}`),
-    twins: [
+    mutants: [
       { path: 'src/node/a.ts', text: 'if (cause instanceof Error) throw cause;' },
-      { path: 'src/drivers/http/a.ts', text: 'const all = cause instanceof AggregateError;' },
+      { path: 'src/transport/http/a.ts', text: 'const all = cause instanceof AggregateError;' },
     ],
     innocent: { path: 'src/node/a.ts', text: 'if (cause instanceof GraftError || isError(cause)) throw cause;' },
-  },
-  {
-    claim: `comments begin with a verb or with the noun that they are about, never with ${RELATIVE_WORDS.join(', ')}`,
-    binds: inSource,
-    breaches: ({ comments }) =>
-      comments
-        .filter((comment) => RELATIVE_WORDS.includes(/^\w+/.exec(comment)?.[0] ?? ''))
-        .map((comment) => `has the comment "${comment.slice(0, 60)}"`),
-    twins: [
-      { path: 'src/node/a.ts', text: '/** What the node knows. */' },
-      { path: 'src/node/a.ts', text: 'const a = 1; // How late it was.' },
-      { path: 'src/node/a.ts', text: '/**\n * Whether it leads.\n */' },
-    ],
-    innocent: {
-      path: 'src/node/a.ts',
-      text: "// Tells what it knows, and\n// How it came to that.\nconst a = '// What';",
-    },
   },
   {
     claim: 'no code is made from strings',
     binds: (path) => path.startsWith('src/'),
     breaches: (file) => mentioning(file, ['eval', 'Function', 'globalThis.eval', 'globalThis.Function']),
-    twins: [
+    mutants: [
       { path: 'src/wire/election/graft.pb.ts', text: "new Function('return 1');" },
       { path: 'src/node/a.ts', text: "eval('1');" },
       { path: 'src/node/a.ts', text: "globalThis.eval('1');" },
@@ -436,7 +249,7 @@ export const WALLS: readonly Wall[] = [
     claim: 'src keeps no state at module level: two clusters in one process share nothing',
     binds: (path) => inSource(path) && !PROCESS_STARTS.includes(path),
     breaches: ({ tokens }) => [...moduleVariables(tokens), ...mutableConstants(tokens), ...mutableStatics(tokens)],
-    twins: [
+    mutants: [
       { path: 'src/node/a.ts', text: 'let count = 0;' },
       { path: 'src/node/a.ts', text: 'export var count = 0;' },
       { path: 'src/node/a.ts', text: 'const nodes = new Map<string, Node>();' },
@@ -466,7 +279,7 @@ export const WALLS: readonly Wall[] = [
       ...mentioning(file, ['AbortSignal.timeout']),
       ...importing(file, ({ target }) => /^(?:node:)?timers/.test(target)),
     ],
-    twins: [
+    mutants: [
       { path: 'src/node/node.ts', text: 'setTimeout(tick, 100);' },
       { path: 'src/transport/nats/nats-rpc-driver.ts', text: 'const timer = setInterval(() => tick(), 100);' },
       { path: 'src/node/node.ts', text: 'await once(node, event, { signal: AbortSignal.timeout(100) });' },

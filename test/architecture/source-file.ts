@@ -1,24 +1,32 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { type Token, tokenize } from './tokens.js';
 
 export interface SourceFile {
-  /** From the project's folder: `src/base/lease.ts`. */
+  /** From the project's folder: `src/node/node.ts`. */
   readonly path: string;
   readonly tokens: readonly Token[];
-  /** The text of each comment, from its first word on. */
-  readonly comments: readonly string[];
   readonly imports: readonly Import[];
 }
 
 export interface Import {
-  /** As a path from the project's folder where it is relative, with `.js`: `src/base/lease.js`; else as written. */
+  /** As a path from the project's folder where it is relative, with `.js`: `src/node/node.js`; else as written. */
   readonly target: string;
   /** The names taken, before any `as`; empty for `import 'x'`, `import('x')` and `* as x`. */
   readonly names: readonly string[];
 }
 
+export function readSources(): readonly SourceFile[] {
+  const project = fileURLToPath(new URL('../../', import.meta.url));
+  return readdirSync(`${project}src`, { recursive: true, encoding: 'utf8' })
+    .map((name) => `src/${name.replaceAll('\\', '/')}`)
+    .filter((path) => /\.[jt]s$/.test(path))
+    .map((path) => readSource(path, readFileSync(project + path, 'utf8')));
+}
+
 export function readSource(path: string, text: string): SourceFile {
-  const { tokens, comments } = tokenize(text);
-  return { path, tokens, comments, imports: importsIn(path, tokens) };
+  const tokens = tokenize(text);
+  return { path, tokens, imports: importsIn(path, tokens) };
 }
 
 /** The words of code, without those behind a dot: `x.process` mentions no `process`. `Math.random` counts as one word. */

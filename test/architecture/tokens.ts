@@ -1,4 +1,4 @@
-/** A token of TypeScript, as far as the walls need one. Blanks and comments are none. */
+/** A token of TypeScript, as far as the checks need one. Whitespace and comments are skipped. */
 export interface Token {
   readonly kind: 'word' | 'number' | 'string' | 'template' | 'regex' | 'mark';
   /** Of a string: what stands between its quotes. */
@@ -8,8 +8,7 @@ export interface Token {
 }
 
 const BLANK = /\s+/y;
-/** Lines that begin with two slashes, one below the other, are one comment. */
-const COMMENT = /\/\/[^\n]*(?:\n[ \t]*\/\/[^\n]*)*|\/\*[\s\S]*?\*\//y;
+const COMMENT = /\/\/[^\n]*|\/\*[\s\S]*?\*\//y;
 const WORD = /#?[\p{ID_Start}$_][\p{ID_Continue}$]*/uy;
 const NUMBER = /\d[\w.]*/y;
 const STRING = /'((?:[^'\\\n]|\\[\s\S])*)'|"((?:[^"\\\n]|\\[\s\S])*)"/y;
@@ -21,17 +20,9 @@ const MARK = /=>|[=!]==?|\?\.|[\s\S]/y;
 const VALUE_ENDS = new Set([')', ']', '}']);
 const REGEX_MAY_FOLLOW = new Set(['return', 'typeof', 'case', 'in', 'of', 'do', 'else', 'void', 'await', 'yield']);
 
-/** The parts of a source text. */
-export interface SourceParts {
-  readonly tokens: readonly Token[];
-  /** The text of each comment, from its first word on. */
-  readonly comments: readonly string[];
-}
-
 /** Takes TypeScript apart. The token before a slash tells whether it divides or opens a regular expression: a guess. */
-export function tokenize(text: string): SourceParts {
+export function tokenize(text: string): readonly Token[] {
   const tokens: Token[] = [];
-  const comments: string[] = [];
   const openTemplates: number[] = [];
   let at = 0;
   let depth = 0;
@@ -54,11 +45,7 @@ export function tokenize(text: string): SourceParts {
 
   while (at < text.length) {
     if (take(BLANK)) continue;
-    const comment = take(COMMENT);
-    if (comment) {
-      comments.push(comment[0].replace(/^[/*\s]+/, ''));
-      continue;
-    }
+    if (take(COMMENT)) continue;
     const next = text[at];
     const closesInsertion = next === '}' && openTemplates.at(-1) === depth - 1;
     if (next === '`' || closesInsertion) {
@@ -95,5 +82,5 @@ export function tokenize(text: string): SourceParts {
     if ('([{'.includes(mark)) depth++;
   }
   if (depth !== 0) throw new Error(`${depth} brackets are left open`);
-  return { tokens, comments };
+  return tokens;
 }

@@ -1,25 +1,18 @@
-// Each folder must not know some others (docs/internals/election.md, section 2). These tests are the walls between them.
-import { readdirSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+// What the files of src/ may use, beyond the layers of layers.test.ts (docs/internals/architecture.md).
 import { describe, expect, test } from 'vitest';
-import { WALLS } from './rules.js';
-import { declaredExports, mentions, readSource } from './source-file.js';
+import { RULES } from './rules.js';
+import { declaredExports, mentions, readSource, readSources } from './source-file.js';
 
-const project = fileURLToPath(new URL('../../', import.meta.url));
+const files = readSources();
 
-const files = readdirSync(`${project}src`, { recursive: true, encoding: 'utf8' })
-  .map((name) => `src/${name.replaceAll('\\', '/')}`)
-  .filter((path) => /\.[jt]s$/.test(path))
-  .map((path) => readSource(path, readFileSync(project + path, 'utf8')));
-
-describe.each(WALLS)('$claim', ({ binds, breaches, twins, innocent }) => {
+describe.each(RULES)('$claim', ({ binds, breaches, mutants, innocent }) => {
   test('in every file that it binds, and there are some', () => {
     const bound = files.filter(({ path }) => binds(path));
     expect(bound).not.toHaveLength(0);
     expect(bound.flatMap((file) => breaches(file).map((breach) => `${file.path} ${breach}`))).toEqual([]);
   });
 
-  test.each(twins)('twin: $text breaks it in $path', ({ path, text }) => {
+  test.each(mutants)('mutant: $text breaks it in $path', ({ path, text }) => {
     expect(binds(path)).toBe(true);
     expect(breaches(readSource(path, text))).not.toHaveLength(0);
   });
@@ -39,7 +32,7 @@ test('one exported name has one meaning: two files of src never declare the same
   expect([...homes].filter(([, paths]) => paths.length > 1)).toEqual([]);
 });
 
-describe('what the walls see', () => {
+describe('what the checks see', () => {
   test('is the code in templates, not their text, and nothing in comments, strings and regular expressions', () => {
     const text = `const a = 'in' + "in" + \`in \${out1 + \`in \${{ out2 }}\`} in\` + /in[/]in'/.test(x) / out3; // in
       /* in */ out4 = \`in\`;`;
@@ -56,8 +49,8 @@ describe('what the walls see', () => {
       "import 'q';",
       "const r = import('r');",
     ].join('\n');
-    expect(readSource('src/election/a.ts', text).imports).toEqual([
-      { target: 'src/election/x.js', names: ['a', 'b', 'D'] },
+    expect(readSource('src/node/a.ts', text).imports).toEqual([
+      { target: 'src/node/x.js', names: ['a', 'b', 'D'] },
       { target: 'src/y.js', names: ['e'] },
       { target: 'p', names: [] },
       { target: 'q', names: [] },

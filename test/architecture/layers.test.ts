@@ -1,0 +1,103 @@
+// The layers of src/ (docs/internals/architecture.md): no import runs upward or sideways, and there are no cycles.
+import { describe, expect, test } from 'vitest';
+import { readSource, readSources, type SourceFile } from './source-file.js';
+
+const CORES = ['core/membership', 'core/election', 'core/replication', 'core/raft', 'core/pool', 'core/tuning'];
+const SHARED = [...CORES, 'wire', 'runtime', 'storage', 'transport'];
+const PRODUCTS = ['node', 'pool', 'replica', 'thread', 'client', 'metrics'];
+
+/** Each layer, with the layers that it may import besides itself and base/. */
+const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  base: [],
+  'core/membership': [],
+  'core/election': ['core/membership'],
+  'core/replication': ['core/membership'],
+  'core/raft': ['core/membership', 'core/election', 'core/replication'],
+  'core/pool': [],
+  'core/tuning': ['core/election'],
+  wire: CORES,
+  runtime: [],
+  storage: [...CORES, 'wire'],
+  transport: [...CORES, 'wire', 'runtime'],
+  node: SHARED,
+  pool: SHARED,
+  replica: [...SHARED, 'node'],
+  thread: [...CORES, 'runtime', 'transport', 'node'],
+  client: [...CORES, 'runtime', 'transport'],
+  metrics: ['core/pool', 'node', 'pool'],
+  testing: [...SHARED, ...PRODUCTS],
+  cli: [...SHARED, ...PRODUCTS, 'testing'],
+  'index.ts': [...SHARED, 'node'],
+};
+
+function layerOf(path: string): string | undefined {
+  if (path === 'src/version.ts') return 'base';
+  return Object.keys(LAYERS).find((layer) => path === `src/${layer}` || path.startsWith(`src/${layer}/`));
+}
+
+function importsOf({ imports }: SourceFile): readonly string[] {
+  return imports.filter(({ target }) => target.startsWith('src/')).map(({ target }) => target.replace(/\.js$/, '.ts'));
+}
+
+function forbiddenImports(file: SourceFile): readonly string[] {
+  const layer = layerOf(file.path);
+  if (layer === undefined) return [`${file.path} is in no layer`];
+  const allowed = ['base', layer, ...(LAYERS[layer] ?? [])];
+  return importsOf(file)
+    .filter((target) => !allowed.includes(layerOf(target) ?? ''))
+    .map((target) => `${file.path} imports ${target}`);
+}
+
+/** Returns one cycle for each import that closes one. Imports of types count. */
+function cycles(files: readonly SourceFile[]): readonly string[] {
+  const imports = new Map(files.map((file) => [file.path, importsOf(file)]));
+  const visited = new Set<string>();
+  const visit = (path: string, trail: readonly string[]): readonly string[] => {
+    if (trail.includes(path)) return [[...trail.slice(trail.indexOf(path)), path].join(' -> ')];
+    if (visited.has(path)) return [];
+    visited.add(path);
+    return (imports.get(path) ?? []).flatMap((target) => visit(target, [...trail, path]));
+  };
+  return files.flatMap(({ path }) => visit(path, []));
+}
+
+const files = readSources();
+
+test('every file is in a layer, and imports only what its layer may', () => {
+  expect(files.flatMap(forbiddenImports)).toEqual([]);
+});
+
+test('every layer exists', () => {
+  expect(new Set(files.map(({ path }) => layerOf(path)))).toEqual(new Set(Object.keys(LAYERS)));
+});
+
+test('there are no import cycles', () => {
+  expect(cycles(files)).toEqual([]);
+});
+
+describe('the check finds', () => {
+  test.each([
+    ['src/base/a.ts', '../core/election/elector.js'],
+    ['src/core/pool/a.ts', '../election/elector.js'],
+    ['src/core/replication/a.ts', '../election/elector.js'],
+    ['src/core/election/a.ts', '../../storage/a.js'],
+    ['src/runtime/a.ts', '../node/node.js'],
+    ['src/storage/a.ts', '../transport/a.js'],
+    ['src/transport/a.ts', '../storage/a.js'],
+    ['src/pool/a.ts', '../node/node.js'],
+    ['src/node/a.ts', '../replica/replica.js'],
+    ['src/client/a.ts', '../cli/main.js'],
+    ['src/node/a.ts', '../testing/index.js'],
+    ['src/index.ts', './thread/index.js'],
+    ['src/helpers/a.ts', '../base/errors.js'],
+  ])('%s importing %s', (path, target) => {
+    expect(forbiddenImports(readSource(path, `import type { A } from '${target}';`))).toHaveLength(1);
+  });
+
+  test('a cycle through a type, and none in a diamond', () => {
+    const file = (name: string, ...targets: string[]) =>
+      readSource(`src/${name}.ts`, targets.map((target) => `import type { A } from './${target}.js';`).join('\n'));
+    expect(cycles([file('a', 'b'), file('b', 'c'), file('c', 'b')])).toEqual(['src/b.ts -> src/c.ts -> src/b.ts']);
+    expect(cycles([file('a', 'b', 'c'), file('b', 'd'), file('c', 'd'), file('d')])).toEqual([]);
+  });
+});
