@@ -1,69 +1,203 @@
-// `npm run build`: makes dist/ as it is published, with ES modules, and with CommonJS in dist/cjs. The source maps name
-// files in src/, which the package contains too. So a debugger and "go to definition" show the original code with its
-// comments.
+// `npm run build`: makes dist/ as it is published. Each entry point is bundled, with shared chunks, as ES modules and,
+// in dist/cjs, as CommonJS. The code is not minified, and a comment names the source file of each part, so stack traces
+// can be read without source maps.
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ensureDependencies } from './ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const compiler = join(project, 'node_modules/typescript/bin/tsc');
+const source = join(project, 'src');
+const dist = join(project, 'dist');
+
+const manifest = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
+const PACKAGES = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+
+/** The entry points of package.json, as paths below src/ and dist/ without an extension. */
+const ENTRIES = Object.values(manifest.exports)
+  .flatMap((entry) => entry.default ?? [])
+  .map((path) => path.replace(/^\.\/dist\/|\.js$/g, ''));
+/** These are started as a process or a thread, and always run as ES modules. */
+const PROGRAMS = ['cli/main', 'thread/worker/main'];
+/** The guard of `graft run` is bundled alone, so that it loads nothing but what it uses. */
+const GUARD = 'cli/run/guard/guard';
+/**
+ * The shared chunks, each with the paths below src/ that it takes. They follow the layers, lowest first, so a service
+ * loads only the products and transports that it imports.
+ */
+const CHUNKS = {
+  'chunks/election':
+    /^(?!\w+\/(?:pool|journal|raft|replication|replica|segments|nats|http)\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
+  'chunks/nats': /^transport\/nats\//,
+  'chunks/http': /^transport\/http\//,
+  'chunks/client': /^client\//,
+  'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
+  'chunks/replica': /^(?:replica|core\/raft|core\/replication|wire\/replica|storage\/segments)\b/,
+  'chunks/metrics': /^metrics\//,
+  // From here the worker is `../worker/main.js`, which users of bundlers rely on.
+  'thread/user/threaded-node': /^thread\/(?!worker\/)/,
+};
 
 // `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.
 ensureDependencies();
 // A file that was deleted from src/ must not stay in the package.
-rmSync(join(project, 'dist'), { recursive: true, force: true });
-try {
-  // Some files belong to the page and to the command line. The second build gives them source maps and declarations.
-  compile('tsconfig.page.json');
-  compile('tsconfig.build.json');
-  // The same declarations again, to be read as those of CommonJS modules.
-  compile('tsconfig.build.json', '--emitDeclarationOnly', '--outDir', 'dist/cjs');
-} catch {
-  process.exit(1);
-}
-// The compiler copies only code, so the other files of the page are copied here.
-for (const name of ['index.html', 'style.css', 'icon.svg', 'pool/index.html', 'pool/style.css']) {
-  const page = 'cli/dashboard/page';
-  cpSync(join(project, 'src', page, name), join(project, 'dist', page, name));
-}
-await writeCommonJs();
+rmSync(dist, { recursive: true, force: true });
+writePage();
+await writeDeclarations();
+await bundle([...ENTRIES, ...PROGRAMS], {
+  dir: dist,
+  format: 'esm',
+  codeSplitting: chunksFor([...ENTRIES, ...PROGRAMS]),
+});
+await bundle([GUARD], { dir: dist, format: 'esm' });
+// For `require` in tools that cannot load ES modules (Jest), and for TypeScript projects that compile to CommonJS.
+await bundle(ENTRIES, {
+  dir: join(dist, 'cjs'),
+  format: 'cjs',
+  exports: 'named',
+  strict: true,
+  dynamicImportInCjs: false,
+  codeSplitting: chunksFor(ENTRIES),
+});
+write('cjs/package.json', '{ "type": "commonjs" }\n');
 
-function compile(config, ...options) {
-  execFileSync(process.execPath, [compiler, '-p', config, ...options], { cwd: project, stdio: 'inherit' });
+/** The dashboard's page is served to the browser file by file. */
+function writePage() {
+  compile('tsconfig.page.json');
+  const page = 'cli/dashboard/page';
+  cpSync(join(source, page), join(dist, page), { recursive: true, filter: (path) => !path.endsWith('.ts') });
 }
 
 /**
- * Writes the CommonJS modules, for `require` in tools that cannot load ES modules (Jest), and for TypeScript projects
- * that compile to it.
+ * Rolls all declarations up into one file, from which each entry point re-exports its own. A class or a branded id is
+ * then the same type through every entry point and in both module formats.
  */
-async function writeCommonJs() {
+async function writeDeclarations() {
+  const scratch = join(dist, 'declarations');
+  compile('tsconfig.build.json', '--outDir', scratch);
+  const everything = join(scratch, 'everything.d.ts');
+  writeFileSync(everything, ENTRIES.map((entry) => `export * from './${entry}.js';\n`).join(''));
+  await rollUp(everything, join(dist, 'cjs/declarations.d.ts'));
+  for (const entry of ENTRIES) {
+    const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');
+    if (/^export (?!(?:type )?\{)/m.test(text)) throw new Error(`src/${entry}.ts may only re-export names`);
+    for (const file of [`${entry}.d.ts`, `cjs/${entry}.d.ts`]) {
+      const from = `from '${pathFrom(file, 'cjs/declarations.js')}'`;
+      write(file, text.replace(/from '[^']+'/g, from).replace(/\w+ as (?=\w+(?:,| \}))/g, ''));
+    }
+  }
+  rmSync(scratch, { recursive: true });
+}
+
+async function rollUp(input, output) {
+  const { Extractor, ExtractorConfig } = await import('@microsoft/api-extractor');
+  const compilerOptions = {
+    module: 'nodenext',
+    lib: ['es2023', 'esnext.disposable'],
+    types: ['node'],
+    skipLibCheck: true,
+  };
+  const ignored = { default: { logLevel: 'none' } };
+  const config = ExtractorConfig.prepare({
+    packageJsonFullPath: join(project, 'package.json'),
+    configObject: {
+      projectFolder: project,
+      mainEntryPointFilePath: input,
+      newlineKind: 'lf',
+      compiler: { overrideTsconfig: { compilerOptions, files: [input] } },
+      dtsRollup: { enabled: true, untrimmedFilePath: output },
+      messages: {
+        compilerMessageReporting: { default: { logLevel: 'error' } },
+        extractorMessageReporting: ignored,
+        tsdocMessageReporting: ignored,
+      },
+    },
+  });
+  const messageCallback = (message) => {
+    message.handled = message.logLevel !== 'error';
+  };
+  if (!Extractor.invoke(config, { localBuild: true, messageCallback }).succeeded) process.exit(1);
+}
+
+async function bundle(entries, output) {
   const { rolldown } = await import('rolldown');
-  const { exports } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'));
-  const entries = Object.values(exports).flatMap((entry) => entry.default ?? []);
-  const bundle = await rolldown({
+  const build = await rolldown({
     cwd: project,
-    input: entries.map((path) => path.replace('./dist/', './src/').replace(/\.js$/, '.ts')),
+    input: Object.fromEntries(entries.map((entry) => [entry, `./src/${entry}.ts`])),
     platform: 'node',
+    // Node.js 20 cannot parse `using`.
+    transform: { target: 'es2023' },
+    preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
-    external: (name) => !/^[./]/.test(name),
+    external: (name) => name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
+    plugins: [relocateUrls(output.dir)],
   });
-  await bundle.write({
-    dir: join(project, 'dist/cjs'),
-    format: 'cjs',
-    exports: 'named',
-    strict: true,
-    preserveModules: true,
-    preserveModulesRoot: 'src',
-    dynamicImportInCjs: false,
-    sourcemap: true,
-    // As in the ES modules, the maps name the files in src/.
-    sourcemapExcludeSources: true,
+  await build.write({
+    ...output,
+    chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
+    minifyInternalExports: false,
+    comments: false,
   });
-  writeFileSync(join(project, 'dist/cjs/package.json'), '{ "type": "commonjs" }\n');
-  // The command and the worker thread are programs of their own, and always run as ES modules.
-  for (const program of ['cli', 'thread/worker']) rmSync(join(project, 'dist/cjs', program), { recursive: true });
-  mkdirSync(join(project, 'dist/cjs/thread/worker'));
-  writeFileSync(join(project, 'dist/cjs/thread/worker/main.js'), "import('../../../thread/worker/main.js');\n");
+}
+
+/** Code that only one entry point uses stays in the file of that entry point. */
+function chunksFor(entries) {
+  const groups = Object.entries(CHUNKS).map(([name, paths], index) => ({
+    name,
+    priority: Object.keys(CHUNKS).length - index,
+    minShareCount: name.startsWith('thread/') ? 1 : 2,
+    test(id) {
+      const path = withSlashes(relative(source, id));
+      return paths.test(path) && !entries.includes(path.replace(/\.ts$/, ''));
+    },
+  }));
+  return { groups };
+}
+
+/**
+ * Keeps `new URL('./file.js', import.meta.url)` pointing at the same file of dist/, in whichever chunk the code ends up.
+ * The worker thread, the guard and the page are found that way.
+ */
+function relocateUrls(outputFolder) {
+  const MARK = 'dist:';
+  return {
+    name: 'relocate-urls',
+    transform: (code, id) =>
+      code.replace(/(?<=new URL\(['"])\.[^'"]*(?=['"], import\.meta\.url\))/g, (path) => {
+        const target = resolve(dirname(id), path);
+        // Messages and comments quote such code too, with files that do not exist.
+        if (!existsSync(target.replace(/\.js$/, '.ts'))) return path;
+        return `${MARK}${withSlashes(relative(source, target))}${path.endsWith('/') ? '/' : ''}`;
+      }),
+    renderChunk: (code, { fileName }) =>
+      code.replace(new RegExp(`(?<=new URL\\(")${MARK}([^"]*)`, 'g'), (_, target) => {
+        const chunk = withSlashes(relative(dist, join(outputFolder, fileName)));
+        return pathFrom(chunk, target) + (target.endsWith('/') ? '/' : '');
+      }),
+  };
+}
+
+/** The relative specifier by which one file of dist/ names another. */
+function pathFrom(file, target) {
+  const path = posix.relative(posix.dirname(file), target) || '.';
+  return path.startsWith('.') ? path : `./${path}`;
+}
+
+function withSlashes(path) {
+  return path.replaceAll(sep, '/');
+}
+
+function write(file, text) {
+  mkdirSync(dirname(join(dist, file)), { recursive: true });
+  writeFileSync(join(dist, file), text);
+}
+
+function compile(config, ...options) {
+  const compiler = join(project, 'node_modules/typescript/bin/tsc');
+  try {
+    execFileSync(process.execPath, [compiler, '-p', config, ...options], { cwd: project, stdio: 'inherit' });
+  } catch {
+    process.exit(1);
+  }
 }

@@ -41,11 +41,13 @@ try {
   execFileSync(process.execPath, [join(project, 'scripts/build.mjs')], { stdio: 'inherit' });
   const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', scratch];
   const shell = process.platform === 'win32';
-  const [{ filename, files }] = JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell }));
-  await checkContents(files.map(({ path }) => path));
+  const [tarball] = JSON.parse(execFileSync('npm', pack, { cwd: project, encoding: 'utf8', shell }));
+  await checkContents(tarball);
   server = await startNatsServer(join(scratch, 'jetstream'));
   // All parts install at once, which is mostly waiting. They are then checked one by one.
-  const users = await Promise.all(chosen.map((name) => PARTS[name][0](join(scratch, name), join(scratch, filename))));
+  const users = await Promise.all(
+    chosen.map((name) => PARTS[name][0](join(scratch, name), join(scratch, tarball.filename))),
+  );
   for (const [index, name] of chosen.entries()) await PARTS[name][1](users[index], server);
 } finally {
   await server?.stop();

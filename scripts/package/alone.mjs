@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { check, expectEqual } from './check.mjs';
 import { demoElects } from './documented-programs.mjs';
 import { manifest, UserProject } from './user-project.mjs';
@@ -20,6 +22,16 @@ console.log(leader + ' leads; ' + code);
 await node.close();
 `;
 
+/** Prints the scripts that importing the election and its drivers loads. */
+const LOADED_SCRIPTS = `
+import { Session } from 'node:inspector';
+await Promise.all(['graft-election', 'graft-election/nats', 'graft-election/http'].map((entry) => import(entry)));
+const session = new Session();
+session.connect();
+session.on('Debugger.scriptParsed', ({ params }) => console.log(params.url));
+session.post('Debugger.enable');
+`;
+
 /** Installs the package with nothing beside it. */
 export function prepareAlone(folder, tarball) {
   return UserProject.create(folder, [tarball]);
@@ -40,6 +52,17 @@ export async function checkAlone(user) {
       expectEqual(stdout + stderr, '');
     });
   }
+  await check('a service that imports only the election loads no pool, replica or simulator code', async () => {
+    user.write('loaded.mjs', LOADED_SCRIPTS);
+    const scripts = (await user.node('loaded.mjs')).split('\n').filter((url) => url.includes('/graft-election/dist/'));
+    // The bundler names the source file of each part in a comment.
+    const sources = scripts.flatMap((url) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=#region ).*/g) ?? []);
+    expectEqual(sources.includes('src/node/node.ts'), true);
+    expectEqual(
+      sources.filter((path) => /\/(?:pool|journal|replica|replication|raft|segments|testing)\b/.test(path)),
+      [],
+    );
+  });
   await check('a node that was imported takes a driver that was required, and knows its errors', async () => {
     user.write('copies.mjs', BOTH_COPIES);
     expectEqual(await user.node('copies.mjs'), 'a leads; DRIVER_IN_USE\n');

@@ -1,12 +1,19 @@
 import { check, expectEqual } from './check.mjs';
 import { manifest } from './user-project.mjs';
 
-/** @param files the paths in the tarball. */
-export async function checkContents(files) {
+const MAX_FILES = 150;
+const MAX_BYTES = 5_000_000;
+
+/** Takes what `npm pack --json` reports of the tarball. */
+export async function checkContents({ files: entries, unpackedSize }) {
+  const files = entries.map(({ path }) => path);
+  await check(`the package is small: ${files.length} files, ${unpackedSize} bytes`, () => {
+    expectEqual([files.length < MAX_FILES, unpackedSize < MAX_BYTES], [true, true]);
+  });
   await check('the tarball holds what is promised and nothing else', () => {
     expectEqual([...new Set(files.map((path) => path.split('/')[0]))].sort(), [
       ...['CHANGELOG.md', 'LICENSE', 'README.md', 'deploy', 'dist', 'docs', 'examples', 'package.json', 'proto'],
-      ...['scripts', 'src'],
+      'scripts',
     ]);
     const strays = files.filter((path) => /node_modules|\.log$|\.tgz$/.test(path));
     const promised = pathsIn([manifest.exports, manifest.main, manifest.types, manifest.typesVersions]);
@@ -15,7 +22,7 @@ export async function checkContents(files) {
   });
 }
 
-/** All texts in a piece of JSON. */
+/** All strings in a piece of JSON. */
 function pathsIn(json) {
   return typeof json === 'string' ? [json] : Object.values(json).flatMap(pathsIn);
 }
