@@ -48,7 +48,7 @@ function failover(name, { size, timings, aims }) {
  * Kills the leader and starts it again.
  * @returns the times that the others needed.
  */
-async function crash(cluster) {
+export async function crash(cluster) {
   const { leader: old } = cluster;
   const { term: oldTerm } = cluster.facts.findLast(({ kind }) => kind === 'gained');
   const survivors = cluster.running.filter((id) => id !== old);

@@ -20,6 +20,7 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --seed N          where everything random comes from (default 1)
   --json FILE       where the figures go (default .cache/bench/latest.json)
   --compare FILE    an earlier run to compare with (default bench/kept-run.json)
+  --beside FOLDER   the dist/ of another build, for the benchmark "pairs"
   --help
 
 Exit codes: 0 all ran; 1 one failed; 2 wrong usage. An aim that is missed is printed, and is no failure.`;
@@ -33,6 +34,7 @@ async function main() {
       seed: { type: 'string', default: '1' },
       json: { type: 'string', default: join(project, '.cache/bench/latest.json') },
       compare: { type: 'string', default: KEPT },
+      beside: { type: 'string' },
       help: { type: 'boolean' },
     },
   });
@@ -51,10 +53,16 @@ async function main() {
   const unknown = positionals.filter((name) => !BENCHMARKS.some((benchmark) => benchmark.name === name));
   if (unknown.length > 0) throw new TypeError(`there is no benchmark ${unknown.join(', ')}: see --list`);
   const chosen = BENCHMARKS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
-  return await runAll(chosen, { seed, tiny: values.tiny, file: resolve(values.json), kept: readKept(values.compare) });
+  return await runAll(chosen, {
+    seed,
+    tiny: values.tiny,
+    beside: values.beside && resolve(values.beside),
+    file: resolve(values.json),
+    kept: readKept(values.compare),
+  });
 }
 
-async function runAll(benchmarks, { seed, tiny, file, kept }) {
+async function runAll(benchmarks, { seed, tiny, beside, file, kept }) {
   const library = compiledLibrary();
   const facts = machine();
   console.log(
@@ -67,7 +75,7 @@ async function runAll(benchmarks, { seed, tiny, file, kept }) {
   for (const { name, about, run } of benchmarks) {
     console.log(`\n${name}: ${about}`);
     try {
-      const { rows, notes = [] } = await run({ library, seed, tiny, progress });
+      const { rows, notes = [] } = await run({ library, beside, seed, tiny, progress });
       progress();
       results[name] = { rows, notes };
       console.log(table(rows, kept[name]?.rows));

@@ -44,7 +44,7 @@ export const handover = {
   },
 };
 
-async function handOver(cluster, way) {
+export async function handOver(cluster, way) {
   const { leader: old } = cluster;
   const lost = cluster.next(`${old} loses`, ({ kind, id }) => kind === 'lost' && id === old);
   const gained = cluster.next('a new leader', ({ kind, id }) => kind === 'gained' && id !== old);

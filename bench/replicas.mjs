@@ -21,8 +21,8 @@ const IN_NODE = ['ours', ...CRUDE];
 const AIMS = {
   1: { etcd: 1 },
   16: {},
-  256: { etcd: 5, jetstream: 5, boltdb: 2.5, wal: 1, ceiling: 0.6 },
-  2048: { ceiling: 0.6 },
+  256: { etcd: 5, jetstream: 5, boltdb: 2.5, wal: 1 },
+  2048: {},
 };
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
 

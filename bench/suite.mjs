@@ -6,6 +6,7 @@ import { failover3, failover5, failoverFast } from './failover.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
 import { model } from './model.mjs';
+import { pairs } from './pairs.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
 import { pool } from './pool.mjs';
 import { poolCrowd } from './pool-crowd.mjs';
@@ -35,6 +36,7 @@ export const BENCHMARKS = [
   replicas,
   replicaPairs,
   replicaRestart,
+  pairs,
   core,
   idle,
   codec,

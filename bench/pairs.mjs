@@ -1,0 +1,109 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { NatsServer } from '../scripts/demo/nats-server.mjs';
+import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { Cluster } from './cluster/cluster.mjs';
+import { crash } from './failover.mjs';
+import { measureIdle } from './idle.mjs';
+import { handOver } from './planned.mjs';
+import { Trio } from './replica/trio.mjs';
+import { median } from './statistics.mjs';
+
+const REPLICA = fileURLToPath(new URL('replica/ours.mjs', import.meta.url));
+
+/**
+ * Compares this build with another one, in alternating turns, because a machine's speed drifts by more than most changes
+ * gain or lose. Without `--beside` it compares the build with itself, which shows the noise.
+ */
+export const pairs = {
+  name: 'pairs',
+  about: 'this build beside the one in --beside, in turns: failover, handover, idle cost, commits',
+  async run({ library, beside, tiny, progress }) {
+    const libraries = [library, beside === undefined ? library : libraryIn(beside)];
+    const rows = [];
+    for (const measure of [elections, idleCost, commits]) {
+      progress(measure.name);
+      rows.push(...(await measure(libraries, tiny)));
+    }
+    return { rows };
+  },
+};
+
+function libraryIn(folder) {
+  return { folder, main: join(folder, 'index.js'), nats: join(folder, 'transport/nats/index.js') };
+}
+
+async function elections(libraries, tiny) {
+  const clusters = [];
+  try {
+    for (const library of libraries) {
+      const cluster = await Cluster.start({ size: 3, library });
+      clusters.push(cluster);
+      await Promise.all([cluster.next('a first leader', ({ kind }) => kind === 'gained'), cluster.startAll()]);
+    }
+    const handovers = await inTurns(clusters, tiny ? 1 : 40, async (cluster) => {
+      await sleep(tiny ? 700 : 350);
+      return handOver(cluster, 'stepDown');
+    });
+    // The time since the last heartbeat is added, since it is random and would hide any difference.
+    const crashes = await inTurns(clusters, tiny ? 1 : 10, async (cluster) => {
+      await sleep(700);
+      const { ms, heartbeatAgeMs } = await crash(cluster);
+      return ms + heartbeatAgeMs;
+    });
+    return [row('handover by stepDown()', 'ms', handovers), row('failover, from the last heartbeat', 'ms', crashes)];
+  } finally {
+    for (const cluster of clusters) await cluster.stop();
+  }
+}
+
+async function idleCost(libraries, tiny) {
+  const [groups, ms] = tiny ? [1, 200] : [100, 5_000];
+  const cpu = await inTurns(
+    libraries,
+    tiny ? 1 : 4,
+    async (library) => (await measureIdle({ library, groups, ms })).cpu,
+  );
+  return [row(`CPU of ${groups} idle groups`, 's a minute', cpu)];
+}
+
+async function commits(libraries, tiny) {
+  const { path } = await ensureNatsServer();
+  const servers = libraries.map(() => new NatsServer(path));
+  const during = (index, use) => {
+    const config = { system: 'ours', library: libraries[index].folder, natsUrl: servers[index].url, payloadBytes: 256 };
+    return Trio.during([process.execPath, REPLICA], config, use);
+  };
+  const load = (trio, outstanding, ms) =>
+    trio.askLeader({ kind: 'load', outstanding, ms: tiny ? 20 : ms, most: Number.MAX_SAFE_INTEGER });
+  const measure = async (trios) => {
+    for (const trio of trios) await load(trio, 256, 5_000).then(() => load(trio, 1, 10_000));
+    const rows = [];
+    for (const outstanding of [1, 256]) {
+      const rates = await inTurns(trios, tiny ? 1 : 40, (trio) => load(trio, outstanding, 250));
+      rows.push(row(`commits, ${outstanding} outstanding`, 'a second', rates));
+    }
+    return rows;
+  };
+  try {
+    for (const server of servers) await server.start();
+    return await during(0, (ours) => during(1, (theirs) => measure([ours, theirs])));
+  } finally {
+    for (const server of servers) await server.kill();
+  }
+}
+
+/** Returns the samples of each subject. */
+async function inTurns(subjects, turns, measure) {
+  const samples = subjects.map(() => []);
+  for (let turn = 0; turn < turns; turn++) {
+    for (const [index, subject] of subjects.entries()) samples[index].push(await measure(subject));
+  }
+  return samples;
+}
+
+function row(figure, unit, [ours, theirs]) {
+  const beside = { name: 'the other build', value: median(theirs) };
+  return { figure, value: median(ours), unit, samples: ours.length, beside };
+}
