@@ -59,8 +59,12 @@ export class StatusServer {
 }
 
 async function answer(response: ServerResponse, route: () => StatusReply | Promise<StatusReply>): Promise<void> {
-  const { status, text, type = 'text/plain' } = await route();
-  response.writeHead(status, { 'content-type': type }).end(text);
+  try {
+    const { status, text, type = 'text/plain' } = await route();
+    response.writeHead(status, { 'content-type': type }).end(text);
+  } catch (error) {
+    response.writeHead(500, { 'content-type': 'text/plain' }).end(`internal error: ${causeText(error)}\n`);
+  }
 }
 
 const PROM_CLIENT = 'prom-client';
