@@ -3,8 +3,15 @@ import type { VoteRefusal } from '../base/messages.js';
 import type { TraceEvents, TraceMessage } from '../node/events/trace-events.js';
 import type { NodeStatus } from '../node/health/status.js';
 import { ALTERNATIVES, errorsOf, READINGS } from './readings.js';
-import type { CounterLike, HistogramLike, Labels, RegistryLike } from './registry-metrics.js';
-import { type MetricMaker, RegistryMetrics, type RegistryOptions } from './registry-metrics.js';
+import {
+  type CounterLike,
+  type HistogramLike,
+  type Labels,
+  type MetricMaker,
+  type RegistryLike,
+  RegistryMetrics,
+  type RegistryOptions,
+} from './registry-metrics.js';
 
 /** The options of {@link NodeMetrics}. */
 export type NodeMetricsOptions<Registry extends RegistryLike> = RegistryOptions<Registry>;

@@ -1,8 +1,13 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import type { VoterStatus } from '../core/pool/status.js';
 import type { MembershipStatus } from '../pool/member/status.js';
-import type { GaugeLike, Labels, RegistryLike } from './registry-metrics.js';
-import { RegistryMetrics, type RegistryOptions } from './registry-metrics.js';
+import {
+  type GaugeLike,
+  type Labels,
+  type RegistryLike,
+  RegistryMetrics,
+  type RegistryOptions,
+} from './registry-metrics.js';
 
 type ErrorCounts = MembershipStatus['errors'];
 

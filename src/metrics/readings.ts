@@ -1,6 +1,5 @@
 import type { GraftErrorCode } from '../base/errors.js';
-import type { State } from '../base/states.js';
-import { WORK_STATES } from '../base/states.js';
+import { type State, WORK_STATES } from '../base/states.js';
 import type { NodeStatus } from '../node/health/status.js';
 
 /** A value that is read from a node at every scrape, by the clock of that instant. */

@@ -1,5 +1,5 @@
-import { type CallLimit, type ClusterClient, STATUS_LIMIT_MS } from '../../client/cluster-client.js';
-import type { ClusterStatus } from '../../client/cluster-status.js';
+import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
+import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { VoterClient } from '../../pool/client/pool-client.js';

@@ -1,15 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
-import type { ClusterStatus } from '../../client/cluster-status.js';
-import { adviseCluster, type ClusterTimings } from '../../client/cluster-timings.js';
-import { type TimingsVerdict, timingsSetting } from '../../core/tuning/advise-timings.js';
-import type { Measured, Spread } from '../../core/tuning/measured.js';
+import { adviseCluster, type ClusterStatus, type ClusterTimings } from '../../client/index.js';
+import { timingsSetting } from '../../core/tuning/advise-timings.js';
+import type { Measured, Spread, TimingsVerdict } from '../../index.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
-import type { Style, Terminal } from '../output/terminal.js';
-import { table } from '../output/terminal.js';
+import { type Style, type Terminal, table } from '../output/terminal.js';
 import { brief } from '../text/time-text.js';
 
 export const tuneCommand: Command = {

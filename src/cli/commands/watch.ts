@@ -1,6 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { ClusterStatus } from '../../client/cluster-status.js';
-import { changesBetween } from '../../client/cluster-status.js';
+import { type ClusterStatus, changesBetween } from '../../client/index.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';

@@ -1,13 +1,12 @@
 import { GraftError } from '../../base/errors.js';
-import type { ClusterClient } from '../../client/cluster-client.js';
+import type { ClusterClient } from '../../client/index.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { pause } from '../../runtime/timeouts.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { askingFlags, openClient } from '../flags/cluster-flags.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
-import { INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.js';
+import { type Flags, type FlagValues, INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.js';
 import { askingPoolFlags, openPoolClient, readTimeoutFlag } from '../flags/pool-flags.js';
 import type { Terminal } from '../output/terminal.js';
 import { readAssets } from './assets.js';

@@ -1,24 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { causeText, GraftError } from '../../base/errors.js';
-import type { ClusterClient } from '../../client/cluster-client.js';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { GraftError } from '../../base/errors.js';
+import type { ClusterClient } from '../../client/index.js';
 import { decodeQuestion, MAX_QUESTION_BYTES } from '../../transport/control/protocol.js';
 import { answerJson, readBody } from '../../transport/http/server.js';
 import { VERSION } from '../../version.js';
-import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
+import { HttpListener } from '../http/listener.js';
 import type { Asset } from './assets.js';
 import { MAX_LISTENERS, OpenPages } from './open-pages.js';
 import type { PoolSnapshot, Snapshot } from './page-protocol.js';
 import { type GuardRefusal, RequestGuard } from './request-guard.js';
 
-const LIMITS = {
-  maxHeaderSize: 8_192,
-  headersTimeout: 5_000,
-  requestTimeout: 10_000,
-  keepAliveTimeout: 5_000,
-  connectionsCheckingInterval: 1_000,
-};
 /** Each open page has one connection for events, and one for files. */
 const MAX_CONNECTIONS = 2 * MAX_LISTENERS;
 
@@ -37,7 +30,7 @@ export interface DashboardServerStart {
 
 /** Serves the page, sends it snapshots, and takes its requests for a step-down. */
 export class DashboardServer implements AsyncDisposable {
-  readonly #server: Server;
+  readonly #listener: HttpListener;
   readonly #assets: ReadonlyMap<string, Asset>;
   readonly #guard: RequestGuard;
   readonly #pages: OpenPages;
@@ -51,8 +44,9 @@ export class DashboardServer implements AsyncDisposable {
     const stepDownToken = stepDownClient === undefined ? null : this.#token;
     this.#pages = new OpenPages({ cluster, version: VERSION, patienceMs, stepDownToken });
     this.#stepDown = stepDownClient && new StepDownRoute(stepDownClient, this.#closing.signal);
-    this.#server = createServer(LIMITS, (request, response) => this.#answer(request, response));
-    this.#server.maxConnections = MAX_CONNECTIONS;
+    this.#listener = new HttpListener({ maxConnections: MAX_CONNECTIONS }, (request, response) =>
+      this.#answer(request, response),
+    );
   }
 
   /**
@@ -61,25 +55,12 @@ export class DashboardServer implements AsyncDisposable {
    */
   static async start(start: DashboardServerStart): Promise<DashboardServer> {
     const dashboard = new DashboardServer(start);
-    const { host, port } = start.listen;
-    try {
-      await new Promise<void>((resolve, reject) => {
-        dashboard.#server.on('error', reject).listen({ host, port }, resolve);
-      });
-      return dashboard;
-    } catch (error) {
-      await dashboard.close();
-      throw new UsageError(`--listen ${host}:${port} cannot be used: ${causeText(error)}`);
-    }
+    await dashboard.#listener.listen(start.listen, 'listen');
+    return dashboard;
   }
 
-  /** The address of the page. */
   get url(): string {
-    const address = this.#server.address();
-    if (address === null || typeof address === 'string') return '';
-    const { family, port } = address;
-    const name = family === 'IPv6' ? `[${address.address}]` : address.address;
-    return `http://${name}:${port}/`;
+    return `${this.#listener.origin}/`;
   }
 
   tell(snapshot: Snapshot | PoolSnapshot): void {
@@ -90,23 +71,21 @@ export class DashboardServer implements AsyncDisposable {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#pages.close();
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    this.#server.closeAllConnections();
-    await closed;
+    await this.#listener.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(PAGE_HEADERS)) response.setHeader(name, value);
     const [path = ''] = (request.url ?? '').split('?');
     const isCommand = path === '/step-down';
     const refused =
       this.#guard.refusalToRead(request) ?? refusesMethod(request, isCommand ? ['POST'] : ['GET', 'HEAD']);
     if (refused !== undefined) refuse(response, refused);
-    else if (isCommand) this.#answerStepDown(request, response);
+    else if (isCommand) await this.#answerStepDown(request, response);
     else if (path === '/events') this.#answerEvents(request, response);
     else this.#answerAsset(this.#assets.get(path), request, response);
   }
@@ -131,11 +110,11 @@ export class DashboardServer implements AsyncDisposable {
     }
   }
 
-  #answerStepDown(request: IncomingMessage, response: ServerResponse): void {
+  async #answerStepDown(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const route = this.#stepDown;
     const refused = route === undefined ? WATCHES_ONLY : this.#guard.refusalToCommand(request, this.#token);
     if (refused !== undefined) refuse(response, refused);
-    else route?.answer(request, response).catch(() => response.destroy());
+    else await route?.answer(request, response);
   }
 }
 

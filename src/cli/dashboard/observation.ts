@@ -1,6 +1,4 @@
-import type { ClusterStatus } from '../../client/cluster-status.js';
-import { changesBetween } from '../../client/cluster-status.js';
-import type { NodeReport } from '../../transport/control/node-report.js';
+import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
 import { changeText } from '../text/cluster-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 

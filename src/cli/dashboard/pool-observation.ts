@@ -1,6 +1,5 @@
 import { quorumSize } from '../../base/quorum.js';
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { isDegraded, isShardOf, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import { isDegraded, isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import { spreadText } from '../text/pool-text.js';
 import { elapsed } from '../text/time-text.js';
 import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';

@@ -1,11 +1,7 @@
-import { Node } from '../../node/node.js';
-import { Pool } from '../../pool/member/pool.js';
-import { Voter } from '../../pool/voter/voter.js';
+import { MemoryLog, Node } from '../../index.js';
+import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
-import { MemoryJournal } from '../../storage/journal/voter-journal.js';
-import { MemoryLog } from '../../storage/vote-file/memory-log.js';
-import { MemoryNetwork } from '../../testing/network/memory-network.js';
-import { MockRpcDriver } from '../../testing/network/mock-rpc-driver.js';
+import { MemoryNetwork, MockRpcDriver } from '../../testing/index.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clockTime } from '../text/time-text.js';

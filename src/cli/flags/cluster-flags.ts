@@ -1,8 +1,7 @@
 import { access, constants } from 'node:fs/promises';
-import { ClusterClient } from '../../client/cluster-client.js';
-import { HttpInquirer } from '../../transport/http/http-inquirer.js';
-import { NatsInquirer } from '../../transport/nats/nats-inquirer.js';
-import type { HttpTlsOptions } from '../../transport/peers/credentials.js';
+import { ClusterClient } from '../../client/index.js';
+import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
+import { NatsInquirer } from '../../transport/nats/index.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';

@@ -2,7 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { warnIgnored, warnIgnoredOnce } from '../../runtime/warnings.js';
-import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
+import type { NatsConnectOptions } from '../../transport/nats/index.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { checkSource, tolerantOptions } from '../../transport/nats/options.js';
 import { UsageError } from '../exit.js';

@@ -1,9 +1,9 @@
 import { MAX_TIMER_MS } from '../../base/instants.js';
-import type { PoolName } from '../../core/pool/ids.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
+import type { PoolName } from '../../pool/index.js';
 import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
+import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
-import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
 import type { CommandCall } from '../command.js';
 import { durationText } from '../text/time-text.js';
 import type { Flags, FlagValues } from './flags.js';

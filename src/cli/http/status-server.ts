@@ -1,16 +1,10 @@
-import { createServer, type Server, type ServerResponse } from 'node:http';
 import { causeText } from '../../base/errors.js';
-import type { PromClientLike, RegistryLike } from '../../metrics/registry-metrics.js';
+import type { PromClientLike, RegistryLike } from '../../metrics/index.js';
 import { UsageError } from '../exit.js';
-import type { FlagValues } from '../flags/flags.js';
-import { type ListenAddress, parseListenAddress } from '../flags/flags.js';
+import { type FlagValues, type ListenAddress, parseListenAddress } from '../flags/flags.js';
+import { HttpListener } from './listener.js';
 
-const LIMITS = {
-  maxHeaderSize: 8_192,
-  headersTimeout: 5_000,
-  requestTimeout: 10_000,
-  connectionsCheckingInterval: 1_000,
-};
+const PROM_CLIENT = 'prom-client';
 /** Enough for a few Prometheus servers and orchestrators. */
 const MAX_CONNECTIONS = 64;
 
@@ -20,54 +14,7 @@ export interface StatusReply {
   readonly type?: string;
 }
 
-/** The replies by path. */
-export type Routes = Readonly<Record<string, () => StatusReply | Promise<StatusReply>>>;
-
-/** Serves the health and metrics of this process over HTTP. */
-export class StatusServer {
-  readonly #server: Server;
-
-  private constructor(routes: Routes) {
-    const paths = new Map(Object.entries(routes));
-    this.#server = createServer(LIMITS, ({ url = '' }, response) => {
-      const route = paths.get(url.split('?')[0] ?? '');
-      const absent = { status: 404, text: `see ${[...paths.keys()].join(', ')}\n` };
-      void answer(response, route ?? (() => absent));
-    });
-    this.#server.maxConnections = MAX_CONNECTIONS;
-  }
-
-  /**
-   * @param flag the option that has the address, for errors.
-   * @throws UsageError when it cannot listen there.
-   */
-  static async start({ host, port }: ListenAddress, flag: string, routes: Routes): Promise<StatusServer> {
-    const served = new StatusServer(routes);
-    await new Promise<void>((resolve, reject) => {
-      served.#server.once('error', reject).listen({ host, port }, resolve);
-    }).catch((cause: Error) => {
-      throw new UsageError(`--${flag} ${host}:${port} cannot be used: ${cause.message}`);
-    });
-    // Errors after the start are ignored: a client notices that its request has failed.
-    served.#server.on('error', () => undefined);
-    return served;
-  }
-
-  close(): void {
-    this.#server.close().closeAllConnections();
-  }
-}
-
-async function answer(response: ServerResponse, route: () => StatusReply | Promise<StatusReply>): Promise<void> {
-  try {
-    const { status, text, type = 'text/plain' } = await route();
-    response.writeHead(status, { 'content-type': type }).end(text);
-  } catch (error) {
-    response.writeHead(500, { 'content-type': 'text/plain' }).end(`internal error: ${causeText(error)}\n`);
-  }
-}
-
-const PROM_CLIENT = 'prom-client';
+type Route = () => StatusReply | Promise<StatusReply>;
 
 /** The part of a prom-client registry that a scrape needs. */
 interface ServedRegistry extends RegistryLike {
@@ -79,55 +26,83 @@ interface PromClient extends PromClientLike<ServedRegistry> {
   readonly Registry: new () => ServedRegistry;
 }
 
-/** prom-client with a registry of its own, for the classes of `graft-election/metrics`. */
-export interface PromRegistry {
+/** prom-client with a private registry: the options of `NodeMetrics` and `PoolMetrics`. */
+interface Prometheus {
   readonly prom: PromClientLike<ServedRegistry>;
   readonly registry: ServedRegistry;
-  readonly scrape: () => Promise<StatusReply>;
 }
 
-/**
- * Loads prom-client.
- * @throws UsageError when it is not installed.
- */
-export async function openPromRegistry(flag: string): Promise<PromRegistry> {
-  const prom = await importPromClient(flag);
-  const registry = new prom.Registry();
-  const scrape = async () => ({ status: 200, text: await registry.metrics(), type: registry.contentType });
-  return { prom, registry, scrape };
-}
+/** Serves health checks and metrics. It exposes no user data, so it has no authentication. */
+export class StatusServer implements AsyncDisposable {
+  /** The registry behind `/metrics`, if that is served. */
+  readonly prometheus: Prometheus | undefined;
+  readonly #listener: HttpListener;
 
-export interface ServedMetrics<Metrics> {
-  readonly metrics: Metrics;
-  readonly close: () => void;
-}
-
-/**
- * Serves `/metrics` at the address of `--metrics`. Does nothing without that option.
- * @throws UsageError when prom-client is missing, or when it cannot listen there.
- */
-export async function serveMetrics<Metrics>(
-  given: FlagValues,
-  create: (prom: PromRegistry) => Metrics,
-): Promise<ServedMetrics<Metrics> | undefined> {
-  const address = given.text('metrics');
-  if (address === undefined) return undefined;
-  const listen = parseListenAddress(address, 'metrics');
-  const opened = await openPromRegistry('metrics');
-  const metrics = create(opened);
-  const server = await StatusServer.start(listen, 'metrics', { '/metrics': opened.scrape });
-  return { metrics, close: () => server.close() };
-}
-
-async function importPromClient(flag: string): Promise<PromClient> {
-  let module: unknown;
-  try {
-    module = await import(PROM_CLIENT);
-  } catch (cause) {
-    throw new UsageError(`--${flag} needs prom-client: npm install prom-client (${causeText(cause)})`);
+  private constructor(routes: Readonly<Record<string, Route>>, prometheus: Prometheus | undefined) {
+    this.prometheus = prometheus;
+    const paths = new Map(Object.entries(routes));
+    if (prometheus !== undefined) {
+      const { registry } = prometheus;
+      paths.set('/metrics', async () => ({ status: 200, text: await registry.metrics(), type: registry.contentType }));
+    }
+    const notFound: Route = () => ({ status: 404, text: `see ${[...paths.keys()].join(', ')}\n` });
+    this.#listener = new HttpListener({ maxConnections: MAX_CONNECTIONS }, async ({ url = '' }, response) => {
+      const route = paths.get(url.split('?')[0] ?? '') ?? notFound;
+      const { status, text, type = 'text/plain' } = await route();
+      response.writeHead(status, { 'content-type': type }).end(text);
+    });
   }
-  if (isPromClient(module)) return module;
-  throw new UsageError('the prom-client that is installed has no Registry: npm install prom-client@15');
+
+  /** @throws UsageError that names `flag` if the address cannot be used. */
+  static async start(
+    address: ListenAddress,
+    flag: string,
+    routes: Readonly<Record<string, Route>>,
+    prometheus?: Prometheus,
+  ): Promise<StatusServer> {
+    const server = new StatusServer(routes, prometheus);
+    await server.#listener.listen(address, flag);
+    return server;
+  }
+
+  close(): Promise<void> {
+    return this.#listener.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/**
+ * Serves `/metrics` at the address in `--metrics`, if that is set.
+ * @throws UsageError if prom-client is missing or the address cannot be used.
+ */
+export async function serveMetrics(flags: FlagValues): Promise<StatusServer | undefined> {
+  const address = flags.text('metrics');
+  if (address === undefined) return undefined;
+  return await StatusServer.start(parseListenAddress(address, 'metrics'), 'metrics', {}, await loadPrometheus());
+}
+
+/**
+ * Serves `/alive`, `/ready` and, if prom-client is installed, `/metrics` at the address in `--http`, if that is set.
+ * Call it before the voter or replica starts: one that is still waiting for NATS or reading its log is alive.
+ * @throws UsageError if the address cannot be used.
+ */
+export async function serveHealth(flags: FlagValues, ready: Route): Promise<StatusServer | undefined> {
+  const address = flags.text('http');
+  if (address === undefined) return undefined;
+  const routes = { '/alive': () => ({ status: 200, text: 'alive\n' }), '/ready': ready };
+  const prometheus = await loadPrometheus().catch(() => undefined);
+  return await StatusServer.start(parseListenAddress(address, 'http'), 'http', routes, prometheus);
+}
+
+async function loadPrometheus(): Promise<Prometheus> {
+  const prom: unknown = await import(PROM_CLIENT).catch((cause: unknown) => {
+    throw new UsageError(`--metrics needs prom-client: npm install prom-client (${causeText(cause)})`);
+  });
+  if (isPromClient(prom)) return { prom, registry: new prom.Registry() };
+  throw new UsageError('the installed prom-client has no Registry: npm install prom-client@15');
 }
 
 function isPromClient(module: unknown): module is PromClient {

@@ -1,13 +1,12 @@
 import type { GraftError } from '../../base/errors.js';
-import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
-import { Replica } from '../../replica/replica.js';
+import { NodeMetrics } from '../../metrics/index.js';
+import { Replica } from '../../replica/index.js';
 import { pause, TimeLimit } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, exitCodeOf, UsageError } from '../exit.js';
 import { transportFlags } from '../flags/cluster-flags.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
-import { type ListenAddress, parseListenAddress } from '../flags/flags.js';
-import { openPromRegistry, type StatusReply, StatusServer } from '../http/status-server.js';
+import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.js';
+import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { createDriver } from '../run/command.js';
 import { NODE_FLAGS, readTimingFlags, SERVING_FLAGS, TIMING_FLAGS } from '../run/run-flags.js';
@@ -61,7 +60,6 @@ export const kvCommand: Command = {
 //
 //   KvServer    takes connections. KvAccess says who may come in, and readKvRequest what is asked
 //   KvRoutes    answers from the Replica, whose state is a KvMachine. A KvStream has the changes for one reader
-//   KvHealth    serves /alive, /ready and /metrics, at a port of its own
 
 /** Runs `graft kv` until it is asked to end, or its replica cannot go on. Returns the exit code. */
 async function serveKv(call: CommandCall): Promise<number> {
@@ -69,14 +67,14 @@ async function serveKv(call: CommandCall): Promise<number> {
   const options = readReplicaFlags(given);
   const logger = terminalLogger(call.terminal);
   const address = parseListenAddress(given.required('serve'), 'serve');
-  const http = given.text('http');
   const rpc = await createDriver(call, 'kv');
   using access = await KvAccess.open({
     ...address,
     tokenFile: given.text('token-file'),
     warn: (text) => logger.warn(text),
   });
-  using health = http === undefined ? undefined : await KvHealth.start(parseListenAddress(http, 'http'));
+  let started: KvReplica | undefined;
+  await using health = await serveHealth(given, () => readinessOf(started));
   await using server = await KvServer.start(address, access);
 
   const machine = new KvMachine();
@@ -93,7 +91,8 @@ async function serveKv(call: CommandCall): Promise<number> {
       },
     },
   });
-  health?.show(replica);
+  started = replica;
+  if (health?.prometheus) new NodeMetrics(health.prometheus).watch(replica.election);
   server.serve(replica, machine);
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
   if (replica.election.status().replica?.counts === false) {
@@ -124,39 +123,6 @@ function readReplicaFlags(given: FlagValues) {
 
 /** The milliseconds within which a ready replica has read the newest state. */
 const READ_LIMIT_MS = 1_000;
-
-/** Serves the health of `graft kv` to an orchestrator and to Prometheus. It shows no keys, so it asks for no token. */
-export class KvHealth implements Disposable {
-  #server: StatusServer | undefined;
-  #metrics: { watch(node: Watched): unknown } | undefined;
-  #replica: KvReplica | undefined;
-
-  /**
-   * Starts to listen. Call it before the replica starts: one that still reads its log is alive.
-   * @throws UsageError when it cannot listen there.
-   */
-  static async start(listen: ListenAddress): Promise<KvHealth> {
-    const health = new KvHealth();
-    // Without prom-client there are no metrics. Everything else works.
-    const prom = await openPromRegistry('http').catch(() => undefined);
-    if (prom !== undefined) health.#metrics = new NodeMetrics(prom);
-    health.#server = await StatusServer.start(listen, 'http', {
-      '/alive': () => ({ status: 200, text: 'alive\n' }),
-      '/ready': () => readinessOf(health.#replica),
-      ...(prom !== undefined && { '/metrics': prom.scrape }),
-    });
-    return health;
-  }
-
-  show(replica: KvReplica): void {
-    this.#replica = replica;
-    this.#metrics?.watch(replica.election);
-  }
-
-  [Symbol.dispose](): void {
-    this.#server?.close();
-  }
-}
 
 /** Tells whether clients may come, and the next replica may restart: this one counts, and has the newest state. */
 async function readinessOf(replica: KvReplica | undefined): Promise<StatusReply> {

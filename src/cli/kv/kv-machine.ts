@@ -1,6 +1,5 @@
+import type { Entry, Replica, StateMachine } from '../../replica/index.js';
 import { MapMachine, type VersionedValue } from '../../replica/map/map-machine.js';
-import type { Replica } from '../../replica/replica.js';
-import type { Entry, StateMachine } from '../../replica/state-machine.js';
 
 /** A change of a key. Without `value` the key is removed. */
 export interface KvCommand {

@@ -5,8 +5,7 @@ import { describe } from '../../base/names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/server.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
-import type { KvRequest, KvStreamRequest } from './kv-request.js';
-import { KvRefusal } from './kv-request.js';
+import { KvRefusal, type KvRequest, type KvStreamRequest } from './kv-request.js';
 
 export interface KvRoutesStart {
   readonly replica: KvReplica;

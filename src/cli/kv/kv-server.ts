@@ -1,11 +1,11 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { TimeLimit } from '../../runtime/timeouts.js';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { PeerAuthentication } from '../../transport/http/peer-authentication.js';
 import { answerJson } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
+import { HttpListener } from '../http/listener.js';
 import type { KvMachine, KvReplica } from './kv-machine.js';
 import { KV_STATUS, KvRefusal, readKvRequest } from './kv-request.js';
 import { KvRoutes } from './kv-routes.js';
@@ -23,16 +23,9 @@ export const KV_LIMITS = {
   closingMs: 2_000,
 };
 
-const HEADER_LIMITS = {
-  maxHeaderSize: 8_192,
-  headersTimeout: 5_000,
-  requestTimeout: 15_000,
-  connectionsCheckingInterval: 1_000,
-};
-
 /** The HTTP server for the clients of `graft kv`. */
 export class KvServer implements AsyncDisposable {
-  readonly #server: Server;
+  readonly #listener: HttpListener;
   readonly #access: KvAccess;
   readonly #limits: typeof KV_LIMITS;
   #routes: KvRoutes | undefined;
@@ -41,32 +34,24 @@ export class KvServer implements AsyncDisposable {
    * Starts to listen. Requests are refused until {@link serve}.
    * @throws UsageError when it cannot listen there.
    */
-  static async start({ host, port }: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
-    const served = new KvServer(access, limits);
-    await new Promise<void>((resolve, reject) => {
-      // The listener stays, and ignores later errors: a client notices that its request has failed.
-      served.#server.on('error', reject).listen({ host, port }, resolve);
-    }).catch((cause: Error) => {
-      throw new UsageError(`--serve ${host}:${port} cannot be used: ${cause.message}`);
-    });
-    return served;
+  static async start(address: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
+    const server = new KvServer(access, limits);
+    await server.#listener.listen(address, 'serve');
+    return server;
   }
 
   private constructor(access: KvAccess, limits: typeof KV_LIMITS) {
     this.#access = access;
     this.#limits = limits;
-    this.#server = createServer(HEADER_LIMITS, (request, response) => {
-      this.#answer(request, response).catch((error) => refuse(request, response, KvRefusal.of(error)));
-    });
-    this.#server.maxConnections = limits.mostConnections;
-    this.#server.timeout = limits.stalledMs;
+    this.#listener = new HttpListener(
+      { maxConnections: limits.mostConnections, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
+      (request, response) =>
+        this.#answer(request, response).catch((error) => refuse(request, response, KvRefusal.of(error))),
+    );
   }
 
-  /** The address at which it listens; empty once it is closed. */
   get url(): string {
-    const place = this.#server.address();
-    if (place === null || typeof place === 'string') return '';
-    return `http://${place.family === 'IPv6' ? `[${place.address}]` : place.address}:${place.port}`;
+    return this.#listener.origin;
   }
 
   serve(replica: KvReplica, machine: KvMachine): void {
@@ -77,9 +62,7 @@ export class KvServer implements AsyncDisposable {
   async close(): Promise<void> {
     this.#routes?.close();
     this.#routes = undefined;
-    const limit = new TimeLimit(this.#limits.closingMs, () => this.#server.closeAllConnections());
-    await new Promise((resolve) => this.#server.close(resolve));
-    limit.end();
+    await this.#listener.close(this.#limits.closingMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -90,7 +73,7 @@ export class KvServer implements AsyncDisposable {
     const over = new AbortController();
     response.once('close', () => {
       over.abort();
-      if (!this.#server.listening) request.socket.end();
+      if (!this.#listener.isListening) request.socket.end();
     });
     response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
     this.#access.check(request);

@@ -1,19 +1,18 @@
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { MAX_FIRST_TERM } from '../../core/election/options.js';
-import { NodeMetrics, type Watched } from '../../metrics/node-metrics.js';
-import { Node } from '../../node/node.js';
-import { HttpRpcDriver } from '../../transport/http/http-rpc-driver.js';
-import { NatsRpcDriver } from '../../transport/nats/nats-rpc-driver.js';
+import { Node } from '../../index.js';
+import { NodeMetrics, type Watched } from '../../metrics/index.js';
+import { HttpRpcDriver } from '../../transport/http/index.js';
+import { NatsRpcDriver } from '../../transport/nats/index.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { readHttpFlags, transportFlags } from '../flags/cluster-flags.js';
-import type { FlagValues } from '../flags/flags.js';
-import { parseListenAddress } from '../flags/flags.js';
+import { type FlagValues, parseListenAddress } from '../flags/flags.js';
 import { natsSource } from '../flags/nats-flags.js';
 import { serveMetrics } from '../http/status-server.js';
 import { findProgram } from './find-program.js';
 import type { Margins } from './guard/watchdog.js';
-import { ProgramRun } from './program-run.js';
+import { type JoinOptions, ProgramRun } from './program-run.js';
 import {
   NODE_FLAGS,
   PROGRAM_FLAGS,
@@ -67,22 +66,14 @@ export const runCommand: Command = {
     // Checked before anything is opened.
     const margins = readMarginFlags(given, readTimingFlags(given));
     const log = new RunLog(terminal, given.required('id'));
-    const run = new ProgramRun({
-      ...{ call, program, log },
-      join: (how) => joinCluster(call, { ...how, log, margins, metrics: served?.metrics }),
-    });
-    const served = await serveMetrics(given, (prom) => new NodeMetrics(prom));
-    try {
-      return await run.toEnd();
-    } finally {
-      served?.close();
-    }
+    const run = new ProgramRun(call, program, log);
+    await using server = await serveMetrics(given);
+    const metrics = server?.prometheus && new NodeMetrics(server.prometheus);
+    return await run.toEnd((options) => joinCluster(call, { ...options, log, margins, metrics }));
   },
 };
 
-interface Joining {
-  readonly signal: AbortSignal;
-  readonly drainTimeoutMs: number;
+interface Joining extends JoinOptions {
   readonly log: RunLog;
   readonly margins: Margins;
   readonly metrics: { watch(node: Watched): unknown } | undefined;

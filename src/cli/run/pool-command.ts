@@ -1,11 +1,11 @@
 import { GraftError } from '../../base/errors.js';
 import { parseElectionName } from '../../core/pool/ids.js';
 import { MAX_SHARDS } from '../../core/pool/shards.js';
-import { PoolMetrics } from '../../metrics/pool-metrics.js';
+import type { LoggerLike } from '../../index.js';
+import { PoolMetrics } from '../../metrics/index.js';
+import { Pool } from '../../pool/index.js';
 import { DEFAULT_PROMISE_MS, type KeeperOptions } from '../../pool/member/keeper.js';
 import { defaultMemberName } from '../../pool/member/options.js';
-import { Pool } from '../../pool/member/pool.js';
-import type { LoggerLike } from '../../runtime/logger.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
@@ -83,24 +83,16 @@ export const poolRunCommand: Command = {
     const [name, wanted] = [given.required('pool'), readWanted(given)];
     const member = given.text('member') ?? defaultMemberName();
     const log = new RunLog(terminal, member);
-    const join = async (how: { readonly signal: AbortSignal; readonly drainTimeoutMs: number }) => {
+    const run = new ProgramRun(call, program, log);
+    await using server = await serveMetrics(given);
+    const metrics = server?.prometheus && new PoolMetrics(server.prometheus);
+    return await run.toEnd(async (how) => {
       const keeper = await keeperOf(call, `graft run ${name}/${member}`);
       const pool = await Pool.join({ ...how, ...keeper, name, member, logger: loggerTo(log) });
-      served?.metrics.watchMember(pool);
-      return participantOf({
-        pool,
-        wanted,
-        log,
-        marginsOf: given.switch('jetstream') ? marginsOnJetstream : defaultMargins,
-      });
-    };
-    const run = new ProgramRun({ call, program, log, join });
-    const served = await serveMetrics(given, (prom) => new PoolMetrics(prom));
-    try {
-      return await run.toEnd();
-    } finally {
-      served?.close();
-    }
+      metrics?.watchMember(pool);
+      const marginsOf = given.switch('jetstream') ? marginsOnJetstream : defaultMargins;
+      return participantOf({ pool, wanted, log, marginsOf });
+    });
   },
 };
 

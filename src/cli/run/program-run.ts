@@ -5,23 +5,29 @@ import { FIRST_PROCESS_ADVICE, staysFirstProcess } from './first-process.js';
 import { GuardProcess } from './guard/guard-process.js';
 import { readGraceFlag, readOnExitFlag } from './run-flags.js';
 import type { RunLog } from './run-log.js';
-import type { Participant, ProgramLeadership } from './supervisor.js';
-import { type OnExit, RETRY_PAUSES, Supervisor, type SupervisorStart } from './supervisor.js';
+import {
+  type OnExit,
+  type Participant,
+  type ProgramLeadership,
+  RETRY_PAUSES,
+  Supervisor,
+  type SupervisorStart,
+} from './supervisor.js';
 
 /** Milliseconds that a node waits for its work in addition to `--grace`, since killing a program takes a moment. */
 const KILLING_MS = 2_000;
 
-export interface ProgramRunStart {
-  readonly call: CommandCall;
-  readonly program: ProgramCall;
-  readonly log: RunLog;
-  /** Joins the cluster or the pool. Rejects with the reason of `signal` when that aborts. */
-  readonly join: (how: { readonly signal: AbortSignal; readonly drainTimeoutMs: number }) => Promise<Participant>;
+export interface JoinOptions {
+  /** Aborts when the process is asked to exit. Joining then rejects. */
+  readonly signal: AbortSignal;
+  readonly drainTimeoutMs: number;
 }
 
 /** One `graft run`, from its start to its exit code. */
 export class ProgramRun {
-  readonly #start: ProgramRunStart;
+  readonly #call: CommandCall;
+  readonly #program: ProgramCall;
+  readonly #log: RunLog;
   readonly #onExit: OnExit;
   readonly #graceMs: number;
   readonly #starting = new AbortController();
@@ -35,16 +41,19 @@ export class ProgramRun {
    * nothing.
    * @throws UsageError.
    */
-  constructor(start: ProgramRunStart) {
-    this.#start = start;
-    this.#onExit = readOnExitFlag(start.call.given);
-    this.#graceMs = readGraceFlag(start.call.given);
+  constructor(call: CommandCall, program: ProgramCall, log: RunLog) {
+    this.#call = call;
+    this.#program = program;
+    this.#log = log;
+    this.#onExit = readOnExitFlag(call.given);
+    this.#graceMs = readGraceFlag(call.given);
   }
 
-  async toEnd(): Promise<number> {
-    const { call, join, log } = this.#start;
+  /** Joins the cluster or pool with `join`, runs the program whenever it leads, and returns the exit code. */
+  async toEnd(join: (options: JoinOptions) => Promise<Participant>): Promise<number> {
+    const log = this.#log;
     if (staysFirstProcess()) log.note({ what: 'advice', message: FIRST_PROCESS_ADVICE });
-    const stopListening = call.onEndAsked(() => this.#askedToEnd());
+    const stopListening = this.#call.onEndAsked(() => this.#askedToEnd());
     try {
       this.#participant = await join({ signal: this.#starting.signal, drainTimeoutMs: this.#graceMs + KILLING_MS });
       log.note({ what: 'joined' });
@@ -59,10 +68,10 @@ export class ProgramRun {
   }
 
   async #lead(participant: Participant): Promise<void> {
-    const { log, program } = this.#start;
+    const log = this.#log;
     const programs = new Programs({
       participant,
-      ...program,
+      ...this.#program,
       onExit: this.#onExit,
       graceMs: this.#graceMs,
       log,
@@ -96,7 +105,7 @@ export class ProgramRun {
     }
     this.#starting.abort();
     if (this.#participant === undefined) return;
-    this.#start.log.note({ what: 'closing' });
+    this.#log.note({ what: 'closing' });
     void this.#participant.close();
   }
 }

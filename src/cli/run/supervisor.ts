@@ -1,15 +1,12 @@
 import { constants } from 'node:os';
+import type { Leadership, LeadOptions, RetryOptions } from '../../index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
 import { pause } from '../../runtime/timeouts.js';
-import type { LeadOptions, RetryOptions } from '../../runtime/work/lead-options.js';
 import { BackOff, type BackOffOptions } from '../../runtime/work/lead-options.js';
-import type { Leadership } from '../../runtime/work/leader-task.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
-import type { GuardProcess } from './guard/guard-process.js';
-import { GuardedProgram } from './guard/guard-process.js';
-import type { Margins } from './guard/watchdog.js';
-import { leaseEndFrom, Ticker } from './guard/watchdog.js';
+import { GuardedProgram, type GuardProcess } from './guard/guard-process.js';
+import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.js';
 import type { RunLog } from './run-log.js';
 
 /** A run that lasted this many milliseconds counts as a success, however it ended. */

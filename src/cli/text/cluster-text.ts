@@ -1,7 +1,5 @@
-import type { ClusterChange, ClusterStatus } from '../../client/cluster-status.js';
-import type { NodeReport } from '../../transport/control/node-report.js';
-import type { Terminal } from '../output/terminal.js';
-import { table } from '../output/terminal.js';
+import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
+import { type Terminal, table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';
 
 const HEADINGS: readonly string[] = [

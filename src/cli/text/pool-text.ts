@@ -1,7 +1,5 @@
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/pool-overview.js';
-import type { Terminal } from '../output/terminal.js';
-import { table } from '../output/terminal.js';
+import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
+import { type Terminal, table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';
 
 const MOST_LEADERLESS = 10;

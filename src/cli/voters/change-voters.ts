@@ -1,10 +1,10 @@
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { VoterList } from '../../core/pool/messages.js';
 import { changeVoters } from '../../pool/client/change-voters.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import { foreignVotersOf, votersOf } from '../../pool/client/pool-overview.js';
+import type { VoterList } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Report } from '../../wire/pool/control.js';
 import type { Command, CommandCall } from '../command.js';

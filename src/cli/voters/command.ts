@@ -1,14 +1,13 @@
 import type { GraftError } from '../../base/errors.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
-import { PoolMetrics } from '../../metrics/pool-metrics.js';
-import { Voter } from '../../pool/voter/voter.js';
+import { PoolMetrics } from '../../metrics/index.js';
+import { Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT, exitCodeOf } from '../exit.js';
 import type { Flags } from '../flags/flags.js';
-import { type ListenAddress, parseListenAddress } from '../flags/flags.js';
 import { createPoolDriver, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
-import { openPromRegistry, type StatusReply, StatusServer } from '../http/status-server.js';
+import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { durationText } from '../text/time-text.js';
 
@@ -73,10 +72,9 @@ export const votersCommand: Command = {
       add: given.switch('add'),
       promiseMs: given.durationMs('promise'),
     };
-    const http = given.text('http');
     const promiseMs = options.promiseMs ?? DEFAULT_VOTER_OPTIONS.promiseMs;
-    using server =
-      http === undefined ? undefined : await VoterServer.start(parseListenAddress(http, 'http'), promiseMs);
+    let started: Voter | undefined;
+    await using health = await serveHealth(given, () => readinessOf(started, promiseMs));
     await using voter = await Voter.start({
       ...options,
       rpc: await createPoolDriver(call, `graft voter ${id}`),
@@ -90,7 +88,8 @@ export const votersCommand: Command = {
       exitCode = exitCodeOf(error);
       over.abort();
     });
-    server?.show(voter);
+    started = voter;
+    if (health?.prometheus) new PoolMetrics(health.prometheus).watchVoter(voter);
     const ended = AbortSignal.any([signal, over.signal]);
     await reportWaiting(voter, ended, (text) => terminalLogger(terminal).info(`graft voter ${id}: ${text}`));
     await pause(Number.POSITIVE_INFINITY, ended);
@@ -121,52 +120,10 @@ async function reportWaiting(voter: Voter, ended: AbortSignal, say: (text: strin
 }
 
 /**
- * Serves the health of a voter over HTTP: to an orchestrator, which restarts one voter after the other, and to
- * Prometheus.
+ * A voter is ready, and the next one may restart, once it has been granting leases to all leaders for the length of one
+ * grant (rule P10, replacing voters).
  */
-export class VoterServer implements Disposable {
-  readonly #promiseMs: number;
-  #server: StatusServer | undefined;
-  #metrics: { watchVoter(voter: Voter): unknown } | undefined;
-  #voter: Voter | undefined;
-
-  private constructor(promiseMs: number) {
-    this.#promiseMs = promiseMs;
-  }
-
-  /**
-   * Starts to listen. Call it before the voter starts: a voter that still waits for NATS is alive.
-   * @throws UsageError when it cannot listen there.
-   */
-  static async start(listen: ListenAddress, promiseMs: number): Promise<VoterServer> {
-    const server = new VoterServer(promiseMs);
-    // Without prom-client there are no metrics. Everything else works.
-    const prom = await openPromRegistry('http').catch(() => undefined);
-    if (prom !== undefined) server.#metrics = new PoolMetrics(prom);
-    server.#server = await StatusServer.start(listen, 'http', {
-      '/alive': () => ({ status: 200, text: 'alive\n' }),
-      '/ready': () => server.#ready(),
-      ...(prom !== undefined && { '/metrics': prom.scrape }),
-    });
-    return server;
-  }
-
-  show(voter: Voter): void {
-    this.#voter = voter;
-    this.#metrics?.watchVoter(voter);
-  }
-
-  [Symbol.dispose](): void {
-    this.#server?.close();
-  }
-
-  /**
-   * Tells whether the next voter may restart. It may once this one has been standing by all leaders for as long as a
-   * promise lasts (rule P10, replacing voters).
-   */
-  #ready(): StatusReply {
-    const inStepMs = this.#voter?.status().inStepMs ?? 0;
-    if (inStepMs >= this.#promiseMs) return { status: 200, text: 'ready\n' };
-    return { status: 503, text: 'not yet in step with all leaders\n' };
-  }
+function readinessOf(voter: Voter | undefined, promiseMs: number): StatusReply {
+  if ((voter?.status().inStepMs ?? 0) >= promiseMs) return { status: 200, text: 'ready\n' };
+  return { status: 503, text: 'not yet in step with all leaders\n' };
 }

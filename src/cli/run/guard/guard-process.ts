@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
 import type { FromGuard, ProgramEnd, RunNews, RunNumber, RunOrder, ToGuard } from './guard-messages.js';
-import type { ProgramLeaseEnd } from './watchdog.js';
-import { signalGroup, Watchdog } from './watchdog.js';
+import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
 /** The guard process, as the supervisors of its programs see it. */
 export class GuardProcess {

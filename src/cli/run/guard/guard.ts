@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { FromGuard, ProgramEnd, RunNews, RunNumber, RunOrder, ToGuard } from './guard-messages.js';
-import type { ProgramLeaseEnd } from './watchdog.js';
-import { signalGroup, Watchdog } from './watchdog.js';
+import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
 const ALIVE_EVERY_MS = 1_000;
 
