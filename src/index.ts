@@ -20,13 +20,13 @@ export {
   type TimingsVerdict,
 } from './core/tuning/advise-timings.js';
 export type { Measured, Spread } from './core/tuning/measured.js';
+export { ChanHandler, type ChanHandlerOptions, type ObservedChange } from './node/chan-handler.js';
 export type { ElectionNode, TransferOptions } from './node/election-node.js';
-export { ChanHandler, type ChanHandlerOptions, type ObservedChange } from './node/events/handlers/chan-handler.js';
-export type { Handler } from './node/events/handlers/handler.js';
-export type { ElectionEvent, Origin, TraceEvents, TraceMessage, VoteEvent } from './node/events/trace-events.js';
-export type { NodeStatus } from './node/health/status.js';
+export type { Handler } from './node/handler.js';
 export { Node } from './node/node.js';
 export type { NodeOptions } from './node/options.js';
+export type { NodeStatus } from './node/status.js';
+export type { ElectionEvent, Origin, TraceEvents, TraceMessage, VoteEvent } from './node/tracer.js';
 export type { Clock, Timer } from './runtime/clock.js';
 export type { Listener } from './runtime/events.js';
 export type { LoggerLike } from './runtime/logger.js';

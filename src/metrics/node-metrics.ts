@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { VoteRefusal } from '../base/messages.js';
-import type { TraceEvents, TraceMessage } from '../node/events/trace-events.js';
-import type { NodeStatus } from '../node/health/status.js';
+import type { NodeStatus } from '../node/status.js';
+import type { TraceEvents, TraceMessage } from '../node/tracer.js';
 import { ALTERNATIVES, errorsOf, READINGS } from './readings.js';
 import {
   type CounterLike,

@@ -1,6 +1,6 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import { type State, WORK_STATES } from '../base/states.js';
-import type { NodeStatus } from '../node/health/status.js';
+import type { NodeStatus } from '../node/status.js';
 
 /** A value that is read from a node at every scrape, by the clock of that instant. */
 export interface MetricReading {

@@ -1,5 +1,4 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
@@ -7,11 +6,11 @@ import type { NodeEvents } from '../base/node-events.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { State } from '../base/states.js';
 import type { Settings } from '../core/election/options.js';
-import type { Listener } from '../runtime/events.js';
-import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
+import type { GuardedEvents, Listener } from '../runtime/events.js';
+import { untilAborted, type Waiting, type WaitingGroups } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
-import type { NodeStatus } from './health/status.js';
+import type { NodeStatus } from './status.js';
 
 /** Options of `transfer()`. */
 export interface TransferOptions extends Waiting {
@@ -57,4 +56,34 @@ export function warnIfObserver({ id, observer, membership }: Settings, warn: OnI
     `node ${id} is an observer, and observers never lead, so lead() runs nothing: call it on the voters${voters}, ` +
     'or make this node one of them: leave observer out, and add its id to cluster.voters on every node';
   warn(new GraftError('NEVER_LEADS', text));
+}
+
+/**
+ * Resolves with the next leader that the node `id` hears of.
+ * @throws GraftError `NODE_CLOSED` when the node closes before; the reason of `signal` when that aborts.
+ */
+export async function untilLeaderHeard(
+  events: GuardedEvents<NodeEvents>,
+  { id, signal }: { readonly id: NodeId; readonly signal: AbortSignal | undefined },
+): Promise<NodeId> {
+  let stop = (): void => undefined;
+  const heard = new Promise<NodeId>((resolve, reject) => {
+    const onLeader: Listener<'leaderChange'> = ({ leader }) => {
+      if (leader !== undefined) resolve(leader);
+    };
+    const onChange: Listener<'stateChange'> = ({ to }) => {
+      if (to === 'CLOSED') reject(new GraftError('NODE_CLOSED', `node ${id} closed before it heard of a leader`));
+    };
+    events.on('leaderChange', onLeader);
+    events.on('stateChange', onChange);
+    stop = () => {
+      events.off('leaderChange', onLeader);
+      events.off('stateChange', onChange);
+    };
+  });
+  try {
+    return await untilAborted(heard, signal);
+  } finally {
+    stop();
+  }
 }

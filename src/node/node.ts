@@ -1,5 +1,4 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
 import { causeText, GraftError } from '../base/errors.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import { type NodeId, parseNodeId } from '../base/names.js';
@@ -8,36 +7,33 @@ import type { ReplicaStatus, State } from '../base/states.js';
 import type { Effect } from '../core/election/effects.js';
 import { Elector } from '../core/election/elector.js';
 import { type Settings, settle } from '../core/election/options.js';
+import type { Seats } from '../core/membership/seats.js';
 import type { Listener } from '../runtime/events.js';
-import { drawIncarnation, ownLocation } from '../runtime/identity.js';
-import type { Waiting } from '../runtime/timeouts.js';
-import { checkWaiting, untilAborted, WAITING_GROUPS } from '../runtime/timeouts.js';
+import { drawIncarnation, ownLocation } from '../runtime/host.js';
+import { checkWaiting, untilAborted, WAITING_GROUPS, type Waiting, within } from '../runtime/timeouts.js';
 import type { WarmUpSchedule } from '../runtime/warm-up.js';
 import { type LeadOptions, parseLead } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
-import { LeaderTasks } from '../runtime/work/leader-tasks.js';
-import type { DurableState } from '../storage/vote-file/term-log.js';
-import { warmUpDriver } from '../transport/rpc-driver.js';
-import { checkRecovered } from './check-recovered.js';
-import type { ElectionNode, TransferOptions } from './election-node.js';
-import { TRANSFER_GROUPS, warnIfObserver } from './election-node.js';
-import { NodeReporter } from './events/notifier.js';
-import { Tracer } from './events/tracer.js';
-import { firstTermOf } from './first-term.js';
-import { EventLoopDelay } from './health/event-loop-delay.js';
-import { LeaderWatch } from './health/leader-watch.js';
-import { Measurements } from './health/measurements.js';
-import type { NodeStatus } from './health/status.js';
-import { StatusView } from './health/status-view.js';
-import { TimingsWatch } from './health/timings-watch.js';
-import type { HostedNode, NodeHost } from './host.js';
-import { Loop } from './loop/loop.js';
-import { type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
-import { attempt, releaseResources } from './release-resources.js';
-import { untilLeaderHeard } from './waiting/until-leader-heard.js';
-import { WarmUp } from './warm-up/warm-up.js';
-import { Eligibility } from './work/eligibility.js';
-import { LeadershipTransfer } from './work/leadership-transfer.js';
+import { LeaderTasks, type WorkStatus } from '../runtime/work/leader-tasks.js';
+import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
+import { type RpcDriver, warmUpDriver } from '../transport/rpc-driver.js';
+import {
+  type ElectionNode,
+  TRANSFER_GROUPS,
+  type TransferOptions,
+  untilLeaderHeard,
+  warnIfObserver,
+} from './election-node.js';
+import { checkRecovered, Loop } from './elector-shell.js';
+import { Eligibility } from './eligibility.js';
+import { EventLoopDelay, LeaderWatch, Measurements, TimingsWatch } from './health.js';
+import { LeadershipTransfer, type PrepareHeir } from './leadership-transfer.js';
+import { NodeReporter } from './node-reporter.js';
+import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
+import type { NodeStatus } from './status.js';
+import { StatusView } from './status.js';
+import { Tracer } from './tracer.js';
+import { WarmUp } from './warm-up.js';
 
 // A node is made of these parts. Read Loop first: everything that a node does begins there.
 //
@@ -599,4 +595,79 @@ export class Node implements ElectionNode {
         effect satisfies never;
     }
   }
+}
+
+/** Shows a node to its user in another thread. */
+export interface NodeHost {
+  /**
+   * Called when the elector has taken an input, before any of its effects is carried out. When a leader gives up, the
+   * user's thread must see that before a message leaves that lets another node lead (rule 9, leadership transfer).
+   */
+  readonly shown: (elector: Elector, delay: EventLoopDelay) => void;
+}
+
+/** A node, and the functions that only its host may call. */
+export interface HostedNode {
+  readonly node: Node;
+  readonly settings: Settings;
+  /**
+   * Notes whether the host could do a leader's work: its thread shows life, and its log can be written. If not, a leader
+   * hands over at once.
+   */
+  readonly setHostAlive: (isAlive: boolean) => void;
+  /**
+   * Lets this node stand for election though its work has failed, or has not ended yet. It knows something that the others
+   * have to learn from it first. When it no longer may, it hands over.
+   */
+  readonly setNeeded: (isNeeded: boolean) => void;
+  /** Notes which directories of the replicas count. A lease rests on these alone (rule 22, lost disk). */
+  readonly setSeats: (seats: Seats) => void;
+  /** Lists the voters that could take over from this leader, the best first. */
+  readonly heirs: () => readonly NodeId[];
+  /** Has each planned handover wait until the host has made an heir ready. */
+  readonly prepareHeirsBy: (prepare: PrepareHeir) => void;
+  /** Notes the state of the work under `lead()`, which runs in that thread. Resolves when the node has acted on it. */
+  readonly noteWork: (work: WorkStatus) => Promise<void>;
+  /** Adds the state of a replicated log to the status of this node. */
+  readonly showReplica: (status: () => ReplicaStatus) => void;
+  /** Reports an error as if it were the node's own. */
+  readonly report: (error: GraftError) => void;
+  /** Ends leadership at once, without a handover, and closes the node. `error` is reported, and `lead()` rejects with it. */
+  readonly fail: (error: GraftError) => void;
+  /** Calls `listener` when the node has begun to close by itself. It has reported the error by then. */
+  readonly onFailure: (listener: (error: GraftError) => void) => void;
+}
+
+/** The time that a closing node waits for its driver, and then for its log, if they do not answer. */
+const LIMIT_MS = 2000;
+
+/** The parts of a node that have to be closed with it. */
+export interface NodeResources {
+  readonly loop: Loop;
+  readonly rpc: RpcDriver;
+  readonly log: TermLog;
+  readonly report: (error: GraftError) => void;
+}
+
+/**
+ * Closes the driver, then the log. Errors are reported. A driver or a log that hangs is reported too, and left behind.
+ * Never rejects.
+ */
+export async function releaseResources({ loop, rpc, log, report }: NodeResources): Promise<void> {
+  const written = await within(loop, LIMIT_MS, loop.finished());
+  const driverFailed = (text: string, cause?: unknown): void =>
+    report(new GraftError('DRIVER_FAILED', `closing, the driver ${text}`, { cause }));
+  const driverClosed = attempt(() => rpc.close()).catch((cause) => driverFailed(`failed: ${causeText(cause)}`, cause));
+  if (!(await within(loop, LIMIT_MS, driverClosed))) driverFailed(`did not end within ${LIMIT_MS} ms`);
+
+  const logFailed = (text: string, cause?: unknown): void =>
+    report(new GraftError('LOG_WRITE_FAILED', `closing, the log ${text}`, { cause }));
+  const logClosed = attempt(() => log.close()).catch((cause) => logFailed(`failed: ${causeText(cause)}`, cause));
+  // If a write hangs, the wait for it is over already. The log stays locked until that write ends.
+  if (!written || !(await within(loop, LIMIT_MS, logClosed))) logFailed(`did not answer within ${LIMIT_MS} ms`);
+}
+
+/** Calls a function of the user's. Turns an error that it throws at once into a rejection. */
+export async function attempt(call: () => Promise<unknown>): Promise<void> {
+  await call();
 }

@@ -1,4 +1,5 @@
 import { GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import {
   checkOptions,
@@ -27,8 +28,8 @@ import { FileLog } from '../storage/vote-file/file-log.js';
 import { MemoryLog } from '../storage/vote-file/memory-log.js';
 import type { DurableState, TermLog } from '../storage/vote-file/term-log.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
-import { checkHandler } from './events/handlers/check-handler.js';
-import type { Handler } from './events/handlers/handler.js';
+import type { Handler } from './handler.js';
+import { checkHandler } from './handler.js';
 
 /** Options of `Node.start`. */
 export interface NodeOptions extends ElectionOptions {
@@ -190,4 +191,17 @@ function drawId(rng: Rng): NodeId {
   let id = '';
   for (let index = 0; index < ID_LENGTH; index++) id += Math.floor(rng.next() * 16).toString(16);
   return parseNodeId(id);
+}
+
+/**
+ * The first term of a node that was given none: the wall time in milliseconds. Terms grow by elections, and each of
+ * them takes more than a millisecond. So the time is ahead of all terms in which a lost log may have voted (rule 7).
+ *
+ * It is 1 in interop mode, since plain graft cannot be told to vote in greater terms, and in simulated time.
+ */
+export function firstTermOf({ firstTerm, interop }: ElectionOptions, clock: Clock): Term {
+  if (firstTerm !== undefined) return firstTerm;
+  if (interop === true || clock.watchDelay === undefined) return 1;
+  clock.nowMs();
+  return Math.max(1, Math.floor(clock.wallMs()));
 }

@@ -15,7 +15,7 @@ export type { Timings, TimingsName } from '../base/timings.js';
 export type { ReplicaSeat, SeatList, StorageId } from '../core/membership/seats.js';
 export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode } from '../node/election-node.js';
-export type { Handler } from '../node/events/handlers/handler.js';
+export type { Handler } from '../node/handler.js';
 export type { LoggerLike } from '../runtime/logger.js';
 export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions } from '../runtime/work/lead-options.js';

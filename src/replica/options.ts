@@ -5,7 +5,7 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../base/option
 import type { Rng } from '../base/random.js';
 import { TIMINGS_GROUP, type Timings, type TimingsName } from '../base/timings.js';
 import { parseCluster } from '../core/election/options.js';
-import type { Handler } from '../node/events/handlers/handler.js';
+import type { Handler } from '../node/handler.js';
 import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
 import type { LoggerLike } from '../runtime/logger.js';
 import { warn } from '../runtime/warnings.js';

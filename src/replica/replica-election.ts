@@ -5,7 +5,7 @@ import type { SeatList } from '../core/membership/seats.js';
 import { decodeCandidate, encodeCandidate } from '../core/replication/log.js';
 import type { ElectionFacts } from '../core/replication/replication-state.js';
 import type { Replicator } from '../core/replication/replicator.js';
-import type { HostedNode } from '../node/host.js';
+import type { HostedNode } from '../node/node.js';
 import { Node } from '../node/node.js';
 import { type NodeOptions, parseNodeOptions } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';

@@ -10,6 +10,6 @@ export type {
   ModuleDescription,
   NatsDescription,
   RpcDescription,
-} from './between/rpc-description.js';
+} from './between/messages.js';
 export type { ThreadedNodeOptions, ThreadOptions } from './user/options.js';
 export { ThreadedNode } from './user/threaded-node.js';

@@ -19,7 +19,7 @@ export interface Rule {
  */
 const TIMER_OWNERS = [
   ...['src/runtime/clock.ts', 'src/runtime/clock.ts', 'src/runtime/timeouts.ts', 'src/runtime/timeouts.ts'],
-  'src/thread/user/pulse.ts',
+  'src/thread/user/main-thread-side.ts',
   'src/cli/run/guard/watchdog.ts',
 ];
 

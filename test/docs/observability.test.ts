@@ -54,11 +54,7 @@ describe('the tables', () => {
   });
 
   test('list every channel, and every reason to refuse, and no other', async () => {
-    const channels = await membersOf(
-      'node/events/trace-events.ts',
-      /^export interface TraceEvents/m,
-      /^ {2}readonly '([\w:-]+)'/gm,
-    );
+    const channels = await membersOf('node/tracer.ts', /^export interface TraceEvents/m, /^ {2}readonly '([\w:-]+)'/gm);
     expect(channels.length).toBeGreaterThan(5);
     expect([...namesUnder('Tracing')].sort()).toEqual([...channels].sort());
     const refusals = await membersOf('base/messages.ts', /^export type VoteRefusal/m, /^ {2}\| '(\w+)'/gm);

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import type { State } from '../../src/base/states.js';
-import { ChanHandler, type ObservedChange } from '../../src/node/events/handlers/chan-handler.js';
+import { ChanHandler, type ObservedChange } from '../../src/node/chan-handler.js';
 import { processWarnings, Sim } from './sim.js';
 
 /** Tells a handler of states in a row, in terms from 1. */

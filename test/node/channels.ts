@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { onTestFinished } from 'vitest';
-import type { TraceEvents, TraceMessage } from '../../src/node/events/trace-events.js';
+import type { TraceEvents, TraceMessage } from '../../src/node/tracer.js';
 
 /** Something that was published, with the end of its channel's name. */
 export type Published = {

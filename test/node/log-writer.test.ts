@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import type { GraftError } from '../../src/base/errors.js';
 import { parseNodeId } from '../../src/base/names.js';
 import type { Persist, Sending } from '../../src/core/election/effects.js';
-import { LogWriter, type WriteEnd } from '../../src/node/loop/log-writer.js';
+import { LogWriter, type WriteEnd } from '../../src/node/log-writer.js';
 import { heartbeatResponse, preVoteRefusal, voteGrant } from '../core/election/electors.js';
 
 interface Write {

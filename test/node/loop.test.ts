@@ -5,7 +5,7 @@ import type { Outcome } from '../../src/core/election/effects.js';
 import { Elector } from '../../src/core/election/elector.js';
 import type { Input } from '../../src/core/election/inputs.js';
 import { settle } from '../../src/core/election/options.js';
-import { Loop } from '../../src/node/loop/loop.js';
+import { Loop } from '../../src/node/elector-shell.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
 /** After 50 ms it wants something written. */

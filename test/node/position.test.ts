@@ -1,6 +1,6 @@
 /** Rule 13: the application's position travels with requests, and the application may refuse its vote. */
 import { describe, expect, test } from 'vitest';
-import type { Handler } from '../../src/node/events/handlers/handler.js';
+import type { Handler } from '../../src/node/handler.js';
 import { decodeFrame } from '../../src/wire/election/codec.js';
 import { Recorder, Sim } from './sim.js';
 

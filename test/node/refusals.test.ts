@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { ClusterClient } from '../../src/client/cluster-client.js';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
-import { ChanHandler } from '../../src/node/events/handlers/chan-handler.js';
+import { ChanHandler } from '../../src/node/chan-handler.js';
 import { Node } from '../../src/node/node.js';
 import { FileLog } from '../../src/storage/vote-file/file-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';

@@ -3,7 +3,7 @@ import type { GraftError } from '../../src/base/errors.js';
 import type { Message } from '../../src/base/messages.js';
 import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import type { StateChange } from '../../src/base/node-events.js';
-import type { Handler } from '../../src/node/events/handlers/handler.js';
+import type { Handler } from '../../src/node/handler.js';
 import { Node } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';

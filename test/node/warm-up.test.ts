@@ -4,13 +4,13 @@ import { type Profiler, Session } from 'node:inspector/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Message, MessageKind } from '../../src/base/messages.js';
 import { Node } from '../../src/node/node.js';
-import { WarmUp } from '../../src/node/warm-up/warm-up.js';
+import { WarmUp } from '../../src/node/warm-up.js';
 import { type Clock, systemClock, type Timer } from '../../src/runtime/clock.js';
 import { LastWarmUp, WarmUpSchedule } from '../../src/runtime/warm-up.js';
 import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { processClock } from '../../src/thread/between/process-clock.js';
+import { processClock } from '../../src/thread/between/shared-status.js';
 
 /** The limit is generous, since the machine may be busy. */
 const LIMIT = { timeout: 30_000 };

@@ -1,8 +1,7 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
 import { expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../src/index.js';
-import { Host, SharedParts } from '../../src/runtime/host.js';
-import { MergedTimers } from '../../src/runtime/merged-timers.js';
+import { Host, MergedTimers, SharedParts } from '../../src/runtime/host.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
 
 test('the users of the same shared parts get one host, unless they bring their own clock', () => {

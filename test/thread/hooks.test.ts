@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { PreVoteRequest, VoteResponse } from '../../src/base/messages.js';
 import { parseNodeId } from '../../src/base/names.js';
 import type { GraftError, Handler } from '../../src/index.js';
-import { processClock } from '../../src/thread/between/process-clock.js';
+import { processClock } from '../../src/thread/between/shared-status.js';
 import type { ThreadedNode, ThreadOptions } from '../../src/thread/index.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
 import { blockThisThread, drivers, LIMIT, Threads, Wire } from './threads.js';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
 import { SharedStatus } from '../../src/thread/between/shared-status.js';
-import { MainThreadWatch } from '../../src/thread/worker/main-thread-watch.js';
+import { MainThreadWatch } from '../../src/thread/worker/main-thread-link.js';
 
 const TIMEOUT_MS = 1000;
 const PULSE_MS = 50;

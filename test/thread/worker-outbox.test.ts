@@ -3,9 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
 import type { FromWorker } from '../../src/thread/between/messages.js';
-import { packError } from '../../src/thread/between/packed-error.js';
+import { packError } from '../../src/thread/between/messages.js';
 import { SharedStatus } from '../../src/thread/between/shared-status.js';
-import { WorkerOutbox } from '../../src/thread/worker/worker-outbox.js';
+import { WorkerOutbox } from '../../src/thread/worker/main-thread-link.js';
 
 const error: FromWorker = { kind: 'error', error: packError(new Error('again')) };
 const leads = (id: string, term: number): FromWorker => ({ kind: 'leaderChange', leader: parseNodeId(id), term });

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
 import type { FromWorker } from '../../src/thread/between/messages.js';
 import { SharedStatus } from '../../src/thread/between/shared-status.js';
-import { WorkerOutbox } from '../../src/thread/worker/worker-outbox.js';
+import { WorkerOutbox } from '../../src/thread/worker/main-thread-link.js';
 import { WorkerSide } from '../../src/thread/worker/worker-side.js';
 import { drivers, LIMIT } from './threads.js';
 

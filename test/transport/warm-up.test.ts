@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/names.js';
-import { GrantVoteDriver } from '../../src/thread/worker/grant-vote-driver.js';
+import { GrantVoteDriver } from '../../src/thread/worker/drivers.js';
 import { HttpRpcDriver } from '../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import type { RpcDriver } from '../../src/transport/rpc-driver.js';

@@ -9,7 +9,7 @@ import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
-import { drawIncarnation } from '../../runtime/identity.js';
+import { drawIncarnation } from '../../runtime/host.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';

@@ -11,7 +11,7 @@ import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js'
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { GuardedEvents, Listener } from '../../runtime/events.js';
-import { drawIncarnation } from '../../runtime/identity.js';
+import { drawIncarnation } from '../../runtime/host.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';

@@ -12,7 +12,7 @@ import type {
   ReplicaMessage,
 } from '../../core/replication/messages.js';
 import type { ElectionFacts } from '../../core/replication/replication-state.js';
-import { drawIncarnation } from '../../runtime/identity.js';
+import { drawIncarnation } from '../../runtime/host.js';
 import { bytesOf } from '../../wire/replica/messages.js';
 import type { AppliedProposal, CommandOutcome, ProposalOutcome } from '../replicated-state.js';
 import { CommandBatcher } from './command-batcher.js';

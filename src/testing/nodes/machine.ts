@@ -1,8 +1,8 @@
 import { parseNodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
 import type { State } from '../../base/states.js';
-import { checkHandler } from '../../node/events/handlers/check-handler.js';
-import type { Handler } from '../../node/events/handlers/handler.js';
+import type { Handler } from '../../node/handler.js';
+import { checkHandler } from '../../node/handler.js';
 import { Node } from '../../node/node.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { LogFileSystem } from '../../storage/files/log-file-system.js';

@@ -1,7 +1,7 @@
 import { parseNodeId } from '../../base/names.js';
 import { ListChange } from '../../core/pool/reconfiguration/list-change.js';
 import { AMONG_VOTERS } from '../../pool/channel.js';
-import { drawIncarnation } from '../../runtime/identity.js';
+import { drawIncarnation } from '../../runtime/host.js';
 import type { Channel } from '../../transport/channel-driver.js';
 import { decodePoolMessage } from '../../wire/pool/decode.js';
 import { encodePoolMessage } from '../../wire/pool/encode.js';

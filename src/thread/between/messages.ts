@@ -1,11 +1,14 @@
+import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.js';
 import type { Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import type { ElectionOptions, Settings } from '../../core/election/options.js';
-import type { NodeStatus } from '../../node/health/status.js';
+import type { NodeStatus } from '../../node/status.js';
+import type { TraceEvents } from '../../node/tracer.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
-import type { PackedError } from './packed-error.js';
-import type { RpcDescription } from './rpc-description.js';
+import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/options.js';
+import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
+import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
 
 /**
  * The application's position: its bytes, or undefined if it has none. `unknown` if the application cannot tell it, so
@@ -81,3 +84,104 @@ export type FromWorker =
   | { readonly kind: 'trace'; readonly channel: number; readonly message: object }
   | { readonly kind: 'answer'; readonly number: number; readonly result: NodeId | undefined }
   | { readonly kind: 'failure'; readonly number: number; readonly error: PackedError };
+
+/**
+ * Describes the driver that the worker makes. It is plain data, since a connection, a driver or a function cannot leave
+ * the thread that made it.
+ */
+export type RpcDescription =
+  | { readonly nats: NatsDescription; readonly options?: NatsDriverOptions }
+  | { readonly http: HttpDescription }
+  | ModuleDescription;
+
+/** Options for the client's `connect` (docs/reference/nats.md). The driver opens a connection of its own with them. */
+export type NatsDescription = Omit<NatsConnectOptions, 'authenticator' | 'reconnectDelayHandler' | 'reconnectToServer'>;
+
+/**
+ * Options of an `HttpRpcDriver` that listens by itself (docs/reference/http.md). It cannot be mounted into a server of
+ * another thread.
+ */
+export type HttpDescription = Omit<HttpDriverOptions, 'listen' | 'undici'> & {
+  readonly listen?: HttpListenOptions;
+};
+
+/** A driver that the user has written. */
+export interface ModuleDescription {
+  /** The URL of the module: `new URL('./my-driver.js', import.meta.url)`. */
+  readonly module: string | URL;
+  /** The export that makes the driver: a function that takes `options`, and may be async. Default `default`. */
+  readonly export?: string;
+  /** Plain data for that function. */
+  readonly options?: unknown;
+}
+
+/** An error on its way from one thread to the other. Without packing it would lose its class and its `code`. */
+export interface PackedError {
+  readonly code: GraftErrorCode | undefined;
+  readonly name: string;
+  readonly message: string;
+  readonly stack: string | undefined;
+  readonly cause: PackedError | undefined;
+}
+
+/** The number of nested causes that are sent along. */
+const DEPTH = 4;
+
+/** Packs a thrown value, which may be of any type. */
+export function packError(error: unknown, depth = DEPTH): PackedError {
+  if (!isError(error)) {
+    return { code: undefined, name: 'Error', message: causeText(error), stack: undefined, cause: undefined };
+  }
+  const cause = error.cause === undefined || depth === 0 ? undefined : packError(error.cause, depth - 1);
+  const code = error instanceof GraftError ? error.code : undefined;
+  return { code, name: error.name, message: error.message, stack: error.stack, cause };
+}
+
+/** Makes the error again: a `GraftError` if it was one, otherwise an `Error` with the same name, message and stack. */
+export function unpackError({ code, name, message, stack, cause }: PackedError): Error {
+  const options = cause === undefined ? undefined : { cause: unpackError(cause) };
+  const error =
+    code === undefined ? Object.assign(new Error(message, options), { name }) : graft(code, message, options);
+  if (stack !== undefined) error.stack = stack;
+  return error;
+}
+
+/** Makes the error again, wrapped in a `GraftError` if it was none. */
+export function unpackGraftError(packed: PackedError): GraftError {
+  const error = unpackError(packed);
+  return error instanceof GraftError ? error : graft('INTERNAL', error.message, { cause: error });
+}
+
+function graft(code: GraftErrorCode, message: string, options: { readonly cause?: unknown } | undefined): GraftError {
+  return new GraftError(code, message, options);
+}
+
+/**
+ * The diagnostics channels whose messages the worker sends to the user's thread. Each thread has channels of its own,
+ * so a subscriber there would not hear the worker's. The channels for states, leaders and errors are missing here: the
+ * user's thread publishes these events itself.
+ */
+export const RELAYED = [
+  'graft-election:election',
+  'graft-election:vote',
+  'graft-election:lease',
+  'graft-election:heartbeat',
+  'graft-election:persist',
+] as const satisfies readonly (keyof TraceEvents)[];
+
+/** Packs a message of one of these channels, so that it can be sent to another thread. */
+export function packTrace(message: object): object {
+  if (!('error' in message) || message.error === undefined) return message;
+  return { ...message, error: packError(message.error) };
+}
+
+/** Makes the packed message again. */
+export function unpackTrace(message: object): object {
+  return 'error' in message && isPackedError(message.error)
+    ? { ...message, error: unpackError(message.error) }
+    : message;
+}
+
+function isPackedError(error: unknown): error is PackedError {
+  return typeof error === 'object' && error !== null && 'message' in error && 'stack' in error && 'code' in error;
+}

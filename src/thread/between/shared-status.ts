@@ -3,6 +3,7 @@ import type { LeaseEnd } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
 import type { Elector } from '../../core/election/elector.js';
+import { type Clock, systemClock } from '../../runtime/clock.js';
 import {
   type ClockComparison,
   compareClocks,
@@ -246,3 +247,9 @@ class Page {
     return this.#decoder.decode(this.#copy.subarray(0, end));
   }
 }
+
+/**
+ * A clock with the same origin in all threads of a process. `performance.now()` begins anew in each thread, so the end
+ * of a lease by one thread's clock would mean nothing in another thread.
+ */
+export const processClock: Clock & MachineClocks = { ...systemClock, ...machineClocks };

@@ -5,18 +5,15 @@ import { leaseLeftMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import { NodeReporter } from '../../node/events/notifier.js';
-import type { NodeStatus } from '../../node/health/status.js';
+import type { UserHooks } from '../../node/handler.js';
+import { NodeReporter } from '../../node/node-reporter.js';
+import type { NodeStatus } from '../../node/status.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { FromWorker, NodeCall, WorkerNodeFacts, WorkerStart } from '../between/messages.js';
-import { unpackError, unpackGraftError } from '../between/packed-error.js';
-import { processClock } from '../between/process-clock.js';
-import { RELAYED, unpackTrace } from '../between/relayed-channels.js';
-import { SharedStatus, type SnapshotReading } from '../between/shared-status.js';
+import type { FromWorker, NodeCall, Position, WorkerNodeFacts, WorkerStart } from '../between/messages.js';
+import { RELAYED, unpackError, unpackGraftError, unpackTrace } from '../between/messages.js';
+import { processClock, SharedStatus, type SnapshotReading } from '../between/shared-status.js';
 import type { ThreadedSettings } from './options.js';
-import { PublishedPosition } from './published-position.js';
-import { Pulse } from './pulse.js';
 import { WorkerLink } from './worker-link.js';
 
 /** The longest time between two life signs of the main thread. */
@@ -288,4 +285,59 @@ function workerStart(
     positionMaxAgeMs,
     ...shared,
   };
+}
+
+/**
+ * Publishes the application's position in advance. The worker cannot wait for this thread when it asks for votes (rule
+ * 13, application position).
+ */
+export class PublishedPosition {
+  readonly #hooks: UserHooks;
+  readonly #publish: (position: Position) => void;
+  #last: Position;
+
+  constructor(hooks: UserHooks, publish: (position: Position) => void) {
+    this.#hooks = hooks;
+    this.#publish = publish;
+    this.#last = this.#ask();
+  }
+
+  /** The position that was published last. */
+  get last(): Position {
+    return this.#last;
+  }
+
+  /** Asks the application anew, and publishes its position if it has changed. */
+  renew(): void {
+    const position = this.#ask();
+    if (areEqual(position, this.#last)) return;
+    this.#last = position;
+    this.#publish(position);
+  }
+
+  /** Asks the application. Copies the bytes, since the application may go on writing into them. */
+  #ask(): Position {
+    const position = this.#hooks.position();
+    return position instanceof Uint8Array ? position.slice() : position;
+  }
+}
+
+function areEqual(one: Position, other: Position): boolean {
+  if (!(one instanceof Uint8Array) || !(other instanceof Uint8Array)) return one === other;
+  return Buffer.compare(one, other) === 0;
+}
+
+/** Calls a function again and again while the event loop of this thread turns. Keeps no process alive. */
+export class Pulse {
+  readonly #timer: NodeJS.Timeout;
+
+  /** @param intervalMs the time between two calls, in milliseconds. The first call comes at once. */
+  constructor(intervalMs: number, beat: () => void) {
+    beat();
+    this.#timer = setInterval(beat, intervalMs).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
 }

@@ -1,10 +1,9 @@
+import { types } from 'node:util';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames, type OptionTable } from '../../base/options.js';
-import type { NodeOptions } from '../../node/options.js';
-import { COMMON_OPTIONS, type CommonSettings, parseCommonOptions } from '../../node/options.js';
-import type { ModuleDescription, RpcDescription } from '../between/rpc-description.js';
-import { checkTransferable, notTransferable } from './check-transferable.js';
+import { COMMON_OPTIONS, type CommonSettings, type NodeOptions, parseCommonOptions } from '../../node/options.js';
+import type { ModuleDescription, RpcDescription } from '../between/messages.js';
 
 /** Limits for a node and the user's thread, in milliseconds. */
 export interface ThreadOptions {
@@ -171,4 +170,44 @@ function parseMs(name: keyof ThreadOptions, value: number): number {
     'INVALID_OPTION',
     `thread.${name} is ${describe(value)}: milliseconds, from ${SHORTEST_MS} to ${LONGEST_MS}`,
   );
+}
+
+/** A part of an option that cannot be copied into another thread. */
+interface NotTransferable {
+  /** The path of the part, such as `rpc.nats.tls`. */
+  readonly path: string;
+  readonly what: string;
+}
+
+/** @throws GraftError `CANNOT_CROSS_THREADS` for the first part of `value` that cannot be copied into a worker. */
+export function checkTransferable(path: string, value: unknown): void {
+  const found = findNotTransferable(path, value, new Set());
+  if (found !== undefined) throw notTransferable(found.path, found.what);
+}
+
+/** Makes the error for an option. `path` names the option, and `what` says what was given. */
+export function notTransferable(path: string, what: string, advice = 'describe it with plain data'): GraftError {
+  return new GraftError('CANNOT_CROSS_THREADS', `${path} is ${what}, which cannot go into a worker thread: ${advice}`);
+}
+
+function findNotTransferable(path: string, value: unknown, seen: Set<object>): NotTransferable | undefined {
+  if (typeof value === 'function') return { path, what: `a function (${value.name || 'anonymous'})` };
+  if (typeof value === 'symbol') return { path, what: 'a symbol' };
+  if (typeof value !== 'object' || value === null || seen.has(value)) return undefined;
+  seen.add(value);
+  if (isCopied(value)) return undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (!Array.isArray(value) && prototype !== Object.prototype && prototype !== null) {
+    return { path, what: `an instance of ${describe(value.constructor?.name)}` };
+  }
+  for (const [key, part] of Object.entries(value)) {
+    const found = findNotTransferable(Array.isArray(value) ? `${path}[${key}]` : `${path}.${key}`, part, seen);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** Tells whether structured cloning copies an object of this class as it is. */
+function isCopied(value: object): boolean {
+  return ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value) || types.isDate(value) || types.isRegExp(value);
 }

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { FromWorker, NodeCall, ToWorker, WorkerStart } from '../between/messages.js';
-import { unpackError } from '../between/packed-error.js';
+import { unpackError } from '../between/messages.js';
 
 /** Receives the worker's messages, and its end. */
 export interface WorkerLinkPorts {

@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { GraftError } from '../../base/errors.js';
 import type { WorkerStart } from '../between/messages.js';
 import { SharedStatus } from '../between/shared-status.js';
-import { WorkerOutbox } from './worker-outbox.js';
+import { WorkerOutbox } from './main-thread-link.js';
 import { WorkerSide } from './worker-side.js';
 
 if (parentPort === null) throw new GraftError('INTERNAL', 'this module is for ThreadedNode.start to run in a thread');

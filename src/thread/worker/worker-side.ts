@@ -1,24 +1,21 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { parseTimings } from '../../base/timings.js';
-import type { Handler } from '../../node/events/handlers/handler.js';
-import type { HostedNode } from '../../node/host.js';
+import type { Handler } from '../../node/handler.js';
+import type { HostedNode } from '../../node/node.js';
 import { Node } from '../../node/node.js';
 import { steplessClock } from '../../runtime/clock.js';
 import type { Leadership } from '../../runtime/work/leader-task.js';
 import type { RpcDriver } from '../../transport/rpc-driver.js';
 import type { NodeCall, Position, ToWorker, WorkerStart } from '../between/messages.js';
-import { packError } from '../between/packed-error.js';
-import { processClock } from '../between/process-clock.js';
-import { SharedStatus, snapshotOf } from '../between/shared-status.js';
-import { GrantVoteDriver } from './grant-vote-driver.js';
-import { GrantVoteRequests } from './grant-vote-requests.js';
-import { MainThreadWatch } from './main-thread-watch.js';
-import { makeDriver } from './make-driver.js';
-import { TraceRelay } from './trace-relay.js';
-import type { WorkerOutbox } from './worker-outbox.js';
+import { packError, packTrace, RELAYED } from '../between/messages.js';
+import { processClock, SharedStatus, snapshotOf } from '../between/shared-status.js';
+import { GrantVoteDriver, makeDriver } from './drivers.js';
+import type { WorkerOutbox } from './main-thread-link.js';
+import { GrantVoteRequests, MainThreadWatch } from './main-thread-link.js';
 
 /** The greatest age of the measurements in the main thread. Percentiles of an hour change little in a second. */
 const MEASURED_INTERVAL_MS = 1000;
@@ -243,5 +240,28 @@ export class WorkerSide {
     if (nowMs < this.#nextMeasuredMs || this.#outbox.isFull) return;
     this.#nextMeasuredMs = nowMs + MEASURED_INTERVAL_MS;
     this.#outbox.post({ kind: 'measured', measured });
+  }
+}
+
+/** Sends the node's messages on diagnostics channels to the user's thread, if the channel has a subscriber there. */
+export class TraceRelay {
+  readonly #listeners: readonly (readonly [name: string, listener: (message: unknown) => void])[];
+
+  constructor(outbox: WorkerOutbox, sharedStatus: SharedStatus) {
+    this.#listeners = RELAYED.map((name, channel) => [
+      name,
+      (message) => {
+        if (!sharedStatus.isWanted(channel) || typeof message !== 'object' || message === null) return;
+        outbox.post({ kind: 'trace', channel, message: packTrace(message) });
+      },
+    ]);
+  }
+
+  start(): void {
+    for (const [name, listener] of this.#listeners) subscribe(name, listener);
+  }
+
+  stop(): void {
+    for (const [name, listener] of this.#listeners) unsubscribe(name, listener);
   }
 }

@@ -39,8 +39,8 @@ function part(replaces: ClassAt, className: string, name: string, rule: string, 
   return { name, rule, replaces, by: { module: 'test/verification/simulation/bugs/nodes', className }, ...caught };
 }
 
-const LOOP: ClassAt = { module: 'src/node/loop/loop', className: 'Loop' };
-const VIEW: ClassAt = { module: 'src/node/health/status-view', className: 'StatusView' };
+const LOOP: ClassAt = { module: 'src/node/elector-shell', className: 'Loop' };
+const VIEW: ClassAt = { module: 'src/node/status', className: 'StatusView' };
 
 /** The deliberate bugs, each of which the worlds of the first seeds must catch. They are in no code that ships. */
 export const BUGS: readonly Bug[] = [

@@ -1,7 +1,7 @@
 import type { Instant } from '../../../../src/base/instants.js';
 import type { Elector } from '../../../../src/core/election/elector.js';
-import { StatusView } from '../../../../src/node/health/status-view.js';
-import { Loop, type LoopPorts } from '../../../../src/node/loop/loop.js';
+import { Loop, type LoopPorts } from '../../../../src/node/elector-shell.js';
+import { StatusView } from '../../../../src/node/status.js';
 import type { Clock } from '../../../../src/runtime/clock.js';
 
 // Parts of a node with one duty left undone each. Everything else is the real thing.

@@ -1,4 +1,4 @@
-import { Eligibility } from '../../../../src/node/work/eligibility.js';
+import { Eligibility } from '../../../../src/node/eligibility.js';
 import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
 
 /**

@@ -11,7 +11,7 @@ const SEATS: ClassAt = { module: 'src/core/membership/configuration', className:
 const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/replica-log', className: 'ReplicaLog' };
 const ROUTER: ClassAt = { module: 'src/replica/requests/request-router', className: 'RequestRouter' };
-const ELIGIBILITY: ClassAt = { module: 'src/node/work/eligibility', className: 'Eligibility' };
+const ELIGIBILITY: ClassAt = { module: 'src/node/eligibility', className: 'Eligibility' };
 
 const HERE = 'test/verification/simulation/replica-bugs';
 const TWINS = 'test/core/replication/mutants/without';

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { Message, WriteNumber } from '../../base/messages.js';
-import { type Persist, receiverOf, type Sending } from '../../core/election/effects.js';
-import type { Timers } from '../../runtime/clock.js';
+import { GraftError } from '../base/errors.js';
+import type { Message, WriteNumber } from '../base/messages.js';
+import { type Persist, receiverOf, type Sending } from '../core/election/effects.js';
+import type { Timers } from '../runtime/clock.js';
 
 /** The end of a write, as an input for the elector. */
 export type WriteEnd = { readonly kind: 'persisted'; readonly write: WriteNumber } | { readonly kind: 'persistFailed' };

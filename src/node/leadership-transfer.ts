@@ -1,11 +1,11 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { NodeEvents } from '../../base/node-events.js';
-import type { Elector } from '../../core/election/elector.js';
-import type { GuardedEvents, Listener } from '../../runtime/events.js';
-import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { Loop } from '../loop/loop.js';
+import { GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
+import { describe, type NodeId } from '../base/names.js';
+import type { NodeEvents } from '../base/node-events.js';
+import type { Elector } from '../core/election/elector.js';
+import type { GuardedEvents, Listener } from '../runtime/events.js';
+import type { LeaderTasks } from '../runtime/work/leader-tasks.js';
+import type { Loop } from './elector-shell.js';
 
 /** Parts of a {@link LeadershipTransfer}. */
 export interface LeadershipTransferParts {

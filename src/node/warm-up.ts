@@ -1,10 +1,10 @@
-import type { Message, Term } from '../../base/messages.js';
-import { type NodeId, parseNodeId } from '../../base/names.js';
-import type { Timings } from '../../base/timings.js';
-import { Elector } from '../../core/election/elector.js';
-import { settle } from '../../core/election/options.js';
-import { SteppedClock } from '../../runtime/warm-up.js';
-import { Loop } from '../loop/loop.js';
+import type { Message, Term } from '../base/messages.js';
+import { type NodeId, parseNodeId } from '../base/names.js';
+import type { Timings } from '../base/timings.js';
+import { Elector } from '../core/election/elector.js';
+import { settle } from '../core/election/options.js';
+import { SteppedClock } from '../runtime/warm-up.js';
+import { Loop } from './elector-shell.js';
 
 /**
  * Short timings, with few heartbeats and few questions between one election and the next, so that little has to be

@@ -1,16 +1,16 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { NodeEvents, StateChange } from '../../base/node-events.js';
-import type { OnIgnored, OptionNames } from '../../base/options.js';
-import type { State } from '../../base/states.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogLevel, WriteLine } from '../../runtime/logger.js';
-import { Reporter } from '../../runtime/reporter.js';
-import { warnIgnoredOnce } from '../../runtime/warnings.js';
-import type { Handler } from './handlers/handler.js';
-import type { Origin } from './trace-events.js';
+import type { GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
+import type { NodeEvents, StateChange } from '../base/node-events.js';
+import type { OnIgnored, OptionNames } from '../base/options.js';
+import type { State } from '../base/states.js';
+import type { Clock } from '../runtime/clock.js';
+import type { LogLevel, WriteLine } from '../runtime/logger.js';
+import { Reporter } from '../runtime/reporter.js';
+import { warnIgnoredOnce } from '../runtime/warnings.js';
+import type { Handler } from './handler.js';
+import { UserHooks } from './handler.js';
+import type { Origin } from './tracer.js';
 import { CHANNELS } from './tracer.js';
-import { UserHooks } from './user-hooks.js';
 
 const NODE_EVENTS: OptionNames<NodeEvents> = {
   stateChange: true,

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/names.js';
-import type { WorkState } from '../../base/states.js';
-import type { Elector } from '../../core/election/elector.js';
-import type { Timer } from '../../runtime/clock.js';
-import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
-import type { Loop } from '../loop/loop.js';
+import type { NodeId } from '../base/names.js';
+import type { WorkState } from '../base/states.js';
+import type { Elector } from '../core/election/elector.js';
+import type { Timer } from '../runtime/clock.js';
+import type { WorkStatus } from '../runtime/work/leader-tasks.js';
+import type { Loop } from './elector-shell.js';
 import type { LeadershipTransfer } from './leadership-transfer.js';
 
 /** Options of an {@link Eligibility}. */

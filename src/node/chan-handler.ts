@@ -1,9 +1,9 @@
-import { GraftError } from '../../../base/errors.js';
-import { describe } from '../../../base/names.js';
-import type { StateChange } from '../../../base/node-events.js';
-import { AsyncQueue } from '../../../runtime/async-queue.js';
-import { checkHooks } from './check-handler.js';
+import { GraftError } from '../base/errors.js';
+import { describe } from '../base/names.js';
+import type { StateChange } from '../base/node-events.js';
+import { AsyncQueue } from '../runtime/async-queue.js';
 import type { Handler } from './handler.js';
+import { checkHooks } from './handler.js';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {
