@@ -4,26 +4,23 @@ import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId }
 import type { ShardGroup } from './shards.js';
 
 /**
- * The only message that a member sends. It goes to all voters at once, for all elections of the member. Every frame
- * renews the promises of the voters that receive it (rule P4, promise).
+ * A member's heartbeat, the only message it sends. One goes to all voters and covers all of the member's elections. It
+ * renews the grants of every voter that receives it (rule P4, promise).
  */
 export interface Frame {
   readonly kind: 'frame';
   readonly session: Session;
-  /** The member's name, for people and for the order in which members are invited. Two live members may share one. */
+  /** For operators, and for the invitation order. Need not be unique. */
   readonly member: NodeId;
-  /**
-   * Rises by one with every frame of the session. Voters skip a frame that arrives after a newer one (rule P6, both
-   * sides know the same).
-   */
+  /** Voters ignore a heartbeat that arrives after a newer one (rule P6, both sides know the same). */
   readonly number: FrameNumber;
-  /** The last epoch that each voter has named. A voter takes claims only if its own is correct. */
+  /** The latest epoch that each voter has reported. A voter accepts claims only if its own entry is current. */
   readonly epochs: readonly VoterEpoch[];
-  /** The claims that at least one voter has not acknowledged, at most {@link MAX_CLAIMS}. Most frames have none. */
+  /** The claims that some voter has not acknowledged, at most {@link MAX_CLAIMS}. Usually empty. */
   readonly claims: readonly Claim[];
   /**
-   * All shard groups that the session wants a share of (rule P12, fair share); `undefined` if there are none. Each frame
-   * replaces what the one before has said, so none of this has to be acknowledged.
+   * All shard groups in which the session wants a share (rule P12, fair share). Each heartbeat replaces the previous
+   * value, so it needs no acknowledgement.
    */
   readonly groups?: readonly ShardGroup[] | undefined;
 }
@@ -34,93 +31,81 @@ export interface VoterEpoch {
 }
 
 /**
- * The state of a session in one election. It replaces all earlier claims about that election. So a claim other than
- * `stands` or `leads` gives up a candidacy or a leadership (rule P6).
+ * A session's request for one election. It replaces all earlier ones, so any claim other than `stands` or `leads` ends
+ * a candidacy or a leadership (rule P6).
  */
 export interface Claim {
   readonly election: ElectionName;
   readonly kind: ClaimKind;
-  /** For `stands`, the term in which it asks for votes. For `leads`, the fencing token. For `waits` and `leaves`, 0. */
+  /** For `stands`, the term in which it requests votes. For `leads`, the fencing token. Otherwise 0. */
   readonly term: Term;
 }
 
 /**
- * - `waits`: would like to lead, and may be invited to stand.
- * - `stands`: asks for votes.
- * - `leads`: was elected, and asks every voter to stand by it.
+ * - `waits`: wants to lead, and may be invited to campaign.
+ * - `stands`: is a candidate, and requests votes.
+ * - `leads`: was elected, and requests a lease from every voter.
  * - `leaves`: does not lead, and does not want to.
  */
 export type ClaimKind = 'waits' | 'stands' | 'leads' | 'leaves';
 
-/** A voter's answer to one frame, sent to the frame's session. */
+/** A voter's response to one heartbeat. */
 export interface Answer {
   readonly kind: 'answer';
   readonly voter: NodeId;
   readonly session: Session;
   /**
-   * The number of the frame that this answers. Members skip an answer that arrives after a newer one of the same voter
-   * (rule P6). A frame may get two answers, if one part of the answer waits for the voter's disk.
+   * Members ignore a response that arrives after a newer one from the same voter (rule P6). A heartbeat may get two
+   * responses, if part of the response waits for the voter's disk.
    */
   readonly frame: FrameNumber;
   /**
-   * The voter's present epoch with this session. This answer confirms everything that the voter has said in this epoch.
-   * Everything from other epochs is void (rule P5, lease). `0` if the voter has no room for this session, and remembers
-   * nothing about it (rule P11, limits).
+   * This response confirms all of the voter's responses in this epoch, and voids those in any other (rule P5, lease).
+   * `0` if the voter has no room for the session (rule P11, limits).
    */
   readonly epoch: Epoch;
-  /**
-   * The newest list of voters that this voter knows (rule P9, list of voters). A member counts the voters on the newest
-   * list that it has heard of.
-   */
+  /** The latest list that this voter knows. Members count the voters on the latest one they have seen (rule P9). */
   readonly list: VoterList;
-  /** The length of the promise that the frame has renewed, in milliseconds from the frame's arrival (rule P4). */
+  /** How long the renewed grant lasts from the heartbeat's arrival (rule P4). */
   readonly promiseMs: number;
-  /**
-   * The longest interval between frames of a session that neither stands nor leads, in milliseconds (rule P7,
-   * invitations).
-   */
+  /** The maximum heartbeat interval of a session that neither campaigns nor leads (rule P7, invitations). */
   readonly idleMs: number;
-  /** One stance for each claim in the frame that the voter has taken. A claim without a stance is not acknowledged. */
+  /** One for each claim that the voter has processed. A claim without one is not acknowledged. */
   readonly stances: readonly Stance[];
-  /**
-   * The groups of which the session has more than its share, and those that are refused (rule P12, fair share).
-   * `undefined` if there are none, as nearly always.
-   */
+  /** The groups in which the session exceeds its share, and rejected groups (rule P12, fair share). Usually absent. */
   readonly shares?: readonly GroupShare[] | undefined;
-  /** True while this voter hears another voter set, whose answer may still be on its way (rule P13, voter sets). */
+  /** Set while this voter sees another voter set, whose response may still be in flight (rule P13, voter sets). */
   readonly hearsForeignSet?: true | undefined;
 }
 
-/** The share of a session in a shard group, as one voter sees it. */
 export interface GroupShare {
   readonly group: ElectionName;
-  /** The number of shards that the session should lead. */
   readonly share: number;
-  /** True if the voter has no room for so many elections (rule P11, limits). */
+  /** The voter has no room for this many elections (rule P11, limits). */
   readonly isRefused: boolean;
 }
 
-/** A voter's answer to one claim. */
+/** A voter's response to one claim. */
 export interface Stance {
   readonly election: ElectionName;
   readonly kind: StanceKind;
-  /** The newest term that this voter knows in this election. A candidate has to ask for a greater one. */
+  /** The highest term that this voter knows in this election. A candidate must request a higher one. */
   readonly term: Term;
 }
 
 /**
- * - `standsBy`: the voter votes for nobody else in this election while this epoch lasts. For a candidate this is also
- *   the vote, in the term of the claim.
- * - `declines`: the voter does not stand by this session now. Asking again may help.
- * - `termTooLow`: the voter would vote for this session, but only in a greater term.
- * - `noted`: the answer to `waits` and `leaves`.
- * - `full`: the voter has no room for this election, and remembers nothing about it (rule P11).
+ * - `standsBy`: grants a lease. The voter votes for nobody else in this election while this epoch lasts. For a
+ *   candidate this is also the vote, in the term of the claim.
+ * - `declines`: no grant for now. A retry may succeed.
+ * - `termTooLow`: the voter would vote for this session in a higher term.
+ * - `noted`: acknowledges `waits` and `leaves`.
+ * - `full`: the voter has no room for this election, and stores nothing about it (rule P11).
  */
 export type StanceKind = 'standsBy' | 'declines' | 'termTooLow' | 'noted' | 'full';
 
 /**
- * A proposal of a voter to a session, to stand for these elections (rule P7). The voter could vote in them. This is a
- * hint: a wrong one costs time and never safety.
+ * Invites a session to campaign in elections in which the voter is free to vote (rule P7). It is only a hint: a wrong
+ * one costs time, never safety.
  */
 export interface Invitation {
   readonly kind: 'invitation';
@@ -131,43 +116,40 @@ export interface Invitation {
 
 export interface InvitedElection {
   readonly election: ElectionName;
-  /** The newest term that the voter knows in this election. */
+  /** The highest term that the voter knows in this election. */
   readonly term: Term;
 }
 
-/** The message with which a voter introduces itself to the others, and names the list that it has written (rule P9). */
+/** Introduces a voter to the other voters, with the list that it has stored (rule P9). */
 export interface Introduction {
   readonly kind: 'introduction';
   readonly voter: NodeId;
   readonly journal: JournalId;
-  /** The time at which the journal was created, in milliseconds of wall time. Terms begin at the greatest of these. */
+  /** The wall time at which the journal was created. Terms start at the highest of these. */
   readonly createdMs: number;
-  /** The list in this voter's journal; `undefined` until it has heard every other voter. */
+  /** `undefined` until this voter has received an introduction from every other one. */
   readonly list: VoterList | undefined;
-  /** True if this voter knows that every voter on the list has written it. From then on it may vote. */
+  /** Whether this voter is bootstrapped: it knows that every voter on the list has stored it, and may vote. */
   readonly hasBegun: boolean;
-  /** Identifies the process, in the introductions that a voter with a seat repeats for as long as it runs. */
+  /** Set in the introductions that a listed voter repeats for as long as it runs. */
   readonly presence?: VoterPresence | undefined;
 }
 
-/** The data by which two processes with copies of one directory notice each other (rule P14, clones). */
+/** Lets two processes that run on copies of one directory detect each other (rule P14, clones). */
 export interface VoterPresence {
-  /** A random number that is different in each life of the voter. */
+  /** A random number, drawn at every start. */
   readonly incarnation: number;
-  /** Another incarnation of the same journal that the sender has heard; 0 for none. */
+  /** Another incarnation of the same journal that the sender has seen; 0 for none. */
   readonly heard: number;
-  /** The length of the sender's promises, in milliseconds. */
+  /** The duration of the sender's grants. */
   readonly promiseMs: number;
 }
 
-/**
- * The list of voters, the same for all pools. Two lists with the same number are the same list, once a majority has
- * accepted it.
- */
+/** The voter configuration, shared by all pools. Once a majority has accepted a list, no other list has its number. */
 export interface VoterList {
   /**
-   * A safe integer. For the first list, it is the greatest `createdMs` of its seats. Every later one has a greater number
-   * than all terms before it. Terms begin there anew.
+   * A safe integer at which terms start. For the first list, it is the highest `createdMs` of its journals. Every later
+   * list has a number above all earlier terms.
    */
   readonly number: number;
   /** Sorted by name. */
@@ -181,56 +163,51 @@ export interface Seat {
   readonly journal: JournalId;
 }
 
-/** One attempt to change the list of voters. A voter gives the number of a round to one proposer only. */
+/** A Paxos ballot for changing the voter list. A voter promises each round number to one proposer only. */
 export interface ListRound {
-  /** From 1. A voter that has given a round to somebody takes nothing more from earlier ones. */
+  /** From 1. A voter that has promised a round ignores earlier ones. */
   readonly number: number;
-  /** A random number that identifies whoever wants the change. */
+  /** A random number that identifies the proposer. */
   readonly proposer: number;
 }
 
-/**
- * The message of somebody who wants to change the list of voters, to all voters (rule P9, change of the list). It is
- * repeated until enough of them have answered.
- */
+/** A proposer's prepare or accept request to all voters (rule P9, change of the list), resent until enough reply. */
 export interface ListRequest {
   readonly kind: 'listRequest';
   readonly round: ListRound;
-  /** The newest list that the proposer knows. Voters with an older one take it over. `undefined` at the beginning. */
+  /** The latest list that the proposer knows, if any. Voters with an older one adopt it. */
   readonly list: VoterList | undefined;
-  /** The list that should follow. `undefined` as long as the proposer asks for the round. */
+  /** The proposed list; `undefined` in the prepare phase. */
   readonly next: VoterList | undefined;
 }
 
-/** A voter's answer to a {@link ListRequest}. Only voters that have begun answer. */
+/** A voter's reply to a {@link ListRequest}. Only bootstrapped voters reply. */
 export interface ListReply {
   readonly kind: 'listReply';
-  /** The proposer that has asked. */
+  /** The proposer. */
   readonly to: number;
   readonly voter: NodeId;
   readonly journal: JournalId;
-  /** The newest round that this voter has given to anybody; the one that was asked for, unless that came too late. */
+  /** The latest round that this voter has promised: the requested one, unless the request came too late. */
   readonly round: ListRound;
   readonly list: VoterList;
   readonly accepted: AcceptedList | undefined;
-  /** The greatest term in which this voter has voted, in any election of any pool. */
+  /** The highest term in which this voter has voted, across all elections and pools. */
   readonly greatestTerm: Term;
-  /** The length of its promises, in milliseconds (rule P4). */
+  /** The duration of its grants (rule P4). */
   readonly promiseMs: number;
 }
 
-/** A list that a voter has accepted as the next one. It counts as soon as a majority has accepted it. */
+/** A list that a voter has accepted as the next one. It is chosen once a majority has accepted it. */
 export interface AcceptedList {
   /** The number of the round in which it was accepted. */
   readonly round: number;
   readonly list: VoterList;
 }
 
-/** The messages between voters about their list. */
 export type ListMessage = ListRequest | ListReply;
 
-/** The messages between members and voters. */
 export type PoolMessage = Frame | Answer | Invitation | Introduction | ListMessage;
 
-/** The most claims in a frame (rule P11, limits). Further ones go into the next frames, which follow at once. */
+/** The maximum number of claims in a heartbeat (rule P11, limits). The rest follow immediately in further ones. */
 export const MAX_CLAIMS = 1_000;

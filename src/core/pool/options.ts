@@ -3,36 +3,32 @@ import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 
-/** The options of a voter. Members need no timings: they learn them from every answer of the voters. */
+/** The options of a voter. Members need no timings: they learn them from the voters' responses. */
 export interface VoterOptions {
   /** The name of this voter: one of `voters`. */
   readonly id: string;
-  /**
-   * The names of all voters, including this one, the same on each. Read at the first start only (rule P9, first start).
-   */
+  /** The names of all voters, including this one, the same on each. Read at the first start only (rule P9). */
   readonly voters: readonly string[];
   /**
-   * True if this voter may take its seat with an empty directory, when the others have begun without it (rule P9, lost
-   * disk). The old directory never counts again. Default: it is refused (`VOTER_DISK_LOST`).
+   * Lets this voter start with an empty directory and replace its old one, which never counts again (rule P9, lost
+   * disk). By default that is rejected with `VOTER_DISK_LOST`.
    */
   readonly replace?: boolean | undefined;
-  /** True if this voter may become a further one, when the others have begun without it (rule P10). Default: refused. */
+  /** Lets this voter join running voters as an additional one (rule P10). By default that is rejected. */
   readonly add?: boolean | undefined;
   /**
-   * Milliseconds for which a voter stands by a session after it was last heard (rule P4, promise). When a leader has
-   * died, the next one leads after about this time. 50 to 600000, default 500. All other timings follow from it: see
-   * {@link intervalsOf}.
+   * How long a voter's lease grant lasts after a member's last heartbeat (rule P4, promise). Failover after a crash
+   * takes about this long, and all other timings derive from it. 50 to 600000, default 500.
    */
   readonly promiseMs?: number | undefined;
-  /** The most sessions that one pool may have at a time (rule P11, limits). 1 to 1000000, default 10000. */
+  /** The maximum number of member sessions per pool (rule P11, limits). 1 to 1000000, default 10000. */
   readonly maxSessions?: number | undefined;
-  /** The most elections that one pool may have at a time (rule P11). 1 to 10000000, default 100000. */
+  /** The maximum number of elections per pool (rule P11). 1 to 10000000, default 100000. */
   readonly maxElections?: number | undefined;
-  /** Milliseconds after which an election that nobody wants is forgotten (rule P2, memory). Default: a day. */
+  /** How long an election without members is remembered (rule P2, memory). Default: a day. */
   readonly forgetAfterMs?: number | undefined;
 }
 
-/** The options of a voter: checked, complete, frozen. */
 export interface VoterSettings {
   readonly id: NodeId;
   /** Sorted by name. */
@@ -68,10 +64,7 @@ export const DEFAULT_VOTER_OPTIONS = Object.freeze({
   forgetAfterMs: DAY_MS,
 });
 
-/**
- * Checks the options and fills in the defaults.
- * @throws GraftError `INVALID_ID`, `INVALID_OPTION`, with the value.
- */
+/** @throws GraftError `INVALID_ID`, `INVALID_OPTION`. */
 export function parseVoterSettings(options: VoterOptions): VoterSettings {
   checkOptions(options, VOTER_OPTIONS);
   const id = parseNodeId(options.id);
@@ -99,29 +92,22 @@ export function parseVoterSettings(options: VoterOptions): VoterSettings {
   });
 }
 
-/** The options of a member, checked and complete. */
 export interface MemberSettings {
-  /**
-   * A name for people. It also decides the order in which members are invited (rule P7, invitations). Two live members
-   * may share one.
-   */
+  /** For operators, and for the invitation order (rule P7, invitations). Need not be unique. */
   readonly name: NodeId;
-  /** The fraction by which any clock may be fast or slow (rule P5, lease). 0 to 0.25, default 0.05. */
+  /** The maximum error in any clock's rate (rule P5, lease). 0 to 0.25, default 0.05. */
   readonly maxClockDrift: number;
 }
 
-/** The intervals that follow from the length of a promise, in milliseconds. */
+/** The intervals that derive from `promiseMs`. */
 export interface PoolIntervals {
-  /** The interval between frames of a session that stands or leads. A fifth of the promise: 100 at the default. */
+  /** Between heartbeats of a candidate or leader. */
   readonly heartbeatMs: number;
-  /** The interval after which claims without an acknowledgement are repeated. 0.3 heartbeats: 30 at the default. */
+  /** Between resends of unacknowledged claims. */
   readonly repeatMs: number;
-  /**
-   * The interval between frames of a session that only waits, in a pool with few of them (rule P7). 3 heartbeats: 300
-   * at the default.
-   */
+  /** Between heartbeats of a session that only waits, in a small pool (rule P7). */
   readonly idleMs: number;
-  /** The interval at which a voter announces itself to other voters (rule P14, clones). 2 promises: 1000 at the default. */
+  /** Between a voter's announcements to the other voters (rule P14, clones). */
   readonly presenceMs: number;
 }
 

@@ -3,41 +3,37 @@ import { describe } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import { type ElectionName, isElectionName, parseElectionName } from './ids.js';
 
-/**
- * A group of elections that a member wants a fair share of (rule P12, fair share): one for each shard, called
- * `<group>.0`, `<group>.1` and so on.
- */
+/** A group of elections, `<group>.0`, `<group>.1` and so on, of which a member wants a fair share (rule P12). */
 export interface ShardGroup {
   readonly group: ElectionName;
   /** The number of shards, from 1 to {@link MAX_SHARDS}. */
   readonly shards: number;
   /**
-   * True while there is a shard that the member cannot take, for example since its work on it has failed. It then gets
-   * no more than it has, unless there is nobody else. Otherwise a copy on which everything fails would get one shard
-   * after the other. Default false.
+   * Set while the member cannot take some shard, for example because its work on it has failed. It then gets no more
+   * shards unless there is nobody else; otherwise an instance on which everything fails would be given one shard after
+   * another. Default false.
    */
   readonly isPaused?: boolean | undefined;
 }
 
-/** The most shards in a group (rule P11, limits). */
+/** Per group (rule P11, limits). */
 export const MAX_SHARDS = 1_000_000;
 
-/** The most groups of one member (rule P11). Every frame names them all. */
+/** Per member (rule P11). Every heartbeat names them all. */
 export const MAX_GROUPS = 100;
 
-/** The place of an election in its group. */
 export interface ShardPlace {
   readonly group: ElectionName;
   readonly shard: number;
 }
 
-/** A group of shards, as a user names it. */
+/** A group of shards, as given to `Pool.lead`. */
 export interface Shards {
-  /** The number of shards, the same in every copy. 1 to 1000000. */
+  /** The number of shards, the same in every instance. 1 to 1000000. */
   readonly shards: number;
   /**
-   * The name of the group, for a pool with several. Shard 17 is the election `<name>.17`. The same characters as in the
-   * name of an election, without a number at the end. Default `shard`.
+   * The name of the group, for a pool with several. Shard 17 is the election `<name>.17`. It uses the same characters
+   * as an election name, and must not end with a number. Default `shard`.
    */
   readonly name?: string | undefined;
 }
@@ -47,10 +43,6 @@ const SHARDS_GROUP: OptionGroup = {
   names: { shards: true, name: true } satisfies OptionNames<Shards>,
 };
 
-/**
- * Checks a group of shards.
- * @throws GraftError `INVALID_OPTION`.
- */
 export function parseShards(given: Shards): ShardGroup {
   if (typeof given !== 'object' || given === null) {
     const text = `lead() was given ${describe(given)}: give the name of an election, or { shards: 1000 }`;
@@ -69,17 +61,16 @@ export function parseShards(given: Shards): ShardGroup {
   return { group, shards };
 }
 
-/** Returns the name of the election for one shard. */
 export function electionOf(group: ElectionName, shard: number): ElectionName {
   return parseElectionName(`${group}.${shard}`);
 }
 
-/** Returns the group in the name of a shard's election. */
+/** The group of a shard's election; any other election is returned unchanged. */
 export function groupOf(election: ElectionName): ElectionName {
   return shardOf(election)?.group ?? election;
 }
 
-/** Returns the place that the name of an election stands for; `undefined` if it does not end with a number. */
+/** `undefined` if the name does not end with a number. */
 export function shardOf(election: ElectionName): ShardPlace | undefined {
   const dot = election.lastIndexOf('.');
   if (dot <= 0 || !SHARD.test(election.slice(dot + 1))) return undefined;
@@ -87,5 +78,5 @@ export function shardOf(election: ElectionName): ShardPlace | undefined {
   return isElectionName(group) ? { group, shard: Number(election.slice(dot + 1)) } : undefined;
 }
 
-/** A number as it is written in a name: without leading zeros, so that no shard has two names. */
+/** No leading zeros, so that no shard has two names. */
 const SHARD = /^(?:0|[1-9]\d{0,6})$/;

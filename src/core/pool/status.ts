@@ -5,39 +5,32 @@ import type { VoterList } from './messages.js';
 
 export type VoterMembershipKind = 'meeting' | 'joining' | 'listed' | 'replaced';
 
-/** The status of a voter at one instant. */
 export interface VoterStatus {
   readonly id: NodeId;
-  /** The list of voters; `undefined` until all of them have met for the first time (rule P9, first start). */
+  /** `undefined` until all voters have met for the first time (rule P9, first start). */
   readonly list: VoterList | undefined;
   /**
-   * The part of this voter in the group (rule P9, list of voters). `meeting`: the first start is not over. `joining`: the
-   * others have begun, and it takes a seat among them. `listed`: it is a voter. `replaced`: it was one, and never will be
-   * again.
+   * `meeting`: the voters are still bootstrapping. `joining`: it is joining a running set. `listed`: it is a voter.
+   * `replaced`: it was one, and never will be again (rule P9, list of voters).
    */
   readonly membership: VoterMembershipKind;
-  /**
-   * The voters that a first start still waits for, since all have to be there once (rule P9); or those that a voter which
-   * takes a seat has not heard. Empty later.
-   */
+  /** While meeting or joining, the voters that have not responded yet (rule P9). Empty afterwards. */
   readonly waitsFor: readonly NodeId[];
-  /** True if it votes: the first start is over, and so is the wait after its own start (rule P4, promise). */
+  /** True once it has bootstrapped and the wait after its start is over (rule P4, promise). */
   readonly votes: boolean;
   /**
-   * Milliseconds since it last declined a leader, or since it began to vote if that was later; `undefined` while it
-   * does not vote. A rolling update may restart the next voter once this has reached `promiseMs` (rule P10, replacing
-   * voters).
+   * Milliseconds since it last declined a leader or started voting, whichever was later; `undefined` while it does not
+   * vote. A rolling update may restart the next voter once this reaches `promiseMs` (rule P10).
    */
   readonly inStepMs: number | undefined;
   readonly pools: readonly PoolStatus[];
 }
 
-/** The status of one pool, as one voter sees it. */
 export interface PoolStatus {
   readonly pool: PoolName;
   readonly sessions: number;
   readonly elections: readonly VoterElectionStatus[];
-  /** The spread of each shard group over its members (rule P12, fair share). */
+  /** How each shard group is distributed over its members (rule P12, fair share). */
   readonly spreads: readonly ShardSpread[];
 }
 
@@ -45,22 +38,22 @@ export interface PoolStatus {
 export interface ShardSpread {
   readonly group: ElectionName;
   readonly shards: number;
-  /** Every member that takes part, also those that lead nothing. */
+  /** Includes members that lead nothing. */
   readonly holders: readonly ShardHolder[];
 }
 
 export interface ShardHolder {
   readonly member: NodeId;
   readonly session: Session;
-  /** The number of shards in which this voter stands by it as their leader. */
+  /** The number of shards for which this voter grants it the leader's lease. */
   readonly led: number;
 }
 
 export interface VoterElectionStatus {
   readonly election: ElectionName;
-  /** The session that this voter stands by, if there is one. */
+  /** The session to which this voter grants a lease, if any. */
   readonly standsBy: StoodByStatus | undefined;
-  /** The newest term that this voter knows. */
+  /** The highest term that this voter knows. */
   readonly term: Term;
 }
 
@@ -68,34 +61,33 @@ export interface StoodByStatus {
   readonly member: NodeId;
   readonly session: Session;
   readonly leads: boolean;
-  /** The fencing token, if the session leads. The election's `term` may be greater, for example after a change of voters. */
+  /** The fencing token, if the session leads. The election's `term` may be higher, as after a change of voters. */
   readonly token?: Term;
-  /** Milliseconds until the promise ends, if nothing more is heard of this session (rule P4). */
+  /** Milliseconds until the grant expires without a further heartbeat (rule P4). */
   readonly promiseLeftMs: number;
 }
 
-/** The status of a member at one instant. */
 export interface MemberStatus {
   readonly name: NodeId;
   readonly session: Session;
-  /** The voters on the newest list that a voter has named; empty before the first answer. */
+  /** The voters on the latest known list; empty before the first response. */
   readonly voters: readonly MemberVoterStatus[];
   readonly elections: readonly MemberElectionStatus[];
 }
 
 export interface MemberVoterStatus {
   readonly voter: NodeId;
-  /** Milliseconds since the newest frame that it has answered was sent; `undefined` if it never answered. */
+  /** The age of the latest heartbeat that it has responded to; `undefined` if it never has. */
   readonly answeredMs: number | undefined;
 }
 
 export interface MemberElectionStatus {
   readonly election: ElectionName;
   readonly role: 'waiting' | 'standing' | 'leading';
-  /** The fencing token of a leader; `undefined` while this member does not lead. */
+  /** The fencing token; `undefined` unless this member leads. */
   readonly term: Term | undefined;
-  /** The rest of the lease, in milliseconds; 0 while this member does not lead. */
+  /** 0 unless this member leads. */
   readonly leaseLeftMs: number;
-  /** The voters that stand by this member in this election. */
+  /** The voters that grant this member a lease in this election. */
   readonly standingBy: readonly NodeId[];
 }

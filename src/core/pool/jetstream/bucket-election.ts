@@ -3,66 +3,61 @@ import type { ElectionName, Session } from '../ids.js';
 import type { PendingRequest } from './bucket-member-io.js';
 import type { ElectionRecord, Revision } from './records.js';
 
-/**
- * The time for which a server may answer with old states after another one has taken its place. A nats-server that
- * hears no other one gives up after ten seconds.
- */
+/** How long a deposed stream leader may serve stale reads. An isolated nats-server steps down after ten seconds. */
 export const MAX_STALE_READ_MS = 15_000;
-/** The pause before a key is read again that has given an old state. */
+/** The backoff after a stale read. */
 const READ_AGAIN_MS = 1_000;
 
-/** The value of an election's key, with its revision. */
 export interface ElectionEntry {
   readonly revision: Revision;
   readonly record: ElectionRecord | undefined;
 }
 
-/** A write by which this member would be elected. */
+/** A compare-and-set write that would elect this member. */
 export interface ElectionClaim {
-  /** The revision that the write expects. The claim is void once the key has a newer one. */
+  /** The claim is void once the key has a newer revision. */
   readonly expected: Revision;
   readonly record: ElectionRecord;
 }
 
-/** The turn of this member to take over an election that is vacant (rule J7, order). */
+/** This member's turn to take over a vacant election (rule J7, order). */
 export interface Turn {
   readonly vacantSinceMs: number;
   readonly dueMs: number;
   readonly isFirst: boolean;
 }
 
-/** One election: the value of its key, as far as this member knows, and this member's part in it. */
 export class BucketElection {
   readonly election: ElectionName;
-  /** The group of this shard; `undefined` for an election that was joined by its name (rule J9, fair share). */
+  /** `undefined` unless the election is a shard (rule J9, fair share). */
   readonly group: ElectionName | undefined;
-  /** True once this member was asked to let others lead, since it leads more than its share. */
+  /** Set once `handOver` was emitted because this member leads more than its share. */
   isHandedOver = false;
-  /** The last term whose leader gave this shard away because it was told to, and not because it had too many. */
+  /** The last term whose leader released this shard on request, not to rebalance. */
   drainedTerm: Term | undefined;
-  /** True while the application wants this member to take part. */
+  /** Whether the application wants this member to take part. */
   isWanted = true;
-  /** The time at which to take part again after a step-down, or after the bucket has lost a write. */
+  /** When to rejoin after a step-down, or after the bucket has lost a write. */
   returnMs = Number.NEGATIVE_INFINITY;
-  /** The term in which this member leads; `undefined` while it does not. */
+  /** The term in which this member leads, if it does. */
   leads: Term | undefined;
   turn: Turn | undefined;
   request: PendingRequest | undefined;
-  /** The claim of this member, until it leads by it or knows that it is void. */
+  /** Kept until this member leads by it or knows that it is void. */
   claim: ElectionClaim | undefined;
-  /** The time at which to write that the election is free, if nobody has taken over by then (rule J6, handover). */
+  /** When to mark the key free if nobody has taken over by then (rule J6, handover). */
   freeMs = Number.POSITIVE_INFINITY;
-  /** The time at which another session was found to hold what this member led, until that is reported. */
+  /** When another session was found holding an election that this member led. Cleared once reported. */
   takenMs: number | undefined;
-  /** The greatest term that this member has read, written or heard of. */
+  /** The highest term that this member has seen. */
   greatestTerm: Term = 0;
-  /** The greatest term of the buckets before this one. The next token has to exceed it (rule J8, token). */
+  /** The highest term in earlier buckets, which the next token must exceed (rule J8, token). */
   formerTerm: Term = 0;
-  /** The time of the last reading, or of the last write that counts. */
+  /** The time of the last read or successful write. */
   #readMs: number | undefined;
   #entry: ElectionEntry = { revision: 0, record: undefined };
   #changedMs = Number.NEGATIVE_INFINITY;
-  /** The time since which the bucket has been giving older states than this member knows. */
+  /** Since when reads have returned older values than this member knows. */
   #olderSinceMs: number | undefined;
 
   constructor(election: ElectionName, group: ElectionName | undefined) {
@@ -70,7 +65,6 @@ export class BucketElection {
     this.group = group;
   }
 
-  /** Returns the state with which this election starts in a new bucket. */
   inNewBucket(): BucketElection {
     const next = new BucketElection(this.election, this.group);
     next.isWanted = this.isWanted;
@@ -83,29 +77,29 @@ export class BucketElection {
     return this.#entry;
   }
 
-  /** The time of the last reading; `undefined` if the key has to be read now. */
+  /** `undefined` if the key must be read now. */
   get readMs(): number | undefined {
     return this.#readMs;
   }
 
-  /** The time at which to read the key again after it has given an old state; `Infinity` otherwise. */
+  /** When to retry after a stale read; `Infinity` otherwise. */
   get readAgainMs(): number {
     return this.#olderSinceMs === undefined ? Number.POSITIVE_INFINITY : (this.#readMs ?? 0) + READ_AGAIN_MS;
   }
 
-  /** The time at which this member learnt what {@link entry} says. */
+  /** When this member learned of {@link entry}. */
   get changedMs(): number {
     return this.#changedMs;
   }
 
-  /** Has the key read again: what this member knows may be out of date. */
+  /** Forces a read, since the cached value may be stale. */
   forgetReading(): void {
     this.#readMs = undefined;
   }
 
   /**
-   * Takes in a value of the key: one that was read, one that this member has written, or one that a notice tells of.
-   * @returns `lost` if the bucket has lost a value that it had confirmed.
+   * Records a value that was read, written, or announced in a notice.
+   * @returns `lost` if the bucket has lost a write that it had confirmed.
    */
   learn(entry: ElectionEntry, nowMs: number): 'same' | 'new' | 'lost' {
     if (this.#changedMs === Number.NEGATIVE_INFINITY) this.#changedMs = nowMs;
@@ -126,28 +120,27 @@ export class BucketElection {
     return order < 0 ? 'lost' : 'new';
   }
 
-  /** True if a member may take this shard beyond its share. Otherwise only its former leader would have room for it. */
+  /** Whether a member may take this shard beyond its share. Otherwise only its former leader would have room for it. */
   get isDrained(): boolean {
     return this.drainedTerm !== undefined && this.drainedTerm === this.#entry.record?.term;
   }
 
-  /** True while this member leads, or may be about to. */
   get isTaken(): boolean {
     return this.leads !== undefined || this.claim !== undefined;
   }
 
-  /** Tells whether the key names `session`, and does not say that it has given the election up. */
+  /** Whether the key names `session` and is not marked free. */
   isHeldBy(session: Session): boolean {
     const { record } = this.#entry;
     return record?.session === session && !record.isFree;
   }
 
-  /** Tells whether the last claim counts, and was made by `session`. */
+  /** Whether the last claim succeeded and was made by `session`. */
   isElected(session: Session): boolean {
     return this.isHeldBy(session) && this.#isClaimed(this.#entry);
   }
 
-  /** Tells whether a value is the last claim. Two members may have claimed the same term. */
+  /** Compares the session too, since two members may have claimed the same term. */
   #isClaimed({ record }: ElectionEntry): boolean {
     const claimed = this.claim?.record;
     return record !== undefined && record.session === claimed?.session && record.term === claimed.term;
@@ -155,8 +148,8 @@ export class BucketElection {
 }
 
 /**
- * Orders two values of one key: positive if `one` is newer. A release stays true although the key may not say it yet,
- * so it is newer than the same revision without it.
+ * Positive if `one` is newer. A release holds even before the key records it, so it is newer than the same revision
+ * without it.
  */
 function compareEntries(one: ElectionEntry, other: ElectionEntry): number {
   const [term, otherTerm] = [one.record?.term ?? 0, other.record?.term ?? 0];

@@ -13,16 +13,15 @@ import { Holders } from './other-sessions.js';
 import { type OwnSession, renewEveryMs } from './own-session.js';
 import type { HeardWrite, ReleasedElection, ShardCount } from './records.js';
 
-/** The time for which a member waits for the one before it in the order (rule J7, order). */
+/** How long a member waits for each one ahead of it in the order (rule J7, order). */
 const TURN_MS = 500;
-/** The pause between two looks at how many shards this member leads (rule J9, fair share). */
+/** The interval between rebalancing steps (rule J9, fair share). */
 const BALANCE_EVERY_MS = 100;
-/** The number of promises for which a member must have been there before others hand shards over to it. */
+/** For how many `promiseMs` a member must have been present before others hand shards to it. */
 const SETTLED_AFTER = 2;
-/** The number of elections in one notice: some 30 KB. */
+/** Keeps a notice to about 30 KB. */
 const MAX_RELEASED_PER_NOTICE = 200;
 
-/** The parts of a member that its elections use. */
 export interface BucketElectionsDeps extends BucketDeps {
   readonly outbox: BucketOutbox;
   readonly own: OwnSession;
@@ -31,7 +30,7 @@ export interface BucketElectionsDeps extends BucketDeps {
   readonly otherBuckets: OtherBuckets;
 }
 
-/** The elections in which a member takes part: it leads them, waits for its turn, or hands them over. */
+/** The elections of a member on JetStream. It leads each one, waits for its turn, or hands it over. */
 export class BucketElections {
   protected readonly deps: BucketElectionsDeps;
   readonly #holders: Holders;
@@ -39,7 +38,7 @@ export class BucketElections {
   readonly #shares = new BucketShares();
   #auditMs = Number.NEGATIVE_INFINITY;
   #balanceMs = Number.NEGATIVE_INFINITY;
-  /** The number of further shards that this member may take, by group. */
+  /** How many more shards this member may take, by group. Valid for one pass. */
   readonly #room = new Map<ElectionName, number>();
 
   constructor(deps: BucketElectionsDeps) {
@@ -51,41 +50,38 @@ export class BucketElections {
     return this.#elections.size;
   }
 
-  /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
+  /** Checked against both clocks (rule J2, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
     return this.#elections.get(election)?.leads !== undefined && this.#leaseLeftMs(at) > 0;
   }
 
-  /** True while this member leads any election. */
   get isLeading(): boolean {
     for (const { leads } of this.#elections.values()) if (leads !== undefined) return true;
     return false;
   }
 
-  /** The rest of the lease, which needs both a renewed session and a recent read of the bucket's id (rule J11). */
+  /** The lease needs both a renewed session and a recent read of the bucket's id (rule J11). */
   #leaseLeftMs(at: Instant): number {
     return Math.min(this.deps.own.leaseLeftMs(at), this.deps.identity.leaseLeftMs(at));
   }
 
-  /** True while some election that this member has given up may not be free for others yet. */
+  /** Whether a released election may not be free for others yet. */
   get isHandingOver(): boolean {
     return [...this.#elections.values()].some(({ freeMs }) => freeMs !== Number.POSITIVE_INFINITY);
   }
 
-  /** The sessions that hold these elections, as far as this member knows. */
   get holders(): ReadonlySet<number | undefined> {
     return new Set([...this.#elections.values()].map(({ entry }) => entry.record?.session));
   }
 
-  /** True while this member takes part in a group of shards. */
   get hasGroups(): boolean {
     return this.#shares.groups.length > 0;
   }
 
   /**
-   * The groups of which this member wants its share, with the number of shards that it leads; `undefined` if there are
-   * none. A group in which it refuses a shard is left out. Otherwise a copy on which everything fails would get one shard
-   * after the other. A member to which the bucket is silent can take nothing.
+   * The groups in which this member wants a share, with the number of shards it leads. A group in which it rejects a
+   * shard is omitted; otherwise an instance on which everything fails would be given one shard after another. A member
+   * that cannot reach the bucket can take nothing.
    */
   get groups(): readonly ShardCount[] | undefined {
     if (this.deps.requests.isSilent || this.deps.otherBuckets.isBlocked) return undefined;
@@ -96,7 +92,7 @@ export class BucketElections {
 
   status(at: Instant): readonly MemberElectionStatus[] {
     const { own } = this.deps;
-    // A member waits for shards by the thousand.
+    // Omits shards that this member only waits for: there may be thousands.
     const wanted = [...this.#elections.values()].filter(({ isWanted, group, isTaken }) => {
       return isWanted && (group === undefined || isTaken);
     });
@@ -111,31 +107,24 @@ export class BucketElections {
 
   // ------------------------------------------------------------ rules
 
-  /**
-   * Tells whether a session has to be ended before somebody takes its place: it could renew its lease (rule J4,
-   * takeover).
-   */
+  /** The holder's session must be ended before a takeover, or it could renew its lease (rule J4, takeover). */
   protected mustEnd(holder: OtherSession): boolean {
     return !holder.isOver;
   }
 
-  /**
-   * Tells whether a claim may still count, seconds after it was made, when the election is not wanted any more (rule
-   * J5).
-   */
+  /** An unanswered claim may still succeed seconds later, after the election has been left (rule J5, lost answers). */
   protected mayCount(claim: ElectionClaim | undefined): boolean {
     return claim !== undefined;
   }
 
   // ------------------------------------------------------------ calls of the application
 
-  /** Takes part in all elections of a group, to lead a fair share of them (rule J9, fair share). */
   joinGroup(given: ShardGroup): void {
     this.#shares.join(given);
     for (let shard = 0; shard < given.shards; shard++) this.join(electionOf(given.group, shard));
   }
 
-  /** Takes no further shards of the group. Those that this member leads are left one by one, when their work has ended. */
+  /** Accepts no further shards. Those that this member leads are left one by one as their work ends. */
   leaveGroup(group: ElectionName, at: Instant): void {
     this.#shares.leave(group);
     for (const one of this.#elections.values()) {
@@ -157,7 +146,7 @@ export class BucketElections {
     }
   }
 
-  /** Counts the elections that were joined by their names. Shards have a limit of their own. */
+  /** Shards have a separate limit. */
   #countNamed(): number {
     return [...this.#elections.values()].filter(({ group }) => group === undefined).length;
   }
@@ -178,26 +167,23 @@ export class BucketElections {
     this.#release([led], at);
   }
 
-  /** Gives up everything, for good. */
   close(at: Instant): void {
     this.#release([...this.#elections.values()], at);
   }
 
   // ------------------------------------------------------------ writes and notices of others
 
-  /** Takes in that somebody writes to the key of an election. The write may be refused. */
+  /** Handles another member's write to an election key. The bucket may still reject it. */
   receive({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
     const one = this.#elections.get(election);
     if (one === undefined || record.session === this.deps.own.session) return;
     one.greatestTerm = Math.max(one.greatestTerm, record.term);
-    // Taking over what this member has given up is as it should be. Taking over what it leads must never be.
-    // Either way the key tells whether the write counts.
+    // A takeover is expected after a release, and must never happen while this member leads. Either way, only the key
+    // shows whether the write succeeded.
     if (one.leads !== undefined || one.freeMs !== Number.POSITIVE_INFINITY) one.forgetReading();
   }
 
-  /**
-   * Takes in that a leader has given elections up. That stays true of these revisions, however late the notice comes.
-   */
+  /** A release stays true for its revision, however late the notice arrives. */
   receiveReleased(released: readonly ReleasedElection[], at: Instant): void {
     for (const { election, revision, record, isDrained } of released) {
       const one = this.#elections.get(election);
@@ -211,17 +197,16 @@ export class BucketElections {
 
   // ------------------------------------------------------------ leadership
 
-  /** Ends all leadership if the lease has run out. An answer that comes later does not revive it (rule J2, lease). */
+  /** Runs before every input, so that a late response cannot revive an expired lease (rule J2, lease). */
   endLapsed(at: Instant): void {
     if (this.#leaseLeftMs(at) <= 0) this.resign();
   }
 
-  /** Ends all leadership at once, without a handover. */
   resign(): void {
     for (const one of this.#elections.values()) this.#lose(one, 'leaseExpired');
   }
 
-  /** Ends all leadership, and forgets what the keys held (rule J12, new bucket). */
+  /** Ends all leadership and forgets the keys' values (rule J12, new bucket). */
   restart(): void {
     this.resign();
     for (const [election, one] of this.#elections) this.#elections.set(election, one.inNewBucket());
@@ -234,7 +219,7 @@ export class BucketElections {
     one.isHandedOver = false;
   }
 
-  /** Ends leadership first, and then tells the others, past the bucket (rule J6, handover). */
+  /** Ends leadership first, then notifies the others directly, bypassing the bucket (rule J6, handover). */
   #release(given: readonly BucketElection[], { nowMs }: Instant): void {
     const { own, outbox } = this.deps;
     const released: ReleasedElection[] = [];
@@ -242,7 +227,7 @@ export class BucketElections {
       const { revision, record } = one.entry;
       this.#lose(one, 'gaveUp');
       if (record?.session !== own.session || record.isFree) continue;
-      // Any other claim may still be under way, and may count.
+      // Any other claim may still be in flight and succeed.
       if (one.isElected(own.session)) one.claim = undefined;
       one.learn({ revision, record: { ...record, isFree: true } }, nowMs);
       one.freeMs = nowMs + TURN_MS;
@@ -256,11 +241,11 @@ export class BucketElections {
     }
   }
 
-  /** Begins to lead where this member was elected, once its session has a lease that does not end soon. */
+  /** Starts leading an election that this member has won, once its lease is not about to expire. */
   #lead(one: BucketElection, at: Instant): void {
     const { settings, identity, outbox } = this.deps;
     const { record } = one.entry;
-    // The claim may have gone to a bucket that was recreated a moment ago, and knows nothing of the present leader.
+    // The claim may have gone to a bucket that was just recreated and knows nothing of the current leader.
     if (record === undefined || !identity.verifySince(one.changedMs)) return;
     if (this.#leaseLeftMs(at) <= settings.promiseMs / 4) return;
     one.leads = record.term;
@@ -268,9 +253,9 @@ export class BucketElections {
     outbox.win(one.election, record.term);
   }
 
-  // ------------------------------------------------------------ what is due
+  // ------------------------------------------------------------ due work
 
-  /** Does everything that is due. @returns true if this member needs a living session for it. */
+  /** One pass over all elections. Returns whether this member needs a live session. */
   advance(at: Instant): boolean {
     let needsSession = false;
     this.#room.clear();
@@ -303,7 +288,7 @@ export class BucketElections {
     return true;
   }
 
-  /** Takes an election over if it is vacant and this member's turn has come. @returns true if it is doing so. */
+  /** Takes over a vacant election when this member's turn has come. Returns whether it is doing so. */
   #takeOver(one: BucketElection, at: Instant): boolean {
     const { deadline } = this.deps;
     const holder = this.#holderOf(one, at);
@@ -314,20 +299,20 @@ export class BucketElections {
       deadline.atLatest(turn.dueMs);
       return false;
     }
-    // Whoever has its share leaves shards to others, unless nobody takes them (rule J9, fair share).
+    // A member that has its share leaves the shard to others, unless nobody takes it (rule J9, fair share).
     const lastMs = turn.dueMs + this.deps.settings.promiseMs;
     if (at.nowMs < lastMs && !one.isDrained && this.#hasItsShare(one, at)) {
       deadline.atLatest(lastMs);
       return false;
     }
-    // A member that comes earlier in the order may have taken over.
+    // A member earlier in the order may have taken over.
     if (!turn.isFirst && (one.readMs ?? 0) < turn.dueMs) this.#read(one, at);
     else if (holder !== undefined && this.mustEnd(holder)) this.#holders.end(holder, at);
     else this.#claim(one, at);
     return true;
   }
 
-  /** The session that has to be over before the election is free (rule J4, takeover); `undefined` if there is none. */
+  /** The session that must end before the election is free (rule J4, takeover). */
   #holderOf({ entry: { record } }: BucketElection, { nowMs }: Instant): OtherSession | undefined {
     const { own, others, identity } = this.deps;
     if (record === undefined || record.isFree || record.session === own.session) return undefined;
@@ -341,7 +326,7 @@ export class BucketElections {
     const { own, others } = this.deps;
     const { turn, entry } = one;
     if (turn?.vacantSinceMs === vacantSinceMs) return turn;
-    // A turn that has come stays. Otherwise it would be counted anew once the silent session is ended.
+    // Keep a turn that is due. It would otherwise be recomputed once the silent session is ended.
     if (turn !== undefined && nowMs >= turn.dueMs && nowMs >= vacantSinceMs) return turn;
     const rivals = one.group === undefined ? undefined : this.#rivalsFor(one.group, nowMs);
     const before = others.countBefore(one.election, {
@@ -356,7 +341,6 @@ export class BucketElections {
 
   // ------------------------------------------------------------ shares
 
-  /** The shards of a group that this member leads, or is about to lead. */
   #takenOf(group: ElectionName): readonly BucketElection[] {
     return [...this.#elections.values()].filter((one) => one.group === group && one.isTaken);
   }
@@ -366,7 +350,7 @@ export class BucketElections {
     return this.#shares.shareOf(group, { member: settings.name, session: own.session }, others);
   }
 
-  /** Tells whether this member leads as many shards as it should. Counts once for each input. */
+  /** Counts the shards once per pass. */
   #hasItsShare({ group }: BucketElection, { nowMs }: Instant): boolean {
     if (group === undefined) return false;
     const room =
@@ -376,7 +360,7 @@ export class BucketElections {
     return room <= 0;
   }
 
-  /** The members that may take a free shard: those that led fewer than their share when they were last heard. */
+  /** The members that may take a free shard: those that last reported fewer than their share. */
   #rivalsFor(group: ElectionName, nowMs: number): readonly OtherSession[] {
     const sharing = this.deps.others.sharing(group, nowMs);
     const { shards = 0 } = this.#shares.groups.find((each) => each.group === group) ?? {};
@@ -384,7 +368,7 @@ export class BucketElections {
     return sharing.filter(({ groups }) => groups.some((each) => each.group === group && each.led < max));
   }
 
-  /** Hands shards over if this member leads more than its share, one in a hundred at a time. */
+  /** Hands over surplus shards, at most one percent of a group at a time. */
   protected balance(at: Instant): void {
     if (at.nowMs < this.#balanceMs) return;
     const { settings, others, outbox, deadline } = this.deps;
@@ -398,7 +382,7 @@ export class BucketElections {
       this.#balanceMs = at.nowMs + BALANCE_EVERY_MS;
       deadline.atLatest(this.#balanceMs);
       const room = Math.ceil(shards / 100) - (led.length - staying.length);
-      // Those go first that this member has led for the longest time.
+      // The longest-held shards go first.
       const oldest = [...staying].sort((one, other) => one.changedMs - other.changedMs);
       for (const one of oldest.slice(0, Math.max(0, Math.min(surplus, room)))) {
         one.isHandedOver = true;
@@ -407,7 +391,7 @@ export class BucketElections {
     }
   }
 
-  /** Frees an election that this member does not want. A claim from before may still elect it. */
+  /** Frees an election that this member does not want. An earlier claim may still elect it. */
   #handOver(one: BucketElection, at: Instant): void {
     const { settings, own, deadline } = this.deps;
     if (one.isElected(own.session)) this.#release([one], at);
@@ -437,9 +421,9 @@ export class BucketElections {
   #claim(one: BucketElection, at: Instant): void {
     const { settings, own, outbox } = this.deps;
     const { revision, record } = one.entry;
-    // The same claim is repeated, since the first one may count after all.
+    // A retry must repeat the same claim, since the first attempt may have succeeded.
     if (one.claim?.expected !== revision || one.claim.record.session !== own.session) {
-      // The wall clock makes tokens rise even if the servers have lost confirmed writes (rule J8, token).
+      // The wall clock keeps tokens rising even if the servers have lost confirmed writes (rule J8, token).
       const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, Math.floor(at.wallMs));
       if (term > Number.MAX_SAFE_INTEGER) {
         outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the greatest term: rename it`);
@@ -484,7 +468,7 @@ export class BucketElections {
     this.deps.outbox.report('SECOND_LEADER', text);
   }
 
-  /** Reads one key after the other, seldom. A notice of a change may have been lost. */
+  /** Slowly re-reads the keys in rotation, in case a notice of a change was lost. */
   #audit(at: Instant): void {
     const { settings, deadline } = this.deps;
     if (at.nowMs >= this.#auditMs) {

@@ -7,10 +7,9 @@ import { NOTICES_MISSED } from './other-sessions.js';
 import { drawId, renewEveryMs, retryAfterMs } from './own-session.js';
 import type { BucketNotice, ElectionRecord, KnownBucket, ReadValue } from './records.js';
 
-/** The arguments of a {@link BucketIdentity}. */
 export interface BucketIdentityDeps extends BucketDeps {
   readonly rng: Rng;
-  /** Called when the bucket turns out to be a different one. Everything known about its keys is void then. */
+  /** Called when the bucket turns out to be a different one, which invalidates everything known about its keys. */
   readonly replaced: () => void;
 }
 
@@ -24,13 +23,13 @@ export interface BucketIdentityDeps extends BucketDeps {
 export class BucketIdentity {
   readonly #deps: BucketIdentityDeps;
   #bucket: KnownBucket | undefined;
-  /** The time at which this member first read the current id. */
+  /** When this member first read the current id. */
   #sinceMs = Number.POSITIVE_INFINITY;
-  /** The instant at which the newest read that returned the current id was sent. */
+  /** When the latest read that returned the current id was sent. */
   #verifiedAt: Instant = { nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY };
   #sentMs = Number.NEGATIVE_INFINITY;
   #dueMs = Number.NEGATIVE_INFINITY;
-  /** The earliest time of the next attempt to write an id. A bucket that keeps nothing would be flooded otherwise. */
+  /** Rate-limits writes of an id. A bucket that keeps nothing would be flooded otherwise. */
   #writeMs = Number.NEGATIVE_INFINITY;
   #maxPromiseMs: number;
   #hasWaited = false;
@@ -41,12 +40,12 @@ export class BucketIdentity {
     this.#maxPromiseMs = deps.settings.promiseMs;
   }
 
-  /** The bucket in use; `undefined` until its id has been read. */
+  /** `undefined` until the id has been read. */
   get bucket(): KnownBucket | undefined {
     return this.#bucket;
   }
 
-  /** The time for which this member may still act on the bucket without reading its id again. */
+  /** How long this member may still act on the bucket without reading its id again. */
   leaseLeftMs(at: Instant): number {
     const { promiseMs, maxClockDrift } = this.#deps.settings;
     const leaseMs = leaseDurationMs(promiseMs, maxClockDrift);
@@ -54,13 +53,13 @@ export class BucketIdentity {
     return leaseLeftMs({ endMs: nowMs + leaseMs, endWallMs: wallMs + leaseMs }, at);
   }
 
-  /** Tells whether the id was unchanged at some time after `sinceMs`. Schedules a read if that is not known yet. */
+  /** Whether the id was seen unchanged after `sinceMs`. Schedules a read if that is not known yet. */
   verifySince(sinceMs: number): boolean {
     if (this.#sentMs < sinceMs) this.#dueMs = Number.NEGATIVE_INFINITY;
     return this.#verifiedAt.nowMs >= sinceMs;
   }
 
-  /** Tells whether every lease that an earlier bucket may have granted has expired. */
+  /** Whether every lease that an earlier bucket may have granted has expired. */
   hasWaited({ nowMs }: Instant): boolean {
     const endMs = this.#sinceMs + this.#maxPromiseMs;
     this.#hasWaited ||= nowMs >= endMs;
@@ -68,26 +67,25 @@ export class BucketIdentity {
     return this.#hasWaited;
   }
 
-  /** Records the promise of another member, whose lease may be longer than this member's. */
+  /** Another member's lease may be longer than this member's. */
   notePromise(promiseMs: number): void {
     this.#maxPromiseMs = Math.max(this.#maxPromiseMs, promiseMs);
   }
 
   /**
-   * Takes in the record of an election. If it was written for this bucket, its writer has already waited. A member that
-   * saw the former bucket waits anyway, since it may know of a longer promise than the writer did.
+   * If an election record was written for this bucket, its writer has already waited. A member that saw the former
+   * bucket waits anyway, since it may know of a longer lease than the writer did.
    */
   noteRecord(record: ElectionRecord): void {
     this.notePromise(record.promiseMs);
     if (!this.#wasReplaced && this.owns(record)) this.#hasWaited = true;
   }
 
-  /** Tells whether a record was written for this bucket. Records of release 03c27d7 name none, and are trusted. */
+  /** Whether a record was written for this bucket. Records of release 03c27d7 name none, and are trusted. */
   owns({ bucket }: ElectionRecord): boolean {
     return this.#bucket !== undefined && (bucket === undefined || bucket === this.#bucket.id);
   }
 
-  /** Reads the id if that is due. */
   advance(at: Instant): void {
     const { settings, requests, deadline } = this.#deps;
     if (at.nowMs >= this.#dueMs) {
@@ -121,7 +119,9 @@ export class BucketIdentity {
     if (this.#wasReplaced) this.#deps.replaced();
   }
 
-  /** Gives the bucket an id. It counts only once it is read back, so nobody is elected in a bucket that keeps nothing. */
+  /**
+   * Gives the bucket an id. It is used only once it is read back, so nobody is elected in a bucket that keeps nothing.
+   */
   #write(expected: number, at: Instant): void {
     if (at.nowMs < this.#writeMs) return;
     const { settings, requests, rng } = this.#deps;
@@ -134,7 +134,7 @@ export class BucketIdentity {
   }
 }
 
-/** The greatest number of members with another bucket that are remembered. */
+/** The maximum number of members with another bucket that are tracked. */
 const MAX_MEMBERS = 10_000;
 
 interface ForeignMember {
@@ -143,32 +143,32 @@ interface ForeignMember {
   readonly seenMs: number;
 }
 
-/** The members of this pool that use another bucket than this member (rule J13, one bucket). */
+/** The members of this pool that use a different bucket (rule J13, one bucket). */
 export class OtherBuckets {
   readonly #members = new Map<Session, ForeignMember>();
   #isBlocked = false;
   #mustResign = false;
   #conflict: BucketNotice | undefined;
 
-  /** True while this member must not campaign: another bucket has a leader, or is older. */
+  /** This member must not campaign: another bucket has a leader, or is older. */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
 
-  /** True while this member must not lead either: an older bucket has a leader. */
+  /** This member must not lead either: an older bucket has a leader. */
   get mustResign(): boolean {
     return this.#mustResign;
   }
 
   /**
-   * A member that has announced another bucket for a whole promise. Until then, it may just not have noticed that its
-   * bucket was recreated.
+   * A member that has announced another bucket for a full `promiseMs`. Until then, it may just not have noticed that
+   * its bucket was recreated.
    */
   get conflict(): BucketNotice | undefined {
     return this.#conflict;
   }
 
-  /** @returns true if the sender uses another bucket, and was not known to. */
+  /** Returns true if the sender uses another bucket and was not known to. */
   receive(notice: BucketNotice, own: KnownBucket | undefined, nowMs: number): boolean {
     if (own !== undefined && isSameBucket(notice.bucket, own)) {
       this.forget(notice.session);
@@ -184,7 +184,7 @@ export class OtherBuckets {
     this.#members.delete(session);
   }
 
-  /** Forgets members that have fallen silent, and decides what follows from the rest. */
+  /** Forgets silent members, and recomputes the flags from the rest. */
   update(own: KnownBucket, nowMs: number): void {
     this.#isBlocked = false;
     this.#mustResign = false;
@@ -207,7 +207,6 @@ export function isSameBucket(one: KnownBucket, other: KnownBucket): boolean {
   return one.id === other.id && one.location === other.location;
 }
 
-/** Names a bucket for people. */
 export function describeBucket({ id, location }: KnownBucket): string {
   return `bucket ${location} (id ${id})`;
 }

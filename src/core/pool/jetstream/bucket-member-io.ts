@@ -3,21 +3,15 @@ import type { NodeId } from '../../../base/names.js';
 import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
 import type { BucketAction, BucketAnswer, HeardWrite, Notice } from './records.js';
 
-/** The settings of a member of a pool on JetStream. */
 export interface BucketMemberSettings {
-  /**
-   * A name for people, and for the order in which members take over (rule J7, order). Two live members may share one.
-   */
+  /** For operators, and for the takeover order (rule J7, order). Need not be unique. */
   readonly name: NodeId;
-  /** The greatest error of any clock's speed, as a fraction. 0 to 0.25. */
+  /** The maximum error in any clock's rate, from 0 to 0.25. */
   readonly maxClockDrift: number;
-  /**
-   * The length of silence after which others end this member's session, in milliseconds (rule J3, end of a session).
-   */
+  /** How long this member may be silent before others end its session (rule J3, end of a session). */
   readonly promiseMs: number;
 }
 
-/** Counts the requests of a member, from 1. */
 export type RequestNumber = number;
 
 /** A message to this member, from the bucket or from another member. */
@@ -37,11 +31,9 @@ export type BucketMemberEffect = LeadershipEffect | BucketMessage;
 export type BucketMemberOutcome = MemberOutcome<BucketMemberEffect>;
 export type BucketOutbox = MemberOutbox<BucketMessage>;
 
-/** The earliest of the times at which something is due. */
 export class NextDeadline {
   #ms = Number.POSITIVE_INFINITY;
 
-  /** `Infinity` for never. */
   get ms(): number {
     return this.#ms;
   }
@@ -55,19 +47,18 @@ export class NextDeadline {
   }
 }
 
-/** The objects that all parts of a member use. */
+/** The collaborators shared by all parts of a member. */
 export interface BucketDeps {
   readonly settings: BucketMemberSettings;
   readonly requests: BucketRequests;
   readonly deadline: NextDeadline;
 }
 
-/** The greatest number of requests under way, besides urgent ones. A thousand elections may need one each at a time. */
+/** Excludes urgent requests. A thousand elections may each need a request at once. */
 const MAX_IN_FLIGHT = 32;
 
-/** The state of one request. */
 export interface PendingRequest {
-  /** True until the answer has come, or has taken too long to go on waiting. */
+  /** True until the response arrives or the request times out. */
   readonly isPending: boolean;
 }
 
@@ -78,17 +69,17 @@ interface SentRequest {
   readonly onAnswer: (answer: BucketAnswer, at: Instant) => void;
 }
 
-/** Sends requests to the bucket, and hands each answer to the part of the member that has asked. */
+/** Sends requests to the bucket, and routes each response to its callback. */
 export class BucketRequests {
   readonly #outbox: BucketOutbox;
-  /** The longest wait for an answer, and the age from which a late answer is of no use. */
+  /** A response is still used after the timeout, until `forgetMs`. */
   readonly #timeoutMs: number;
   readonly #forgetMs: number;
   readonly #sent = new Map<RequestNumber, SentRequest>();
   #newest: RequestNumber = 0;
   #inFlight = 0;
   #answeredMs = Number.NEGATIVE_INFINITY;
-  /** True if a request was not answered, and nothing was since. The server that leads the stream may have died. */
+  /** A request has timed out and nothing has arrived since. The stream's leader may have died. */
   #isSilent = false;
   #resumedMs = Number.NEGATIVE_INFINITY;
 
@@ -98,27 +89,21 @@ export class BucketRequests {
     this.#forgetMs = options.forgetMs;
   }
 
-  /** The time of the first answer after the last silence of the bucket; `-Infinity` if it was never silent. */
+  /** When the bucket first responded after its last silence; `-Infinity` if it was never silent. */
   get resumedMs(): number {
     return this.#resumedMs;
   }
 
-  /** True while the bucket does not answer this member. */
   get isSilent(): boolean {
     return this.#isSilent;
   }
 
-  /**
-   * Tells whether another request may be sent that is not urgent. While the bucket is silent, one at a time is enough.
-   */
+  /** Whether a non-urgent request may be sent. While the bucket is silent, one at a time is enough. */
   get hasRoom(): boolean {
     return this.#inFlight < (this.#isSilent ? 1 : MAX_IN_FLIGHT);
   }
 
-  /**
-   * @param isUrgent a request that does not count for {@link hasRoom}: the renewal of a session must not wait for
-   * others.
-   */
+  /** Urgent requests do not count toward {@link hasRoom}: a session's renewal must not queue behind others. */
   send(
     action: BucketAction,
     { nowMs }: Instant,
@@ -133,7 +118,6 @@ export class BucketRequests {
     return request;
   }
 
-  /** Hands over an answer, even a late one. */
   answer(number: RequestNumber, answer: BucketAnswer, at: Instant): void {
     this.#answeredMs = at.nowMs;
     if (this.#isSilent) this.#resume(at);
@@ -144,20 +128,19 @@ export class BucketRequests {
     request.onAnswer(answer, at);
   }
 
-  /** Ends all waiting: requests that were sent while the bucket was silent are most likely lost. */
+  /** Requests sent while the bucket was silent are most likely lost, so stop waiting for them. */
   #resume({ nowMs }: Instant): void {
     this.#isSilent = false;
     this.#resumedMs = nowMs;
     for (const request of this.#sent.values()) this.#settle(request);
   }
 
-  /** Drops all requests. Their answers are ignored, since they may come from a bucket that is gone. */
+  /** Drops all requests, and ignores their responses, which may come from a bucket that is gone. */
   clear(): void {
     for (const request of this.#sent.values()) this.#settle(request);
     this.#sent.clear();
   }
 
-  /** Ends the waiting of requests that have taken too long. */
   expire(nowMs: number): void {
     for (const [number, request] of this.#sent) {
       if (nowMs < request.sentMs + this.#timeoutMs) return;
@@ -167,7 +150,7 @@ export class BucketRequests {
     }
   }
 
-  /** The time at which the next request will have taken too long; `Infinity` if none waits. */
+  /** When the next request times out; `Infinity` if none is pending. */
   get nextMs(): number {
     for (const { isPending, sentMs } of this.#sent.values()) if (isPending) return sentMs + this.#timeoutMs;
     return Number.POSITIVE_INFINITY;

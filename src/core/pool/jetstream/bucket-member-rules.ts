@@ -11,12 +11,11 @@ import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
 import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
 
-/** The longest wait for an answer before a request is repeated. It is a third of the promise if that is shorter. */
+/** The request timeout is a third of `promiseMs`, up to this. */
 const MAX_REQUEST_TIMEOUT_MS = 1_000;
-/** The interval of notices of all waiting members together, so that a pool of hundreds is not busy with them. */
+/** The interval of presence notices from all members combined, so that a pool of hundreds is not flooded. */
 const PRESENT_EVERY_MS = 100;
 
-/** The settings and the randomness of a member. */
 export interface BucketMemberOptions {
   readonly settings: BucketMemberSettings;
   readonly rng: Rng;
@@ -38,10 +37,10 @@ export class BucketMemberRules {
   readonly #otherBuckets: OtherBuckets;
   #presentMs = Number.POSITIVE_INFINITY;
   #everyMs: number;
-  /** The last announcement of the bucket; `undefined` if the next one is due. */
+  /** `undefined` when the next announcement of the bucket is due. */
   #announced: BucketNotice | undefined;
   #isConflictReported = false;
-  /** The earliest time of the next pass through all elections. */
+  /** The earliest time of the next pass over all elections. */
   #passMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
@@ -67,17 +66,15 @@ export class BucketMemberRules {
     });
   }
 
-  /** The present session of this member. Another one follows if others end it. */
   get session(): Session {
     return this.#own.session;
   }
 
-  /** The bucket that this member uses; `undefined` until its id has been read. */
   get bucket(): KnownBucket | undefined {
     return this.#identity.bucket;
   }
 
-  /** The text of `BUCKET_DIFFERS` while another member uses another bucket; `undefined` otherwise. */
+  /** The message of `BUCKET_DIFFERS`, while another member uses a different bucket. */
   get conflict(): string | undefined {
     const [own, { conflict: other, isBlocked }] = [this.bucket, this.#otherBuckets];
     if (own === undefined || other === undefined) return undefined;
@@ -89,12 +86,10 @@ export class BucketMemberRules {
     );
   }
 
-  /** True while some election that this member has given up may not be free for others yet. */
   get isHandingOver(): boolean {
     return this.#elections.isHandingOver;
   }
 
-  /** Tells whether this member leads, by both clocks at this instant (rule J2, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
     return this.#elections.isLeader(election, at);
   }
@@ -151,7 +146,7 @@ export class BucketMemberRules {
         break;
       case 'joinGroup':
         if (this.#closeMs === Number.POSITIVE_INFINITY) this.#elections.joinGroup(input.group);
-        // The others have to know soon, so that they leave it a share.
+        // Announce it now, so that the others leave this member a share.
         this.#presentMs = input.nowMs;
         break;
       case 'leaveGroup':
@@ -181,7 +176,7 @@ export class BucketMemberRules {
     }
   }
 
-  /** Takes in an answer. Tells the others if it has confirmed a renewal, so that they know the session to be alive. */
+  /** Notifies the others of a confirmed renewal, so that they know the session is alive. */
   #onAnswer(input: Extract<BucketMemberInput, { readonly kind: 'answer' }>): void {
     const before = this.#own.confirmed;
     this.#requests.answer(input.number, input.answer, input);
@@ -190,7 +185,6 @@ export class BucketMemberRules {
       this.#outbox.send({ kind: 'notify', notice: { kind: 'confirmed', session: this.session, renewal } });
   }
 
-  /** Takes in that somebody writes to a key. The write may be refused. */
   #onWrite(write: HeardWrite, { nowMs }: Instant): void {
     this.#identity.notePromise(write.record.promiseMs);
     if (write.kind === 'writeElection') this.#elections.receive(write);
@@ -254,8 +248,8 @@ export class BucketMemberRules {
   // ------------------------------------------------------------ due work
 
   /**
-   * Returns a millisecond for each fifty elections. Ten members with 1,000 elections hear thousands of answers and writes.
-   * With a pass for each, their renewals would come too late (rule J10, limits).
+   * One millisecond per fifty elections. Ten members with 1,000 elections receive thousands of responses and writes;
+   * with a pass after each, their renewals would be late (rule J10, limits).
    */
   protected passIntervalMs(): number {
     return Math.min(Math.floor(this.#elections.size / 50), this.#settings.promiseMs / 50);
@@ -281,9 +275,9 @@ export class BucketMemberRules {
     this.#checkOtherBuckets(bucket, at);
     const needsSession = this.#elections.advance(at);
     if (needsSession) this.#own.renew(at);
-    // The id is read with every renewal. Out of step, the two would leave a leader less time to ride out an outage.
+    // Read the id along with every renewal. Out of phase, the two would leave a leader less time to ride out an outage.
     this.#identity.verifySince(this.#own.sentMs);
-    // The renewals of a session are notices of presence too. They name no groups.
+    // Renewals double as presence notices, but they name no groups.
     const isSilent = needsSession && !this.#elections.hasGroups;
     if (at.nowMs >= this.#presentMs) this.#announcePresence(at, { mustSend: !isSilent });
     this.#deadline.atLatest(this.#presentMs);
@@ -299,7 +293,7 @@ export class BucketMemberRules {
     this.#isConflictReported = conflict !== undefined;
   }
 
-  /** Announces the bucket, unless it may be gone. Members of its successor would be blocked for nothing. */
+  /** Announces the bucket unless it may be gone, which would block members of its successor for nothing. */
   #announce(bucket: KnownBucket, at: Instant): void {
     const { isLeading } = this.#elections;
     if (this.#announced?.isLeading === isLeading || this.#identity.leaseLeftMs(at) <= 0) return;

@@ -5,17 +5,15 @@ import { type ShardGroup, shardOf } from '../shards.js';
 
 interface OwnGroup {
   readonly shards: number;
-  /** Shards that this member does not take, for example since its work on them has just failed. */
+  /** Shards that this member will not take, for example because its work on them has just failed. */
   readonly refused: Set<ElectionName>;
 }
 
-/** A member that takes part in a group. */
 export interface Sharer {
   readonly member: NodeId;
   readonly session: Session;
 }
 
-/** The shard groups of a member on JetStream, and its share of each (rule J9, fair share). */
 export class BucketShares {
   readonly #groups = new Map<ElectionName, OwnGroup>();
 
@@ -31,7 +29,7 @@ export class BucketShares {
     this.#groups.delete(group);
   }
 
-  /** Returns the group of a shard in which this member takes part; `undefined` for other elections. */
+  /** `undefined` unless the election is a shard of a group that this member has joined. */
   groupOf(election: ElectionName): ElectionName | undefined {
     const place = shardOf(election);
     if (place === undefined) return undefined;
@@ -46,10 +44,7 @@ export class BucketShares {
     this.#of(election)?.refused.delete(election);
   }
 
-  /**
-   * Returns the number of shards that `own` should lead: those of the group divided by the number of members. The first
-   * members in the order of the group get one more if they cannot be divided evenly.
-   */
+  /** The group's shards divided by its members. The first members in the group's order get the remainder. */
   shareOf(group: ElectionName, own: Sharer, others: readonly Sharer[]): number {
     const { shards = 0 } = this.#groups.get(group) ?? {};
     const members = others.length + 1;

@@ -6,12 +6,11 @@ import { MAX_STALE_READ_MS } from './bucket-election.js';
 import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.js';
 import type { Notice, ReadValue, Revision, SessionRecord, ShardCount } from './records.js';
 
-/** The greatest number of sessions that are remembered for their presence. Holders of elections come on top. */
+/** The maximum number of sessions tracked for their presence. Holders of elections are tracked regardless. */
 const MAX_PRESENT = 10_000;
-/** The number of missing notices after which a member counts as gone. */
+/** A member is considered gone after missing this many notices. */
 export const NOTICES_MISSED = 3;
 
-/** Facts that decide the order of an election. */
 interface OrderQuery {
   readonly own: Session;
   readonly holder: Session | undefined;
@@ -19,7 +18,6 @@ interface OrderQuery {
   readonly rivals?: Iterable<OtherSession>;
 }
 
-/** The other sessions of the pool that this member knows of. */
 export class OtherSessions {
   readonly #settings: BucketMemberSettings;
   readonly #sessions = new Map<Session, OtherSession>();
@@ -28,7 +26,6 @@ export class OtherSessions {
     this.#settings = settings;
   }
 
-  /** Returns the state of a session, and begins to keep it if the session is new. */
   of(options: OtherSessionOptions): OtherSession {
     const known = this.#sessions.get(options.session);
     if (known !== undefined) return known;
@@ -41,7 +38,6 @@ export class OtherSessions {
     return this.#sessions.get(session);
   }
 
-  /** Takes in a write to the key of a session: a renewal, or its end. */
   receive(session: Session, record: SessionRecord, nowMs: number): void {
     if (!record.isOver) this.#register({ ...record, session, nowMs });
     this.#sessions.get(session)?.receive(record, nowMs);
@@ -61,14 +57,14 @@ export class OtherSessions {
     if (other !== undefined) other.presentUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Forgets sessions that are gone, except `holders`, which may still lead. */
+  /** Keeps `holders`, which may still lead. */
   forgetAbsent(nowMs: number, holders: ReadonlySet<Session | undefined>): void {
     for (const [session, { presentUntilMs }] of this.#sessions) {
       if (nowMs >= presentUntilMs && !holders.has(session)) this.#sessions.delete(session);
     }
   }
 
-  /** Forgets all sessions, since their keys were in a bucket that is gone. */
+  /** For a new bucket, in which none of these sessions has a key. */
   clear(): void {
     this.#sessions.clear();
   }
@@ -87,7 +83,6 @@ export class OtherSessions {
     return count;
   }
 
-  /** Returns the sessions that are present and want their share of a group (rule J9, fair share). */
   sharing(group: ElectionName, nowMs: number): readonly OtherSession[] {
     return [...this.#sessions.values()].filter(({ groups, presentUntilMs }) => {
       return nowMs < presentUntilMs && groups.some((each) => each.group === group);
@@ -95,8 +90,8 @@ export class OtherSessions {
   }
 
   /**
-   * Counts the members that come before this one in the order of the election (rule J7, order), without its `holder`.
-   * @param rivals the sessions that may take over. Default: all that are present.
+   * Counts the members ahead of this one in the election's order (rule J7, order), except its `holder`. `rivals` are
+   * the sessions that may take over; by default, all that are present.
    */
   countBefore(election: ElectionName, { own, holder, nowMs, rivals = this.#sessions.values() }: OrderQuery): number {
     const place = placeInOrder(election, this.#settings.name);
@@ -110,51 +105,46 @@ export class OtherSessions {
   }
 }
 
-/** The number of renewals whose times are remembered: more than there are in one promise. */
+/** More than the number of renewals within one `promiseMs`. */
 const RENEWALS_KEPT = 16;
-/** The part of a promise after which the key of a silent session is read. The next renewal is overdue by then. */
+/** The fraction of `promiseMs` after which a silent session's key is read. Its next renewal is overdue by then. */
 const CHECKED_AFTER = 0.85;
-/**
- * The shortest pause between two readings of the key, as a part of the promise. The first may have given an old state.
- */
+/** The minimum interval between two reads, as a fraction of `promiseMs`. The first may have been stale. */
 const READ_AGAIN_AFTER = 0.05;
 
-/** A renewal, and the time at which this member first knew that it had been sent. */
+/** A renewal, and when this member first knew that it had been sent. */
 interface SeenRenewal {
   readonly renewal: number;
   readonly atMs: number;
 }
 
-/** The last reading of the session's key. */
 interface ReadKey extends SeenRenewal {
   readonly readMs: number;
   readonly revision: Revision;
   readonly record: SessionRecord | undefined;
 }
 
-/**
- * The state of another session, as far as this member knows: its signs of life, and the time at which it may be ended.
- */
+/** What this member knows of another session: its signs of life, and when it may be ended. */
 export class OtherSession {
   readonly session: Session;
   member: NodeId;
-  /** The time until which the session has a place in the order (rule J7, order). */
+  /** Until when the session has a place in the takeover order (rule J7, order). */
   presentUntilMs = Number.NEGATIVE_INFINITY;
-  /** The shard groups of which the member wants its share, as it said last (rule J9, fair share). */
+  /** The groups in its latest presence notice (rule J9, fair share). */
   groups: readonly ShardCount[] = [];
-  /** The time at which this member first heard of the session. */
+  /** When this member first saw the session. */
   readonly sinceMs: number;
-  /** The time at which this member learnt that the session is over; `Infinity` while it is not. */
+  /** When this member learned that the session has ended; `Infinity` until then. */
   overSinceMs = Number.POSITIVE_INFINITY;
-  /** The last request to the bucket about this session. */
+  /** The latest request about this session. */
   request: PendingRequest | undefined;
   protected promiseMs: number;
   #seen: readonly SeenRenewal[] = [];
-  /** The newest renewal that the session calls confirmed, and the time at which this member first knew of it. */
+  /** The latest renewal that the session reports as confirmed, and when this member first knew of it. */
   #confirmed = 0;
   #confirmedMs: number;
   #key: ReadKey | undefined;
-  /** The time since which the key has been lacking a confirmed renewal. */
+  /** Since when the key has lacked a confirmed renewal. */
   #olderSinceMs: number | undefined;
 
   constructor({ session, member, promiseMs, nowMs }: OtherSessionOptions) {
@@ -169,7 +159,7 @@ export class OtherSession {
     return this.overSinceMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Takes in a write to the session's key. It may be refused; but the renewal that it calls confirmed counts. */
+  /** Handles a write to the session's key. The write may be rejected, but its `confirmed` field is true either way. */
   receive({ member, renewal, confirmed, promiseMs, isOver }: SessionRecord, nowMs: number): void {
     if (isOver) {
       this.forgetKey();
@@ -182,7 +172,6 @@ export class OtherSession {
     this.confirm(confirmed, nowMs);
   }
 
-  /** Takes in that the bucket has confirmed a renewal of the session. */
   confirm(renewal: number, nowMs: number): void {
     if (renewal <= this.#confirmed) return;
     this.#confirmed = renewal;
@@ -190,14 +179,13 @@ export class OtherSession {
   }
 
   /**
-   * Goes by the key alone, because the renewals that were heard of were confirmed by another bucket. Safety does not rest
-   * on confirmations: the write that ends a session expects the revision that was read.
+   * Trusts the key alone, because the renewals seen so far were confirmed by another bucket. Safety does not rest on
+   * confirmations: the write that ends a session expects the revision that was read.
    */
   forgetConfirmations(): void {
     this.#confirmed = Math.min(this.#confirmed, this.#key?.renewal ?? 0);
   }
 
-  /** Takes in a reading of the session's key. */
   read({ revision, session: record }: ReadValue, nowMs: number): void {
     if (record?.isOver === true) {
       this.end(nowMs);
@@ -211,25 +199,21 @@ export class OtherSession {
       this.#olderSinceMs = undefined;
       return;
     }
-    // A server may answer with an old state for so long. Then the bucket has lost the renewal.
+    // Reads can be stale for this long. Beyond that, the bucket has lost the renewal.
     this.#olderSinceMs ??= nowMs;
     if (nowMs >= this.#olderSinceMs + MAX_STALE_READ_MS) this.#confirmed = renewal;
   }
 
-  /** Has the key read again: it has changed since the last reading. */
+  /** Forces a read, since the key has changed. */
   forgetKey(): void {
     this.#key = undefined;
   }
 
-  /** Takes in that the session is over. */
   end(nowMs: number): void {
     this.overSinceMs = Math.min(this.overSinceMs, nowMs);
   }
 
-  /**
-   * The time for the next reading of the key: at once for a new session, or after a silence; `Infinity` if none is
-   * needed.
-   */
+  /** When to read the key next: immediately for a new session, or after a silence; `Infinity` if there is no need. */
   get checkMs(): number {
     if (this.isOver) return Number.POSITIVE_INFINITY;
     if (this.#key === undefined) return Number.NEGATIVE_INFINITY;
@@ -239,24 +223,23 @@ export class OtherSession {
   }
 
   /**
-   * The time at which others may end the session (rule J3, end of a session): a whole promise after this member first
-   * knew of its newest renewal. `Infinity` if a newer renewal is known than the last reading has given.
+   * When the session may be ended (rule J3, end of a session): a full `promiseMs` after this member first knew of its
+   * latest renewal. `Infinity` if a newer renewal is known than the last read returned.
    */
   get endableMs(): number {
     if (this.#key === undefined || this.#key.renewal < this.#confirmed) return Number.POSITIVE_INFINITY;
     return this.#key.atMs + this.promiseMs;
   }
 
-  /** The write that ends the session. */
   ending(name: NodeId): { readonly expected: Revision; readonly record: SessionRecord } {
     const { revision = 0, record = { member: name, renewal: 0, confirmed: 0, promiseMs: this.promiseMs } } =
       this.#key ?? {};
     return { expected: revision, record: { ...record, isOver: true } };
   }
 
-  /** The time at which this member first knew that the renewal, or a later one, had been sent. */
+  /** When this member first knew that the renewal, or a later one, had been sent. */
   #knownSinceMs(renewal: number): number | undefined {
-    // A missing key was never written, or it was lost. The renewals that were heard do not tell when.
+    // A missing key was never written or was lost, and the renewals seen do not tell when.
     if (renewal === 0) return this.#key?.renewal === 0 ? this.#key.atMs : undefined;
     const known = this.#key === undefined ? this.#seen : [this.#key, ...this.#seen];
     const times = known.filter((each) => each.renewal >= renewal).map(({ atMs }) => atMs);
@@ -264,7 +247,6 @@ export class OtherSession {
   }
 }
 
-/** The facts that are known when a session is first heard of. */
 export interface OtherSessionOptions {
   readonly session: Session;
   readonly member: NodeId;
@@ -272,10 +254,7 @@ export interface OtherSessionOptions {
   readonly nowMs: number;
 }
 
-/**
- * Watches the sessions that hold elections for which this member waits, and ends silent ones (rule J3, end of a
- * session).
- */
+/** Watches the sessions that hold elections this member waits for, and ends silent ones (rule J3, end of a session). */
 export class Holders {
   readonly #deps: BucketDeps;
 
@@ -283,10 +262,7 @@ export class Holders {
     this.#deps = deps;
   }
 
-  /**
-   * The time from which on others may take the place of the session; `Infinity` if it is not known yet. Reads the
-   * session's key if that is necessary to find out.
-   */
+  /** From when the session may be replaced; `Infinity` if that is not known yet. Reads its key when necessary. */
   vacantSinceMs(holder: OtherSession, at: Instant): number {
     if (holder.isOver) return holder.overSinceMs;
     const { settings, requests, deadline } = this.#deps;
@@ -296,13 +272,13 @@ export class Holders {
         if (answer.kind === 'value') holder.read(answer, now.nowMs);
       });
     }
-    // A reading that is due already is under way, or waits for room.
+    // A read that is already due is in flight or queued.
     if (holder.checkMs > at.nowMs) deadline.atLatest(holder.checkMs);
-    // No session could be renewed while the bucket was silent. Living ones get the time to do so now.
+    // No session could renew while the bucket was silent. Give the live ones time to do so.
     return Math.max(holder.endableMs, requests.resumedMs + settings.promiseMs / 6);
   }
 
-  /** Ends a silent session. The write is refused if the session has been renewed after all. */
+  /** The write is rejected if the session has been renewed after all. */
   end(holder: OtherSession, at: Instant): void {
     const { settings, requests } = this.#deps;
     if (holder.request?.isPending === true || !requests.hasRoom) return;

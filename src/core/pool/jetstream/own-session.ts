@@ -8,38 +8,36 @@ import type { BucketAnswer, ReadValue, Revision } from './records.js';
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
 
 /**
- * The interval of renewals. After a crash the others wait for the rest of the promise, so rare renewals bring the next
- * leader sooner. Before the lease ends, there is time for two more renewals if one has failed.
+ * After a crash the others wait out the rest of `promiseMs`, so rare renewals mean faster failover. This interval still
+ * leaves time for two retries before the lease expires.
  */
 export function renewEveryMs(promiseMs: number): number {
   return promiseMs * 0.6;
 }
 
-/** The wait before a renewal that is not confirmed is followed by the next one: a ninth of the promise, a second at most. */
+/** How long to wait for the confirmation of a renewal before sending another. */
 export function retryAfterMs(promiseMs: number): number {
   return Math.min(promiseMs / 9, 1_000);
 }
 
-/** Draws the random number that names a session or a bucket. */
 export function drawId(rng: Rng): number {
   return 1 + Math.floor(rng.next() * MAX_RANDOM_ID);
 }
 
-/** A renewal that the bucket has not confirmed yet. */
 interface SentRenewal {
   readonly renewal: number;
   readonly sentAt: Instant;
 }
 
 /**
- * The session of this member, and its lease, which holds for all elections that the member leads (rule J1, session;
- * rule J2, lease). A new session follows one that others have ended.
+ * This member's session and its lease, which covers all elections that the member leads (rule J1, session; rule J2,
+ * lease). If others end the session, a new one replaces it.
  */
 export class OwnSession {
   readonly #deps: BucketDeps;
   readonly #rng: Rng;
   #session: Session;
-  /** The newest confirmed revision of the session's key. */
+  /** The latest confirmed revision of the session's key. */
   #revision: Revision = 0;
   #renewal = 0;
   #confirmed = 0;
@@ -61,42 +59,37 @@ export class OwnSession {
     return this.#session;
   }
 
-  /** The number of the newest confirmed renewal; 0 before the first one. */
   get confirmed(): number {
     return this.#confirmed;
   }
 
-  /** The time at which the newest renewal was sent. */
   get sentMs(): number {
     return this.#sentMs;
   }
 
-  /** The rest of the lease in milliseconds; 0 once either clock has ended it. */
   leaseLeftMs(at: Instant): number {
     return leaseLeftMs(this.#lease, at);
   }
 
-  /** True once the bucket has confirmed the end of the session; see {@link end}. */
+  /** Whether the bucket has confirmed {@link end}. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** Writes to the session's key if that is due. Repeats a write that is not confirmed soon. */
+  /** Writes the session's key when a renewal or a retry is due. */
   renew(at: Instant): void {
     if (at.nowMs >= this.#dueMs) this.#write(at);
     this.#deps.deadline.atLatest(this.#dueMs);
   }
 
-  /** Has the next writes say that the session is over. That frees all elections that it led (rule J6, handover). */
+  /** Marks the session as ended in the following writes, which frees all elections that it led (rule J6, handover). */
   end({ nowMs }: Instant): void {
     this.#isEnding = true;
     this.#isOver = this.#renewal === 0;
     this.#dueMs = nowMs;
   }
 
-  /**
-   * Chooses the instant from which a lease counts: the sending of the renewal, not its confirmation (rule J2, lease).
-   */
+  /** A lease starts when the renewal was sent, not when it was confirmed (rule J2, lease). */
   protected countsFrom(sentAt: Instant, _confirmedAt: Instant): Instant {
     return sentAt;
   }
@@ -133,11 +126,11 @@ export class OwnSession {
   }
 
   /**
-   * Finds out why a write was refused. Either an earlier write counts whose answer was lost (rule J5, lost answers), or
-   * others have ended this session, or the bucket has lost a write that it had confirmed.
+   * Finds out why a write was rejected: an earlier write succeeded but its response was lost (rule J5, lost answers),
+   * others have ended this session, or the bucket has lost a confirmed write.
    */
   #investigate(expected: Revision, at: Instant): void {
-    // If the answer to another write has come meanwhile, it explains the refusal.
+    // A response to another write that has arrived meanwhile explains the rejection.
     if (expected !== this.#revision || this.#reading?.isPending === true) return;
     const session = this.#session;
     const onAnswer = (answer: BucketAnswer, now: Instant) => {

@@ -3,23 +3,21 @@ import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
 
 /**
- * The number of a write to the bucket. It rises with every write to any key. A write names the revision that it expects
- * its key to have, and is refused if the key has another one. `0` stands for a key that does not exist.
+ * The sequence number of a write, across all keys of the bucket. A write names the revision that it expects its key to
+ * have, and is rejected otherwise. `0` means that the key does not exist.
  */
 export type Revision = number;
 
-/**
- * The value of a session's key (rule J1, session). The session writes it, and so does the member that ends the session.
- */
+/** The value of a session's key (rule J1, session), written by the session and by the member that ends it. */
 export interface SessionRecord {
   readonly member: NodeId;
-  /** Counts the writes of this session to its key, from 1, so that no two are alike. */
+  /** Counts this session's writes from 1, so that no two are identical. */
   readonly renewal: number;
-  /** The newest renewal that the bucket has confirmed to the session; `0` before the first. */
+  /** The latest renewal that the bucket has confirmed; `0` before the first. */
   readonly confirmed: number;
-  /** The length of silence after which others end the session, in milliseconds (rule J3, end of a session). */
+  /** How long the session may be silent before others end it (rule J3, end of a session). */
   readonly promiseMs: number;
-  /** True for the last value. A session that is over is never renewed. */
+  /** Marks the final value. An ended session is never renewed. */
   readonly isOver: boolean;
 }
 
@@ -29,9 +27,9 @@ export interface ElectionRecord {
   readonly member: NodeId;
   /** The fencing token of that session. */
   readonly term: Term;
-  /** The same as in {@link SessionRecord}, since the session's own key may be missing. */
+  /** Copied from {@link SessionRecord}, since the session's own key may be missing. */
   readonly promiseMs: number;
-  /** True if the session has given the election up. */
+  /** Whether the session has released the election. */
   readonly isFree: boolean;
   /** The id of the bucket that the writer meant to write to (rule J11, identity). Release 03c27d7 leaves it out. */
   readonly bucket?: number | undefined;
@@ -39,19 +37,17 @@ export interface ElectionRecord {
 
 /** The value of the key that identifies a pool's bucket (rule J11, identity). It is written once. */
 export interface IdentityRecord {
-  /** A random number. */
   readonly id: number;
   /** The wall time of the writer. */
   readonly createdMs: number;
 }
 
-/** The identity of a bucket, with the place where it was read. */
+/** A bucket's identity, and where it was read. */
 export interface KnownBucket extends IdentityRecord {
   /** The name of the bucket, and its JetStream domain if it has one. */
   readonly location: string;
 }
 
-/** A request of a member to the bucket. */
 export type BucketAction =
   | { readonly kind: 'readIdentity' }
   | { readonly kind: 'writeIdentity'; readonly expected: Revision; readonly record: IdentityRecord }
@@ -70,7 +66,7 @@ export type BucketAction =
       readonly record: ElectionRecord;
     };
 
-/** The value of a key a moment ago: one record, or none if the key does not exist or holds something else. */
+/** A recent value of a key: one record, or none if the key does not exist or holds something else. */
 export interface ReadValue {
   readonly kind: 'value';
   readonly revision: Revision;
@@ -79,24 +75,24 @@ export interface ReadValue {
   readonly bucket: KnownBucket | undefined;
 }
 
-/** An answer of the bucket. It may come seconds later, or never. A write may count all the same. */
+/** A response from the bucket. It may come seconds late or never, even for a write that succeeded. */
 export type BucketAnswer =
   | ReadValue
   | { readonly kind: 'written'; readonly revision: Revision }
-  /** The write was refused: the key has another revision, or another write to it is under way. */
+  /** The key has another revision, or another write to it is in flight. */
   | { readonly kind: 'refused' };
 
-/** A write as the other members hear it when it is published. It may be refused. */
+/** A write as the other members see it when it is published. The bucket may still reject it. */
 export type HeardWrite =
   | { readonly kind: 'writeSession'; readonly session: Session; readonly record: SessionRecord }
   | { readonly kind: 'writeElection'; readonly election: ElectionName; readonly record: ElectionRecord };
 
-/** An election that its leader has given up, with the revision by which it was elected (rule J6, handover). */
+/** A released election, with the revision that had elected its leader (rule J6, handover). */
 export interface ReleasedElection {
   readonly election: ElectionName;
   readonly revision: Revision;
   readonly record: ElectionRecord;
-  /** True for a shard that any other member should take, even one that has its share (rule J9, fair share). */
+  /** Any other member should take this shard, even one that has its share (rule J9, fair share). */
   readonly isDrained?: boolean | undefined;
 }
 
@@ -106,19 +102,18 @@ export interface ShardCount {
   readonly led: number;
 }
 
-/** The announcement of the bucket that a member uses (rule J13, one bucket). The next one follows after `everyMs`. */
+/** Announces the bucket that a member uses (rule J13, one bucket). The next one follows after `everyMs`. */
 export interface BucketNotice {
   readonly kind: 'bucket';
   readonly session: Session;
   readonly member: NodeId;
   readonly bucket: KnownBucket;
-  /** True if the member leads any election. */
   readonly isLeading: boolean;
   readonly promiseMs: number;
   readonly everyMs: number;
 }
 
-/** A message of a member to all others, past the bucket. It may get lost. */
+/** A message from one member to all others that bypasses the bucket. It may be lost. */
 export type Notice =
   | BucketNotice
   /** The session takes part (rule J7, order). The next notice follows after `everyMs`. */
@@ -127,7 +122,6 @@ export type Notice =
       readonly session: Session;
       readonly member: NodeId;
       readonly everyMs: number;
-      /** The shard groups of which the member wants its share; `undefined` if there are none. */
       readonly groups?: readonly ShardCount[] | undefined;
     }
   | { readonly kind: 'absent'; readonly session: Session }

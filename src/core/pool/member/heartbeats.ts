@@ -1,67 +1,54 @@
 import type { ElectionName } from '../ids.js';
 import type { VoterLinks } from './voter-links.js';
 
-/**
- * The number of frames that may follow each other quickly because of one change. They take about as long as a promise.
- */
+/** How many heartbeats one change may send at the fast retry interval. Together they span about `promiseMs`. */
 const URGENT_FRAMES = 16;
 
-/** The reasons of a member to send frames. */
 export interface HeartbeatNeeds {
   readonly isCampaigning: boolean;
   readonly isLeading: boolean;
-  /** Tells whether something is not known to a quorum of voters yet. */
+  /** Whether some claim or group is not yet known to a quorum. */
   readonly hasUnacknowledged: () => boolean;
 }
 
-/** Decides when a member sends its next frame. The more depends on a frame, the sooner it is sent. */
+/** Decides when a member sends its next heartbeat: the more depends on it, the sooner. */
 export class HeartbeatSchedule {
   readonly #voters: VoterLinks;
-  /** The time of the next frame because of a recent change. */
+  /** The deadline set by a recent change. */
   #hurriedMs = Number.POSITIVE_INFINITY;
-  /**
-   * The latest time of the next frame: while something has to be repeated, for a leader, and for a member that only
-   * waits.
-   */
+  /** The regular deadlines: while claims must be resent, while leading, and while only waiting. */
   #repeatMs = Number.POSITIVE_INFINITY;
   #heartbeatMs = Number.POSITIVE_INFINITY;
   #idleMs = Number.POSITIVE_INFINITY;
-  /**
-   * The number of frames that may still be sent quickly. Claims that are not acknowledged by then go into the regular
-   * frames.
-   */
+  /** The remaining fast retries. Claims that are still unacknowledged after them ride on the regular heartbeats. */
   #urgentFrames = 0;
 
   constructor(voters: VoterLinks) {
     this.#voters = voters;
   }
 
-  /** Sends the next frame at once, since a claim has changed. */
+  /** Sends the next heartbeat immediately. */
   hurry(nowMs: number): void {
     this.#hurriedMs = nowMs;
     this.#urgentFrames = URGENT_FRAMES;
   }
 
-  /** Sends the next frame within a millisecond or so. Hundreds of shards are given up one after the other until then. */
+  /** Sends within about a millisecond, to batch the hundreds of shards that are released one after another. */
   gather(nowMs: number): void {
     this.#hurriedMs = Math.min(this.#hurriedMs, nowMs + this.#voters.pace.repeatMs / 30);
     this.#urgentFrames = URGENT_FRAMES;
   }
 
-  /** True if a change waits for the next frame. */
   get isHurried(): boolean {
     return this.#hurriedMs !== Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * Sends the next frame soon, since a voter has a new epoch. It waits a little, since the other voters may be about to
-   * answer the same frame with new epochs too.
-   */
+  /** Sends soon, because a voter has a new epoch. The short delay lets the other voters' new epochs arrive too. */
   expectEpochs(nowMs: number): void {
     this.#hurriedMs = Math.min(this.#hurriedMs, nowMs + this.#voters.pace.repeatMs / 10);
   }
 
-  /** @param hasUnsent true if claims are left for which the frame had no room. The next frame then follows at once. */
+  /** If claims did not fit into this heartbeat, the next one follows immediately. */
   sent(nowMs: number, hasUnsent: boolean): void {
     const { repeatMs, heartbeatMs, idleMs } = this.#voters.pace;
     this.#hurriedMs = hasUnsent ? nowMs : Number.POSITIVE_INFINITY;
@@ -71,50 +58,44 @@ export class HeartbeatSchedule {
     if (this.#urgentFrames > 0) this.#urgentFrames -= 1;
   }
 
-  /** Returns the time of the next frame; `Infinity` before the first {@link hurry}. */
+  /** `Infinity` before the first {@link hurry}. */
   nextMs(needs: HeartbeatNeeds): number {
     return Math.min(this.#hurriedMs, this.#regularMs(needs));
   }
 
-  /** Returns the time of the next frame if nothing changes until then. */
   #regularMs({ isCampaigning, isLeading, hasUnacknowledged }: HeartbeatNeeds): number {
     if (isCampaigning || (this.#urgentFrames > 0 && hasUnacknowledged())) return this.#repeatMs;
     return isLeading ? this.#heartbeatMs : this.#idleMs;
   }
 }
 
-/**
- * `say`: a voter that answers does not know the claim. `keep`: no such voter is left, but a quorum does not know it yet.
- * `none`: the claim is known.
- */
+/** `send`: a responsive voter lacks the claim. `keep`: all responsive voters have it, but they are no quorum. */
 export type ClaimNeed = 'send' | 'keep' | 'none';
 
 /**
- * The elections whose claims are not known to all voters yet, in the order in which they are said (rule P6, both sides
- * know the same; rule P11, limits). New claims come first. The others are repeated, longest silence first.
+ * The elections whose claims some voter has not acknowledged, in sending order (rule P6, both sides know the same; rule
+ * P11, limits). New claims come first, then the least recently sent.
  */
 export class ClaimQueue {
   readonly #unsent = new Set<ElectionName>();
   readonly #sent = new Set<ElectionName>();
 
-  /** True if there are claims that no frame has carried yet. */
   get hasUnsent(): boolean {
     return this.#unsent.size > 0;
   }
 
-  /** Returns every election with a claim that may have to be said. */
   *all(): Iterable<ElectionName> {
     yield* this.#unsent;
     yield* this.#sent;
   }
 
-  /** Adds an election whose claim is new, or new to a voter. */
+  /** For a claim that is new, or new to a voter. */
   add(election: ElectionName): void {
     this.#sent.delete(election);
     this.#unsent.add(election);
   }
 
-  /** Adds an election whose claim can wait for its turn among those that are repeated. */
+  /** For a claim that can wait its turn among the resends. */
   repeat(election: ElectionName): void {
     if (!this.#unsent.has(election)) this.#sent.add(election);
   }
@@ -124,17 +105,13 @@ export class ClaimQueue {
     this.#unsent.delete(election);
   }
 
-  /**
-   * Takes the elections for the next frame.
-   * @param most the most claims in the frame.
-   * @param maxResent the most of them that were said before.
-   */
+  /** Takes up to `max` elections for the next heartbeat, of which up to `maxResent` are resends. */
   take(
     { max, maxResent }: { readonly max: number; readonly maxResent: number },
     needOf: (election: ElectionName) => ClaimNeed,
   ): readonly ElectionName[] {
     const taken: ElectionName[] = [];
-    // Claims that are said now go to the end, and must not come up a second time.
+    // Claims that are sent now move to the end, and must not come up twice.
     let repeatable = this.#sent.size;
     for (const election of this.#unsent) {
       if (taken.length === max) break;

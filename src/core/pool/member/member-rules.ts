@@ -13,26 +13,24 @@ import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
 import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
 
-/** The most elections whose term a member remembers after it has left them. The oldest is forgotten first. */
+/** How many left elections' terms a member remembers. The oldest is evicted first. */
 const MAX_LEFT_TERMS = 20_000;
 
 /**
- * The rules of one member: a state machine without a clock, a timer, randomness or IO of its own. Everything that it
- * does is the {@link MemberOutcome} of a {@link MemberInput}.
+ * The state machine of a member that is elected by voters. It has no clock, timer, randomness or I/O of its own.
  *
  * ```text
- * MemberRules ── VoterLinks      what it knows about the voters, and when it sent which frame
- *       ├─────── SetChoice       the voter set that it follows, if several answer
- *       ├─────── Participation   for each election: its claim, the voters that stand by it, its lease
- *       ├─────── ExpiryGroups     which of these end together, so that no answer has to touch them all
- *       ├─────── ClaimQueue      the claims that some voter does not know yet
- *       ├─────── Invitations     the voters that have invited it, until they are a quorum
- *       ├─────── Shares          its share of each shard group
- *       ├─────── HeartbeatSchedule   when it sends the next frame
- *       └─────── MemberOutbox    its effects, in order
+ * MemberRules ── VoterLinks         the voters' grants, and when each heartbeat was sent
+ *       ├─────── SetChoice          which voter set to follow, if several respond
+ *       ├─────── Participation      per election: the claim, the voters that grant it, the lease
+ *       ├─────── ExpiryGroups       which of these expire together, so that no response touches them all
+ *       ├─────── Invitations        the voters that have invited this member, until they are a quorum
+ *       ├─────── Shares             this member's share of each shard group
+ *       ├─────── ClaimQueue         the claims that some voter has not acknowledged
+ *       └─────── HeartbeatSchedule  when to send the next heartbeat
  * ```
  *
- * Each `protected` method holds one rule. Tests override it, to take the rule away and see the harm.
+ * Each `protected` method holds one rule, so that a mutant can remove it.
  */
 export class MemberRules {
   readonly settings: MemberSettings;
@@ -45,18 +43,18 @@ export class MemberRules {
   readonly #expiries = new ExpiryGroups();
   readonly #claims = new ClaimQueue();
   readonly #shares = new Shares();
-  /** The first frame that names the present shard groups. */
+  /** The first heartbeat that names the current shard groups. */
   #groupsIn: FrameNumber = 0;
   /**
-   * The newest term of each election that this member has left. A delayed invitation names an older one, and voters repeat
-   * a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
+   * The latest term of each election that this member has left. A delayed invitation names an older one, and voters
+   * repeat a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
    */
   readonly #leftTerms = new Map<ElectionName, number>();
-  /** The newest frame with claims. */
+  /** The latest heartbeat that carried claims. */
   #claimsIn: FrameNumber = 0;
   readonly #schedule: HeartbeatSchedule;
   readonly #setChoice = new SetChoice(this.#outbox);
-  /** The time at which a `close` ends, even if voters have not answered. */
+  /** When `close` times out. */
   #closeMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
@@ -68,24 +66,20 @@ export class MemberRules {
     this.#schedule = new HeartbeatSchedule(this.voters);
   }
 
-  /**
-   * Tells whether this member leads the election at this instant, by the clocks (rule P5, lease): never true a moment
-   * too long.
-   */
+  /** Checked against both clocks, so it is never true past the end of the lease (rule P5, lease). */
   isLeader(election: ElectionName, at: Instant): boolean {
     const participation = this.#participations.get(election);
     return participation?.kind === 'leads' && leaseLeftMs(this.#leaseOf(participation), at) > 0;
   }
 
-  /** The first frame that says everything that this member was told so far. */
+  /** The first heartbeat that reflects every call made so far. */
   get flushFrame(): FrameNumber {
     return this.#schedule.isHurried ? this.voters.nextFrame : this.voters.nextFrame - 1;
   }
 
-  /** Takes one input, and returns its effects. */
   handle(input: MemberInput): MemberOutcome {
     if (!this.#isClosed) {
-      // Comes first: the input must not revive a lease that has run out (rule P5).
+      // This comes first, so that the input cannot revive an expired lease (rule P5).
       this.#expire(input);
       this.#dispatch(input);
       if (input.nowMs >= this.#schedule.nextMs(this.#needs())) this.#sendFrame(input);
@@ -94,7 +88,7 @@ export class MemberRules {
     return { effects: this.#outbox.drain(), nextDeadlineMs: this.#nextDeadlineMs(input.nowMs) };
   }
 
-  /** The voters on the newest list, with the newest frame that each has answered. */
+  /** The voters on the latest list. */
   get links(): readonly Readonly<VoterLink>[] {
     return this.voters.all;
   }
@@ -116,7 +110,7 @@ export class MemberRules {
     return new VoterLinks(this.settings.maxClockDrift);
   }
 
-  /** Tells whether an answer comes from the voter set that this member follows (rule P13, voter sets). */
+  /** Whether a response comes from the voter set that this member follows (rule P13, voter sets). */
   protected isFollowed(answer: Answer, at: Instant): boolean {
     const wasContested = this.isContested();
     const verdict = this.#setChoice.receive(answer, this.voters.sentAtMs(answer.frame), at);
@@ -125,60 +119,58 @@ export class MemberRules {
     return verdict !== 'foreign';
   }
 
-  /** Tells whether two voter sets could elect this member, and it does not know which is the right one (rule P13). */
+  /** Whether two voter sets could elect this member, and it cannot tell which is the right one (rule P13). */
   protected isContested(): boolean {
     return this.#setChoice.isContested;
   }
 
   /**
-   * Returns the length of a candidacy. It is random: otherwise, two candidates that share the votes would give up at
-   * the same instant, and would try again together (rule P6, both sides know the same).
+   * The candidacy timeout is randomised; otherwise two candidates that split the vote would time out and retry together
+   * (rule P6, both sides know the same).
    */
   protected candidacyMs(): number {
     return this.voters.pace.leaseMs * (0.5 + this.#rng.next() / 2);
   }
 
-  /** Returns the voters whose promises make the lease of this election (rule P5). */
+  /** The voters whose grants make up the lease of this election (rule P5). */
   protected supporters({ standingBy }: Participation): readonly VoterLink[] {
     return this.voters.all.filter(({ voter }) => standingBy.has(voter));
   }
 
-  /** Forgets everything that a voter has said. It has restarted, or has forgotten this session (rule P5). */
+  /** The voter has restarted or has forgotten this session, so its earlier responses are void (rule P5). */
   protected forgetGrantsOf(link: VoterLink, participation: Participation): void {
     participation.forget(link.voter);
   }
 
-  /**
-   * Tells whether a voter has not acknowledged the present claim yet (rule P6). Voters that do not answer are left out.
-   */
+  /** Whether a responsive voter has yet to acknowledge the current claim (rule P6). */
   protected mustSend({ acknowledgedBy }: Participation): boolean {
     return this.voters.all.some(({ voter, epoch }) => epoch !== 0 && !acknowledgedBy.has(voter));
   }
 
   /**
-   * Returns how many voters must find that this member leads too many shards. One voter alone may hear members that no
-   * quorum would elect (rule P12, fair share).
+   * How many voters must agree that this member leads too many shards. A single voter may see members that no quorum
+   * would elect (rule P12, fair share).
    */
   protected shareQuorum(): number {
     return this.voters.quorum;
   }
 
-  /** Returns how many elections of a group may be handed over at a time: one in a hundred (rule P12, fair share). */
+  /** At most one percent of a group is handed over at a time (rule P12, fair share). */
   protected maxHandedOver(shards: number): number {
     return Math.ceil(shards / 100);
   }
 
   /**
-   * Returns the most claims that a frame repeats: this member's part of what one frame can carry. After the restart of a
-   * voter, all members repeat all their shards, and the other voters have to read that too (rule P11, limits).
+   * The resends per heartbeat: this member's proportion of what one heartbeat can carry. After a voter restarts, all
+   * members resend all their shards, and the other voters have to read them too (rule P11, limits).
    */
   protected maxResent(): number {
     return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#shares.shards));
   }
 
   /**
-   * Returns the most claims that a frame repeats while no quorum has answered the last ones. The voters are busy then, and
-   * would get even more to do (rule P11, limits).
+   * The resends per heartbeat while no quorum has responded to the last claims. The voters are busy then, and more
+   * would only add to their load (rule P11, limits).
    */
   protected maxResentUnacked(): number {
     return 10;
@@ -264,7 +256,7 @@ export class MemberRules {
     this.#expiries.update(participation);
   }
 
-  /** Ends the leadership first, and then tells the voters at once (rule P8, handover). */
+  /** Ends the leadership first, then notifies the voters (rule P8, handover). */
   #release(
     participation: Participation | undefined,
     kind: Extract<ClaimKind, 'waits' | 'leaves'>,
@@ -285,7 +277,6 @@ export class MemberRules {
     else this.#schedule.hurry(nowMs);
   }
 
-  /** Notes that a participation has a new claim. */
   #queueClaim(participation: Participation): void {
     this.#claims.add(participation.election);
     this.#expiries.update(participation);
@@ -296,27 +287,27 @@ export class MemberRules {
     this.#schedule.hurry(nowMs);
   }
 
-  // ------------------------------------------------------------ ends
+  // ------------------------------------------------------------ expiry
 
-  /** Returns the end of a lease: the time until which a quorum stands by this member for sure (rule P5). */
+  /** Until when a quorum is certain to honour its grants to this member (rule P5). */
   #leaseOf(participation: Participation): LeaseEnd {
     const promised = this.#promisedUntil(participation);
     return participation.kind === 'leads' && participation.endMs > promised.endMs ? participation : promised;
   }
 
-  /** Returns the end of the promises of a quorum, each in the voter's present epoch. */
+  /** Like {@link #leaseOf}, but counts only grants in each voter's current epoch. */
   #promisedUntil(participation: Participation): LeaseEnd {
     return quorumEnd(this.voters.quorum, this.supporters(participation)) ?? NEVER;
   }
 
-  /** Keeps the present leases. An old promise holds until its end, even after the voter has begun a new epoch. */
+  /** Pins the current leases. A grant holds until it expires, even after the voter has started a new epoch. */
   #keepLeases(): void {
     for (const participation of this.#participations.values()) {
       if (participation.kind === 'leads') participation.lastUntil(this.#leaseOf(participation));
     }
   }
 
-  /** Ends leases and candidacies that are over, and returns to elections after a step-down. */
+  /** Ends expired leases and candidacies, and rejoins elections after a step-down. */
   #expire(at: Instant): void {
     for (const elections of [...this.#expiries.groups()]) {
       for (const participation of this.#expiredAmong(elections, at)) {
@@ -325,13 +316,13 @@ export class MemberRules {
     }
   }
 
-  /** Returns the participations that are over. All of `elections` end for the same reason. */
+  /** `elections` is one of the {@link ExpiryGroups}. */
   #expiredAmong(elections: ReadonlySet<ElectionName>, at: Instant): readonly Participation[] {
     const over: Participation[] = [];
     for (const election of elections) {
       const participation = this.#participations.get(election);
       if (participation === undefined) continue;
-      // The voters renew these leases all together.
+      // These leases are all renewed together.
       if (participation.kind === 'leads' && leaseLeftMs(this.#promisedUntil(participation), at) > 0) break;
       if (participation.isOver(at)) over.push(participation);
       else if (participation.isShard && participation.kind !== 'leads') break;
@@ -354,7 +345,7 @@ export class MemberRules {
     if (oldest !== undefined && this.#leftTerms.size > MAX_LEFT_TERMS) this.#leftTerms.delete(oldest);
   }
 
-  // ------------------------------------------------------------ answers
+  // ------------------------------------------------------------ responses
 
   #onAnswer(answer: Answer, at: Instant): void {
     if (!this.isFollowed(answer, at)) return;
@@ -376,7 +367,7 @@ export class MemberRules {
     if (this.#shares.size > 0) this.#onShares(answer);
   }
 
-  /** Ends every leadership and candidacy, and tells the voters whether this member takes shards. */
+  /** Ends every leadership and candidacy, and tells the voters whether this member accepts shards. */
   #withdraw(nowMs: number): void {
     for (const participation of this.#participations.values()) {
       const { kind } = participation;
@@ -415,12 +406,12 @@ export class MemberRules {
     this.#outbox.reportOnce('POOL_FULL', `${subject} is refused: raise maxElections of the voters`);
   }
 
-  /** Wins elections in which a quorum stands by this member (rule P5). It is the same quorum in all of them. */
+  /** Wins these elections if their common set of granting voters is a quorum (rule P5). */
   #countGrants(elections: ReadonlySet<ElectionName>, at: Instant): void {
     for (const election of [...elections]) {
       const participation = this.#participations.get(election);
       if (participation === undefined) continue;
-      // The next frame would come too late to prolong such a short lease, and it would be lost at once.
+      // The next heartbeat would be too late to renew such a short lease, so it would be lost right away.
       if (leaseLeftMs(this.#leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
       participation.change('leads', participation.term, this.voters.nextFrame);
       this.#queueClaim(participation);
@@ -456,7 +447,7 @@ export class MemberRules {
       }
       const participation = known ?? this.#enterShard(election);
       participation.newestTerm = newestTerm;
-      // Candidacies for shards that begin together also end together. Otherwise each end would cost a frame.
+      // Shard candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
       if (participation.isShard) shardsMs ??= this.candidacyMs();
       const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
       participation.campaign(voters.nextFrame, { endMs: nowMs + lastsMs, endWallMs: wallMs + lastsMs });
@@ -465,7 +456,6 @@ export class MemberRules {
     }
   }
 
-  /** Begins to take part in an election of a shard group, since a quorum has invited this member. */
   #enterShard(election: ElectionName): Participation {
     const participation = new Participation(election);
     participation.isShard = true;
@@ -479,7 +469,7 @@ export class MemberRules {
     return known.kind === 'waits';
   }
 
-  /** Hands elections over if this member leads more than its share (rule P12, fair share). */
+  /** Hands over shards if this member leads more than its share (rule P12, fair share). */
   #onShares({ voter, shares }: Answer): void {
     this.#shares.receive(voter, shares);
     for (const { group, isRefused } of shares ?? []) if (isRefused) this.#reportFull(`shard group ${group}`);
@@ -487,7 +477,7 @@ export class MemberRules {
     for (const election of surplus) this.#outbox.handOver(election);
   }
 
-  // ------------------------------------------------------------ frames
+  // ------------------------------------------------------------ heartbeats
 
   #sendFrame(at: Instant): void {
     const { voters } = this;
@@ -530,7 +520,6 @@ export class MemberRules {
     };
   }
 
-  /** Tells whether a quorum of voters does not know everything yet. */
   #hasUnacknowledged(): boolean {
     const { quorum } = this.voters;
     for (const election of this.#claims.all()) {
@@ -539,13 +528,13 @@ export class MemberRules {
     return this.#shares.size > 0 && !this.#isAcknowledged(this.#groupsIn);
   }
 
-  /** Tells whether a quorum of voters has answered this frame, or a later one. */
+  /** Whether a quorum has responded to this heartbeat or a later one. */
   #isAcknowledged(frame: FrameNumber): boolean {
     const { quorum, all } = this.voters;
     return all.filter(({ answered }) => answered >= frame).length >= quorum;
   }
 
-  /** Ends a `close` when every voter that may still be bound by a promise knows of it. */
+  /** Completes `close` once every voter whose grant may still be live has acknowledged it. */
   #closeIfDone(nowMs: number): void {
     if (this.#closeMs === Number.POSITIVE_INFINITY) return;
     const bound = this.voters.all.filter(({ endMs }) => nowMs < endMs);
@@ -566,7 +555,7 @@ export class MemberRules {
         if (participation === undefined) continue;
         const { endMs } = participation.kind === 'leads' ? this.#promisedUntil(participation) : NEVER;
         nextMs = Math.min(nextMs, endMs > nowMs ? endMs : participation.nextMs);
-        // The voters renew these leases all together, and candidacies for shards end together.
+        // These leases are all renewed together, and shard candidacies expire together.
         if (endMs > nowMs || participation.isShard) break;
       }
     }

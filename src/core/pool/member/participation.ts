@@ -6,44 +6,39 @@ import type { ElectionName, FrameNumber } from '../ids.js';
 import type { Claim, ClaimKind, InvitedElection, Stance } from '../messages.js';
 import type { MemberElectionStatus } from '../status.js';
 
-/** The end of something that has not begun. */
 export const NEVER: LeaseEnd = Object.freeze({
   endMs: Number.NEGATIVE_INFINITY,
   endWallMs: Number.NEGATIVE_INFINITY,
 });
 
-/** A member's part in one election: its claim, and the voters that know it. */
+/** A member's state in one election: its claim, and the voters that have acknowledged it. */
 export class Participation {
   readonly election: ElectionName;
   kind: ClaimKind = 'waits';
-  /** True if this member takes part only because it wants a share of a group (rule P12, fair share). */
+  /** Whether this member takes part only as a member of a shard group (rule P12, fair share). */
   isShard = false;
-  /** The term in the present claim; see {@link Claim}. */
   term: Term = 0;
-  /** The newest term that any voter has named. */
+  /** The highest term that any voter has reported. */
   newestTerm: Term = 0;
-  /** True if a voter would vote for this member in a greater term. */
+  /** Whether a voter would vote for this member in a higher term. */
   isTermTooLow = false;
   /**
-   * The end of the candidacy, by the monotonic clock and by wall time; `-Infinity` if there is none. The end of a lease
-   * follows from the promises of the voters, and this is a part of it that is kept when a voter has a new epoch.
+   * For a candidate, the end of the candidacy by both clocks. For a leader, the end of the lease that was pinned when a
+   * voter changed its epoch. `-Infinity` otherwise.
    */
   endMs = Number.NEGATIVE_INFINITY;
   endWallMs = Number.NEGATIVE_INFINITY;
-  /** The time at which to take part again after a step-down; `Infinity` otherwise. */
+  /** When to rejoin after a step-down; `Infinity` otherwise. */
   returnMs = Number.POSITIVE_INFINITY;
-  /**
-   * The voters that stand by this member. They have said so in their present epochs, in answer to frame {@link askedIn}
-   * or a later one.
-   */
+  /** The voters that grant this member a lease in their current epochs, in response to {@link askedIn} or later. */
   readonly standingBy = new Set<NodeId>();
-  /** The voters that know the present claim, in their present epochs. */
+  /** The voters that know the current claim, in their current epochs. */
   readonly acknowledgedBy = new Set<NodeId>();
-  /** The reason for which it may end, as `ExpiryGroups` sorts it. */
+  /** Maintained by {@link ExpiryGroups}. */
   expiryKey = '';
-  /** The first frame with the present claim. */
+  /** The first heartbeat with the current claim. */
   claimedIn: FrameNumber = 0;
-  /** The first frame of the present candidacy. It stays the same for the leadership that follows. */
+  /** The first heartbeat of the current candidacy. It stays the same for the leadership that follows. */
   askedIn: FrameNumber = 0;
 
   constructor(election: ElectionName) {
@@ -54,28 +49,25 @@ export class Participation {
     return { election: this.election, kind: this.kind, term: this.term };
   }
 
-  /** The next time at which something ends here by itself, or at which to take part again. */
+  /** The next expiry, or the time to rejoin. */
   get nextMs(): number {
     return this.returnMs === Number.POSITIVE_INFINITY ? this.endMs : this.returnMs;
   }
 
-  /** Tells whether the candidacy or the absence is over. */
+  /** Whether the candidacy, or the absence after a step-down, has ended. */
   isOver({ nowMs, wallMs }: Instant): boolean {
     return nowMs >= this.nextMs || (this.returnMs === Number.POSITIVE_INFINITY && wallMs >= this.endWallMs);
   }
 
-  /** Makes another claim, from `frame` on, which is the next one. No voter knows of it yet. */
+  /** Replaces the claim, starting with the heartbeat `frame`, which has not been sent yet. */
   change(kind: Exclude<ClaimKind, 'stands'>, term: Term, frame: FrameNumber): void {
     this.#claim(kind, term, frame);
     this.lastUntil(NEVER);
-    // A leader keeps the voters that have elected it, and its lease.
+    // A leader keeps the grants that elected it.
     if (kind !== 'leads') this.#resetGrants(frame);
   }
 
-  /**
-   * Asks for votes in a term that is greater than all known ones, until `end` at the latest (rule P6, both sides know
-   * the same).
-   */
+  /** Requests votes in a term above all known ones, until `end` (rule P6, both sides know the same). */
   campaign(frame: FrameNumber, end: LeaseEnd): void {
     this.newestTerm += 1;
     this.#claim('stands', this.newestTerm, frame);
@@ -83,7 +75,6 @@ export class Participation {
     this.lastUntil(end);
   }
 
-  /** Sets the end of the candidacy, or of the lease that is kept. */
   lastUntil({ endMs, endWallMs }: LeaseEnd): void {
     this.endMs = endMs;
     this.endWallMs = endWallMs;
@@ -102,28 +93,25 @@ export class Participation {
     this.isTermTooLow = false;
   }
 
-  /** Notes a voter's answer to `frame`. An answer to an earlier claim does not count for this one (rule P6). */
+  /** A response to an earlier claim does not count for the current one (rule P6). */
   receive(voter: NodeId, { kind, term }: Stance, frame: FrameNumber): void {
     this.newestTerm = Math.max(this.newestTerm, term);
     if (frame < this.askedIn) return;
     if (kind === 'standsBy') this.standingBy.add(voter);
     if (kind === 'termTooLow') this.isTermTooLow = true;
     if (frame < this.claimedIn) return;
-    // A leader keeps asking the voters that do not stand by it.
+    // A leader keeps asking the voters that have not granted it a lease.
     const asks = this.kind === 'stands' || this.kind === 'leads';
     if (!asks || kind === 'standsBy' || kind === 'full') this.acknowledgedBy.add(voter);
   }
 
-  /** Forgets everything that the voter has said, since it has a new epoch (rule P5). */
+  /** The voter has a new epoch, so its earlier responses are void (rule P5). */
   forget(voter: NodeId): void {
     this.standingBy.delete(voter);
     this.acknowledgedBy.delete(voter);
   }
 
-  /**
-   * Returns `undefined` for an election that this member has left.
-   * @param lease the end of the lease, if this member leads.
-   */
+  /** `undefined` for an election that this member has left. */
   status(at: Instant, lease: LeaseEnd): MemberElectionStatus | undefined {
     const { election, kind, term, standingBy } = this;
     if (kind === 'leaves') return undefined;
@@ -139,14 +127,14 @@ export class Participation {
 }
 
 /**
- * Sorts the elections of a member by what ends them. Elections in which the same voters stand by the member have the
- * same lease. So one look is enough for thousands of them, and one answer prolongs them all (rule P5, lease). The same
- * is true for candidacies for shards that began together.
+ * Groups a member's elections by what ends them. Elections granted by the same voters have the same lease, so one check
+ * covers thousands of them and one response renews them all (rule P5, lease). The same goes for shard candidacies that
+ * started together.
  */
 export class ExpiryGroups {
   readonly #elections = new Map<string, Set<ElectionName>>();
 
-  /** The elections in which the member stands, group by group. In each group, the same voters stand by it. */
+  /** The groups of candidacies. Within each, the same voters have voted for this member. */
   *campaigning(): Iterable<ReadonlySet<ElectionName>> {
     for (const [key, elections] of this.#elections) if (key.startsWith(STANDS)) yield elections;
   }
@@ -164,12 +152,10 @@ export class ExpiryGroups {
     return false;
   }
 
-  /** Returns the elections whose end has the same reason, group by group. */
   groups(): Iterable<ReadonlySet<ElectionName>> {
     return this.#elections.values();
   }
 
-  /** Notes that the participation may end for another reason from now on. */
   update(participation: Participation): void {
     const key = expiryKeyOf(participation);
     const { election, expiryKey } = participation;
@@ -190,7 +176,6 @@ export class ExpiryGroups {
   }
 }
 
-/** The beginning of the reason for the end of a leadership or a candidacy. */
 const LEADS = 'leads ';
 const STANDS = 'stands ';
 
@@ -204,23 +189,21 @@ function namesOf(voters: ReadonlySet<NodeId>): string {
   return voters.size < 2 ? [...voters].join() : [...voters].sort().join(' ');
 }
 
-/** The invitations to one election since the member last stood there. */
+/** The invitations to one election since the member last campaigned in it. */
 export interface OpenInvitations {
   readonly voters: readonly NodeId[];
-  /** The newest term that any of them has named. */
+  /** The highest term in any of them. */
   readonly term: Term;
 }
 
 /**
- * The invitations that a member has not used yet (rule P7, invitations).
- *
- * They do not expire. Each voter invites one member after the other, from the instant at which it finds the election
- * free. Two voters that began a second apart never invite the same member at the same time.
+ * The invitations that a member has not used yet (rule P7, invitations). They do not expire: each voter invites one
+ * member after another from the moment it finds the election free, so two voters that started a second apart never
+ * invite the same member at the same time.
  */
 export class Invitations {
   readonly #open = new Map<ElectionName, OpenInvitations>();
 
-  /** Notes an invitation, and returns all for that election. */
   add(voter: NodeId, { election, term }: InvitedElection): OpenInvitations {
     const known = this.#open.get(election);
     const others = known?.voters.filter((other) => other !== voter) ?? [];
@@ -233,7 +216,6 @@ export class Invitations {
     this.#open.delete(election);
   }
 
-  /** Forgets the invitations to all elections that the member no longer wants. */
   keepOnly(isWanted: (election: ElectionName) => boolean): void {
     for (const election of this.#open.keys()) if (!isWanted(election)) this.#open.delete(election);
   }

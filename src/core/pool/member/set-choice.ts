@@ -3,44 +3,44 @@ import type { MemberOutbox } from '../member-io.js';
 import type { Answer } from '../messages.js';
 import { describeSet, type ObservedSet, ObservedSets } from '../reconfiguration/voter-sets.js';
 
-/** After two sets have answered, one has to be alone for this many promises. The other may only be reconnecting. */
+/** After a contest, one set must be alone for this many `promiseMs`. The other may only be reconnecting. */
 const PROMISES_AFTER_CONTEST = 4;
 
-/** The meaning of an answer. `switched`: it counts, and everything that other voters have said before is void. */
+/** `switched`: the response counts, and all earlier responses of other voters are void. */
 export type SetVerdict = 'followed' | 'switched' | 'foreign';
 
 /**
  * Decides which voter set a member follows (rule P13, voter sets). Two sets grant leases independently, so members that
  * follow different ones can lead at once.
  *
- * A member has no disk and no configuration of voters, so it has to learn its set. It follows the one of which a quorum
- * answers, and is bound to it once that has been the only such set for a promise. If a second quorum answers before then, the
- * member cannot know which one the other members follow, and leads nothing until one is left.
+ * A member has no disk and no configured voters, so it has to learn its set. It follows the set from which a quorum
+ * responds, and is bound to it once that has been the only such set for `promiseMs`. If a second quorum responds before
+ * then, the member cannot know which one the other members follow, and leads nothing until only one is left.
  */
 export class SetChoice {
   readonly #outbox: MemberOutbox;
   readonly #sets = new ObservedSets();
   #followed: ObservedSet | undefined;
-  /** The wall time of the last answer of the followed set, and the length of its promises. */
+  /** From the followed set's latest response. */
   #last = { wallMs: 0, promiseMs: 0 };
-  /** The time from which this member is bound; `undefined` unless exactly one set has a quorum. */
+  /** When this member becomes bound; `undefined` unless exactly one set has a quorum. */
   #bindsAtMs: number | undefined;
   #isBound = false;
-  /** True once two quorums have answered. */
+  /** Set once two quorums have responded. */
   #hadContest = false;
-  /** True once a voter has said that it hears another set. Without this, the faster set could elect this member first. */
+  /** Set once a voter has reported another set. Without this, the faster set could elect this member first. */
   #wasWarned = false;
 
   constructor(outbox: MemberOutbox) {
     this.#outbox = outbox;
   }
 
-  /** True while this member may neither campaign nor lead. */
+  /** While true, this member may neither campaign nor lead. */
   get isContested(): boolean {
     return !this.#isBound && (this.#hadContest || this.#wasWarned);
   }
 
-  /** @param sentMs the time at which the answered frame was sent. */
+  /** @param sentMs when the heartbeat that `answer` responds to was sent. */
   receive(answer: Answer, sentMs: number, { nowMs, wallMs }: Instant): SetVerdict {
     const { voter, list, promiseMs, idleMs, hearsForeignSet = false } = answer;
     this.#wasWarned ||= hearsForeignSet;
@@ -56,7 +56,7 @@ export class SetChoice {
     return set === before ? 'followed' : 'switched';
   }
 
-  /** Goes by the time of sending: a process that was blocked may not have read all answers to its first frame yet. */
+  /** Uses the send time: a process that was blocked may not have read all responses to its first heartbeat yet. */
   #bindIfDue(followed: ObservedSet, sentMs: number, nowMs: number): void {
     if (!followed.hasQuorum(nowMs)) this.#bindsAtMs = undefined;
     this.#isBound = this.#bindsAtMs !== undefined && sentMs >= this.#bindsAtMs;
@@ -83,10 +83,10 @@ export class SetChoice {
   #keepOrSucceed(followed: ObservedSet, set: ObservedSet, nowMs: number): ObservedSet {
     if (set === followed) return followed;
     const { wallMs, promiseMs } = this.#last;
-    // Only the number of a first list is a time of creation. It must also be above the old list's, or tokens would fall.
+    // Only a first list's number is a creation time. It must also exceed the old list's, or tokens would fall.
     const isNew = set.list.set === undefined && set.list.number > Math.max(wallMs, followed.list.number);
     if (isNew && namesOf(set) === namesOf(followed) && set.firstSeenMs > followed.lastSeenMs) {
-      // Other members may hold leases of the former set for so long.
+      // Other members may hold leases from the former set for this long.
       return set.hasQuorum(nowMs) && nowMs >= set.firstSeenMs + promiseMs ? set : followed;
     }
     const isSilent = !followed.hasQuorum(nowMs);
@@ -97,7 +97,7 @@ export class SetChoice {
   }
 }
 
-/** Seats are sorted by name, so equal names give equal strings. */
+/** Lists are sorted by name, so equal names give equal strings. */
 function namesOf({ list }: ObservedSet): string {
   return list.seats.map(({ voter }) => voter).join();
 }

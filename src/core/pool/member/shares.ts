@@ -6,13 +6,13 @@ import type { ShardGroup } from '../shards.js';
 interface OwnGroup {
   readonly group: ElectionName;
   readonly shards: number;
-  /** Shards that this member does not take, for example since earlier work on them has not ended yet. */
+  /** Shards that this member will not take, for example because earlier work on them is still running. */
   readonly refused: Set<ElectionName>;
-  /** The share of this member, by each voter that finds that it leads too many. */
+  /** This member's share according to each voter that finds it leading too many. */
   readonly shares: Map<NodeId, number>;
-  /** The shards that this member leads and keeps, beginning with the one that it has led for the longest time. */
+  /** The shards that this member leads and keeps, longest-held first. */
   readonly kept: Set<ElectionName>;
-  /** The shards that this member leads until their work has ended. */
+  /** The shards that this member leads until their work has drained. */
   readonly handedOver: Set<ElectionName>;
 }
 
@@ -24,12 +24,11 @@ export class Shares {
     return this.#groups.size;
   }
 
-  /** The number of shards in all groups. */
   get shards(): number {
     return [...this.#groups.values()].reduce((sum, { shards }) => sum + shards, 0);
   }
 
-  /** The groups, as frames name them; `undefined` if there are none. */
+  /** The groups as they appear in heartbeats. */
   get claims(): readonly ShardGroup[] | undefined {
     if (this.#groups.size === 0) return undefined;
     return [...this.#groups.values()].map(({ group, shards, refused }) => {
@@ -50,12 +49,10 @@ export class Shares {
     this.#groups.clear();
   }
 
-  /** Tells whether this election belongs to a group of the member. */
   has(election: ElectionName): boolean {
     return this.#of(election) !== undefined;
   }
 
-  /** Tells whether the member would lead this election as a part of its share. */
   wants(election: ElectionName): boolean {
     return this.#of(election)?.refused.has(election) === false;
   }
@@ -68,19 +65,17 @@ export class Shares {
     this.#of(election)?.refused.delete(election);
   }
 
-  /** Notes that this member leads the election from now on. */
   win(election: ElectionName): void {
     this.#of(election)?.kept.add(election);
   }
 
-  /** Notes that this member does not lead the election any more. */
   lose(election: ElectionName): void {
     const own = this.#of(election);
     own?.kept.delete(election);
     own?.handedOver.delete(election);
   }
 
-  /** Notes the shares in an answer. They replace everything that this voter has said about shares. */
+  /** A response replaces everything that this voter has reported about shares. */
   receive(voter: NodeId, shares: readonly GroupShare[] = []): void {
     for (const { group, shares: known } of this.#groups.values()) {
       const share = shares.find((each) => each.group === group && !each.isRefused);
@@ -90,12 +85,10 @@ export class Shares {
   }
 
   /**
-   * Chooses the elections to hand over, since this member leads more than its share.
-   *
-   * Those go first that it has led for the longest time. An election that has just come back, since nobody else could take
-   * it, would otherwise be handed over again and again.
-   * @param quorum the number of voters that have to agree. One alone may have just restarted, and not know everybody yet.
-   * @param mostOf returns how many elections of a group may be handed over at a time.
+   * Chooses the shards to hand over. The longest-held go first; otherwise a shard that has just come back, because
+   * nobody else could take it, would be handed over again and again.
+   * @param quorum how many voters must agree. A single one may have just restarted and not know every member yet.
+   * @param maxOf how many shards of a group may be handed over at a time.
    */
   *surplus(quorum: number, maxOf: (shards: number) => number): Iterable<ElectionName> {
     for (const { shards, shares, kept, handedOver } of this.#groups.values()) {

@@ -7,21 +7,20 @@ import { type ChangedList, ListChange, type ListChangeOptions } from './list-cha
 import { introductionOf, isSameList, journalOf, sortSeats } from './voter-sets.js';
 
 /**
- * The first start of a group of voters (rule P9, first start). They meet, write down a list of all journals, and begin
- * when all of them have written the same list.
+ * Bootstraps a voter set (rule P9, first start). The voters exchange introductions, store a list of all their journals,
+ * and begin to vote once all of them have stored the same list.
  */
 export class FirstStart {
   readonly #settings: VoterSettings;
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
-  /** The newest introduction of each other voter. */
   readonly #met = new Map<NodeId, Introduction>();
   #introduceAgainMs = Number.POSITIVE_INFINITY;
-  /** The time from which a single voter may begin. */
+  /** When a single voter may bootstrap on its own. */
   #beginsAloneMs = Number.POSITIVE_INFINITY;
-  /** The time since which another voter has had another list; `undefined` while none has. */
+  /** Since when another voter has had a different list. */
   #differsSinceMs: number | undefined;
-  /** The last report. The same problem is not reported again with every introduction. */
+  /** The last report, so that it is not repeated with every introduction. */
   #reported = '';
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
@@ -30,12 +29,11 @@ export class FirstStart {
     this.#outbox = outbox;
   }
 
-  /** The time of the next introduction; `Infinity` once this voter has begun. */
   get nextDeadlineMs(): number {
     return this.#isOver ? this.#introduceAgainMs : Math.min(this.#introduceAgainMs, this.#beginsAloneMs);
   }
 
-  /** The other voters that have to be heard before anybody votes. */
+  /** The voters whose introductions are still missing. */
   get waitsFor(): readonly NodeId[] {
     return this.#isOver ? [] : this.#others().filter((voter) => !this.#met.has(voter));
   }
@@ -43,13 +41,13 @@ export class FirstStart {
   start(nowMs: number): void {
     if (this.#others().length === 0) this.#beginsAloneMs = nowMs + this.waitAlone();
     if (!this.#isOver) this.#advance(nowMs);
-    // Others answer a voter that has begun only if the list has changed while it was away.
+    // Others respond to a bootstrapped voter only if the list has changed while it was down.
     if (!this.#isOver || this.#durable.hasBegun) this.#introduce(nowMs);
   }
 
   /**
-   * Keeps a single voter from beginning before its next start, since it has heard another set (rule P13, voter sets). If it only
-   * waited for silence, a lost connection would be enough to create a second set.
+   * Keeps a single voter from bootstrapping until its next start, because it has seen another set (rule P13, voter
+   * sets). If it only waited for silence, a lost connection would be enough to create a second set.
    */
   blockSoloStart(): void {
     this.#beginsAloneMs = Number.POSITIVE_INFINITY;
@@ -63,14 +61,14 @@ export class FirstStart {
   receive(introduction: Introduction, nowMs: number): void {
     if (introduction.journal === this.#durable.journal.id) return;
     if (this.#durable.hasBegun) {
-      // A voter that has not begun learns from this one that it may begin, or that it may not. One with an older list
-      // learns the newer one. A voter that was replaced tells it too, since it may be the only one left that knows.
+      // A voter that is not bootstrapped learns from the reply whether it may begin, and one with an older list learns
+      // the newer one. A replaced voter replies too, since it may be the only one left that knows.
       const isBehind = !introduction.hasBegun || (introduction.list?.number ?? 0) < (this.#durable.list?.number ?? 0);
       if (isBehind) this.#introduce(nowMs);
       return;
     }
     const isOther = this.#others().includes(introduction.voter);
-    // Voters that have begun may have other names by now than those that this one was given.
+    // The bootstrapped voters may by now have other names than this one was configured with.
     if (this.#isOver || (!isOther && !introduction.hasBegun)) return;
     const { newestWrite } = this.#outbox;
     if (isOther) this.#met.set(introduction.voter, introduction);
@@ -81,37 +79,33 @@ export class FirstStart {
     } else {
       this.#advance(nowMs);
     }
-    // News is sent at once, so that a first start takes no longer than its messages.
+    // Send changes immediately, so that bootstrapping takes no longer than its messages.
     if (this.#outbox.newestWrite !== newestWrite) this.#introduce(nowMs);
   }
 
   /**
-   * Returns the milliseconds for which a single voter listens before it begins. Others may have begun together with a former
-   * directory of it, and its options may not name them. They answer its introduction.
+   * How long a single voter listens before it bootstraps. Other voters, which its options need not name, may have
+   * bootstrapped with its former directory. They would respond to its introduction.
    */
   protected waitAlone(): number {
     return this.#settings.promiseMs;
   }
 
-  /** Tells whether every voter on the list has written it. Then none of them can ever begin with another list. */
+  /** Whether every voter on the list has stored it. None of them can then bootstrap with another list. */
   protected isConfirmed(list: VoterList): boolean {
     return this.confirming(list).length === list.seats.length - 1;
   }
 
-  /** Returns the other voters that have written exactly this list. */
   protected confirming(list: VoterList): readonly NodeId[] {
     return this.#others().filter((voter) => isSameList(this.#met.get(voter)?.list, list));
   }
 
-  /**
-   * Returns the list of a voter that has begun. There can never be another list, so this voter need not hear all the
-   * others.
-   */
+  /** A bootstrapped voter's list is final, so this voter need not wait for all the others. */
   protected begunList({ hasBegun, list }: Introduction): VoterList | undefined {
     return hasBegun ? list : undefined;
   }
 
-  /** Joins voters that have begun, if their list contains this journal. */
+  /** Joins bootstrapped voters if their list contains this journal. */
   #join(list: VoterList): void {
     const { id, replace, add } = this.#settings;
     const { journal } = this.#durable;
@@ -134,9 +128,7 @@ export class FirstStart {
     else this.#reportOtherLists(list, nowMs);
   }
 
-  /**
-   * Writes the list when all voters have met. It is written once and never changed, so that a confirmation stays true.
-   */
+  /** The list is written once, when all voters have met, and never changed, so that a confirmation stays true. */
   #writeList(): void {
     const { id } = this.#settings;
     const { journal } = this.#durable;
@@ -163,7 +155,7 @@ export class FirstStart {
     this.#outbox.introduce(introductionOf(this.#settings.id, this.#durable));
   }
 
-  /** True once this voter has begun, or once the others have begun without it. */
+  /** Whether this voter has bootstrapped, or the others have without it. */
   get #isOver(): boolean {
     return this.#durable.hasBegun || this.#durable.isNewcomer;
   }
@@ -173,7 +165,8 @@ export class FirstStart {
   }
 
   /**
-   * Reports another list that stays. A new directory may first hear late words of the others, from before they had begun.
+   * Reports only a lasting difference. A new directory may first receive delayed introductions from before the others
+   * had bootstrapped.
    */
   #reportOtherLists(list: VoterList, nowMs: number): void {
     for (const [voter, met] of this.#met) {
@@ -221,25 +214,25 @@ export interface NewcomerOptions {
   readonly settings: VoterSettings;
   readonly durable: VoterDurableState;
   readonly outbox: VoterOutbox;
-  /** A random number that is different in each life of the voter. */
+  /** A random number, drawn at every start. */
   readonly proposer: number;
 }
 
 /**
- * A voter with a new directory, among others that have begun without it (rule P9, lost disk). It takes its seat by a change
- * of the list. It has no votes to copy, since terms begin anew with that list.
+ * A voter with a new directory that joins a running set by proposing a change of the list (rule P9, lost disk). It has
+ * no votes to copy, since terms restart above all earlier ones with that list.
  */
 export class Newcomer {
   readonly #options: NewcomerOptions;
   #change: ListChange | undefined;
-  /** The number of changes that were abandoned. Each needs its own proposer, or it could propose twice in one round. */
+  /** Each abandoned change needs its own proposer id, or this voter could propose twice in one round. */
   #abandoned = 0;
 
   constructor(options: NewcomerOptions) {
     this.#options = options;
   }
 
-  /** True from the moment at which it asks for a seat, until it has one. */
+  /** True from the decision to join until this voter is on the list. */
   get isActive(): boolean {
     const { durable } = this.#options;
     return durable.isNewcomer && !durable.hasBegun;
@@ -249,12 +242,11 @@ export class Newcomer {
     return this.isActive ? (this.#change?.nextDeadlineMs ?? Number.NEGATIVE_INFINITY) : Number.POSITIVE_INFINITY;
   }
 
-  /** The voters that it has not heard. */
   get waitsFor(): readonly NodeId[] {
     return this.isActive ? (this.#change?.waitsFor ?? []) : [];
   }
 
-  /** Starts over if the change has begun with a voter set that is no longer clearly the right one (rule P13, voter sets). */
+  /** Starts over if the change was begun with a voter set that is no longer clearly the right one (rule P13). */
   abandonUnless(isOwn: (list: VoterList) => boolean): void {
     const list = this.isActive ? this.#change?.list : undefined;
     if (list === undefined || isOwn(list)) return;
@@ -262,7 +254,6 @@ export class Newcomer {
     this.#abandoned += 1;
   }
 
-  /** Goes on with the change, if it is time. */
   advance(nowMs: number): void {
     if (!this.isActive) return;
     this.#change ??= this.#begin();
@@ -271,8 +262,8 @@ export class Newcomer {
   }
 
   /**
-   * Takes an answer. Begins when enough others have taken over a list with this journal in it.
-   * @returns the milliseconds that it has to wait before it votes; `undefined` if it has not begun now.
+   * Completes the join once enough voters have adopted a list with this journal.
+   * @returns how long to wait before voting; `undefined` if this reply did not complete the join.
    */
   receive(reply: ListReply, nowMs: number): number | undefined {
     const changed = this.isActive ? this.#change?.receive(reply, nowMs) : undefined;
@@ -280,16 +271,13 @@ export class Newcomer {
     const { outbox } = this.#options;
     const waitMs = Math.ceil(this.waitFor(changed));
     outbox.record({ kind: 'list', list: changed.list });
-    // It has to wait for as long after a crash, too.
+    // It must wait just as long after a crash.
     if (waitMs > 0) outbox.record({ kind: 'promise', promiseMs: waitMs });
     outbox.record({ kind: 'begun' });
     return waitMs;
   }
 
-  /**
-   * Returns the milliseconds before it may vote. The former voter of this seat may have promised to stand by a leader, and
-   * that promise goes on for so long. Nobody had a seat that is new.
-   */
+  /** The replaced journal may have granted a lease that lasts this long. An added voter has no predecessor. */
   protected waitFor({ maxPromise, isNewVoter }: ChangedList): number {
     return isNewVoter ? 0 : maxPromise;
   }

@@ -5,14 +5,14 @@ import type { VoterOutbox } from '../voter/voter-io.js';
 import { introductionOf, journalOf } from './voter-sets.js';
 
 /**
- * The part of a voter in changes of the list (rule P9, change of the list): gives rounds, accepts the next list, and takes
- * over a newer one. Each `protected` method holds one rule. Tests override it, to take the rule away and see the harm.
+ * A voter's Paxos acceptor role (rule P9, change of the list): it promises rounds, accepts the next list, and adopts
+ * chosen ones. Each `protected` method holds one rule, so that a mutant can remove it.
  */
 export class ListAcceptor {
   readonly #settings: VoterSettings;
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
-  /** The time of the next question whether the accepted list is the present one by now; `Infinity` without such a list. */
+  /** When to ask again whether the accepted list was chosen; `Infinity` without an accepted list. */
   #askAgainMs = Number.POSITIVE_INFINITY;
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
@@ -25,15 +25,12 @@ export class ListAcceptor {
     return this.#askAgainMs;
   }
 
-  /** Tells the user if another directory has the seat of this one. Nobody listens to it any more, for ever. */
+  /** Reports that this directory was replaced or removed, which is permanent. */
   start(): void {
     if (this.#durable.hasBegun && !this.#durable.isListed) this.#reportReplaced();
   }
 
-  /**
-   * Takes over a newer list as a whole: its number and all seats. So a voter that was replaced learns that it no longer
-   * counts.
-   */
+  /** Adopts a newer list whole, not just its number, so that a replaced voter learns that it no longer counts. */
   adopt(list: VoterList): void {
     const { hasBegun, isListed } = this.#durable;
     if (!hasBegun || list.number <= (this.#durable.list?.number ?? 0)) return;
@@ -64,8 +61,8 @@ export class ListAcceptor {
   }
 
   /**
-   * Asks the others for their list, as long as this voter has accepted one that is not the present one. It may have missed
-   * the end of the change. It would then refuse all terms of the new list, for ever.
+   * Polls the others for their list while this voter has accepted one that is not current. If it had missed the end of
+   * the change, it would otherwise reject all terms of the new list forever.
    */
   advance(nowMs: number): void {
     if (!this.isInDoubt()) {
@@ -82,12 +79,10 @@ export class ListAcceptor {
     return this.#durable.accepted !== undefined;
   }
 
-  /** Tells whether a round is newer than all that were given. */
   protected mayPromiseRound({ number }: ListRequest['round']): boolean {
     return number > this.durable.round.number;
   }
 
-  /** Tells whether the terms of a list begin above all terms in which this voter has voted. */
   protected isAboveAllTerms({ number }: VoterList): boolean {
     return number > this.durable.greatestTerm();
   }

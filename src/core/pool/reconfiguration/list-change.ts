@@ -5,89 +5,87 @@ import type { ListReply, ListRequest, VoterList } from '../messages.js';
 import { intervalsOf } from '../options.js';
 import { isSameSet, journalOf, setIdOf, sortSeats } from './voter-sets.js';
 
-/** A change of the list of voters. Only one seat changes at a time (rule P9, change of the list). */
+/** A change of the voter list. Only one voter changes at a time (rule P9, change of the list). */
 export type ListEdit =
-  /** This journal takes the seat of its voter. If the voter has no seat, it gets one. */
+  /** Replaces the voter's journal, or adds the voter. */
   | { readonly kind: 'join'; readonly voter: NodeId; readonly journal: JournalId }
   | { readonly kind: 'remove'; readonly voter: NodeId }
   /**
-   * The voters that answer go on without these. No majority is asked, since it is lost for good. Only a person can know
-   * that (rule P10, replacing voters).
+   * Removes these voters without a majority, because that is lost for good. Only an operator can know that (rule P10,
+   * replacing voters).
    */
   | { readonly kind: 'forceRemove'; readonly voters: readonly NodeId[] };
 
 export interface ListChangeOptions {
   readonly change: ListEdit;
-  /** A random number, of which no other change has the same. */
+  /** A random number that no other change uses. */
   readonly proposer: number;
-  /** Milliseconds that a promise lasts here. If a voter has longer ones, these count. */
+  /** The proposer's grant duration. A longer one of any voter takes precedence. */
   readonly promiseMs: number;
   /**
-   * The least number of the next list. Needed where no majority is asked, since another list may have a greater number than
-   * all that answer know.
+   * The minimum number of the next list. A forced removal needs it, since a lost voter may know a higher number than
+   * any that responds.
    */
   readonly minNumber?: number;
   /** Any list of the voter set to change. Replies of other sets are ignored. Default: the set that replies first. */
   readonly within?: VoterList | undefined;
 }
 
-/** The result of a change: enough voters have written a list that contains it. */
+/** A list with the requested change, stored by enough voters. */
 export interface ChangedList {
   readonly list: VoterList;
-  /** The longest promise of these voters, in milliseconds. */
+  /** The longest `promiseMs` of these voters. */
   readonly maxPromise: number;
-  /** True if the seat is a further one. No promise of a former voter can be in the way then. */
+  /** Whether the voter was added, so that no predecessor's grant can be outstanding. */
   readonly isNewVoter: boolean;
 }
 
 /**
- * The number of terms between the greatest one that a voter remembers and the number of the next list. Elections go on
- * meanwhile, and each candidacy takes a term.
+ * The gap between the highest term that any voter remembers and the next list's number. Elections continue during a
+ * change, and each candidacy uses a term.
  */
 const TERM_GAP = 65_536;
 
 /**
- * Changes the list of voters (rule P9). The next list is agreed upon as a value is in Paxos, by the voters on the present
- * one:
+ * The proposer of a change of the voter list (rule P9). The current voters agree on the next list by single-decree
+ * Paxos:
  *
- * 1. It asks all voters for a round, until a majority has given it.
- * 2. It waits for as long as a promise lasts. By then, no lease depends on the list before the present one.
- * 3. It asks all voters to accept the next list. If some voter has already accepted one of another proposer, it is that
- *    one, so that a change which was broken off is completed first.
- * 4. When a majority has accepted it, all take it over.
+ * 1. Prepare: request a round until a majority has promised it.
+ * 2. Wait for `promiseMs`. By then, no lease depends on the list before the current one.
+ * 3. Accept: propose the next list. If a voter has already accepted another proposer's, propose that one, so that an
+ *    interrupted change is completed first.
+ * 4. Once a majority has accepted it, have all voters adopt it.
  *
- * It begins again until a list with the wanted change is there. It has no memory that must survive a crash.
+ * This repeats until the list contains the requested change. The proposer has no durable state.
  */
 export class ListChange {
   readonly #options: ListChangeOptions;
   #round = 1;
-  /** The number of times that another proposer was faster. */
+  /** How often another proposer has preempted this one. */
   #overtaken = 0;
-  /** The newest list that a voter has named. */
   #list: VoterList | undefined;
-  /** The list that voters should accept now. */
+  /** The list being proposed. */
   #next: VoterList | undefined;
   #isNewVoter = false;
   #contradicting: NodeId | undefined;
-  /** The newest reply of each voter that knows {@link #list}. */
+  /** The latest reply from each voter that knows {@link #list}. */
   readonly #replies = new Map<NodeId, ListReply>();
-  /** The time at which a majority has given the round; `Infinity` until then. */
+  /** When a majority promised the round; `Infinity` until then. */
   #promisedMs = Number.POSITIVE_INFINITY;
   #resendMs = Number.NEGATIVE_INFINITY;
-  /** The time of the last {@link poll}. */
   #polledMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ListChangeOptions) {
     this.#options = options;
   }
 
-  /** The time of the next call of {@link poll}, if nothing is heard before. */
+  /** When to call {@link poll} if no reply comes first. */
   get nextDeadlineMs(): number {
     const proposeMs = this.#promisedMs + this.waitBeforeNext();
     return proposeMs > this.#polledMs ? Math.min(this.#resendMs, proposeMs) : this.#resendMs;
   }
 
-  /** The voters on the newest list that have not answered. Empty before the first answer. */
+  /** The voters on the latest list that have not replied. Empty before the first reply. */
   get waitsFor(): readonly NodeId[] {
     const { change } = this.#options;
     const own = change.kind === 'join' ? change.voter : undefined;
@@ -96,17 +94,16 @@ export class ListChange {
       .filter((voter) => voter !== own && !this.#replies.has(voter));
   }
 
-  /** The newest list that a voter has named; `undefined` before the first reply. */
   get list(): VoterList | undefined {
     return this.#list;
   }
 
-  /** The voter that was given up as lost, and answers. The change ends then. */
+  /** A voter that was declared lost but has replied, which aborts the change. */
   get contradicting(): NodeId | undefined {
     return this.#contradicting;
   }
 
-  /** Returns the request to send to all voters now; `undefined` if it is too early. */
+  /** Returns the request to send to all voters, if one is due. */
   poll(nowMs: number): ListRequest | undefined {
     this.#polledMs = nowMs;
     if (this.#contradicting !== undefined) return undefined;
@@ -117,10 +114,7 @@ export class ListChange {
     return { kind: 'listRequest', round, list: this.#list, next: this.#next };
   }
 
-  /**
-   * Takes an answer. Call {@link poll} afterwards.
-   * @returns the result, once there is one.
-   */
+  /** Returns the result once there is one. Call {@link poll} afterwards. */
   receive(reply: ListReply, nowMs: number): ChangedList | undefined {
     const { proposer } = this.#options;
     if (reply.to !== proposer || this.isForeign(reply)) return undefined;
@@ -138,35 +132,32 @@ export class ListChange {
 
   // ------------------------------------------------------------ rules
 
-  /** Tells whether a reply comes from another voter set. The change must never move on to its list (rule P13). */
+  /** The change must never move on to another voter set's list (rule P13). */
   protected isForeign({ list }: ListReply): boolean {
     const own = this.#list ?? this.#options.within;
     return own !== undefined && !isSameSet(own, list);
   }
 
-  /** Tells whether the voter of this reply was given up as lost. */
+  /** Whether the reply comes from a voter that was declared lost. */
   protected contradicts({ voter, journal, list }: ListReply): boolean {
     const { change } = this.#options;
     return change.kind === 'forceRemove' && change.voters.includes(voter) && journalOf(list, voter) === journal;
   }
 
   /**
-   * Returns how many other voters must have taken over the list before a new journal may vote. Every quorum of the former
-   * list contains one of them.
+   * How many other voters must have adopted the list before a new journal may vote: enough to intersect every quorum of
+   * the former list.
    */
   protected fence({ seats }: VoterList): number {
     return seats.length - quorumSize(seats.length) + 1;
   }
 
-  /** Returns the milliseconds to wait before the next list is proposed: leases of an earlier list end meanwhile. */
+  /** Leases granted under an earlier list expire during this wait. */
   protected waitBeforeNext(): number {
     return this.#maxPromise();
   }
 
-  /**
-   * Returns the list that some voter has accepted in another round, if there is one. A majority may have accepted it
-   * already.
-   */
+  /** The list accepted in the highest earlier round, if any. A majority may have accepted it already. */
   protected alreadyAccepted(replies: readonly ListReply[]): VoterList | undefined {
     let newest: ListReply['accepted'];
     for (const { accepted } of replies)
@@ -175,20 +166,20 @@ export class ListChange {
   }
 
   /**
-   * Tells whether enough voters of the next list vote already. Otherwise two new ones could wait for each other for ever,
-   * or a voter could be removed while another one has lost its disk.
+   * Whether enough voters on the next list vote already. Otherwise two new ones could wait for each other forever, or a
+   * voter could be removed while another one has lost its disk.
    */
   protected leavesEnough(next: VoterList, replies: readonly ListReply[]): boolean {
     const staying = replies.filter(({ voter, journal }) => journalOf(next, voter) === journal).length;
     return staying >= (this.#options.change.kind === 'remove' ? quorumSize(next.seats.length) : this.fence(next));
   }
 
-  /** Returns the number of the next list: greater than all terms so far. */
+  /** Above all terms so far. */
   protected nextNumber({ number }: VoterList, replies: readonly ListReply[]): number {
     return Math.max(number, ...replies.map(({ greatestTerm }) => greatestTerm)) + TERM_GAP;
   }
 
-  /** Tells whether elections have reached the terms of the next list, so that voters cannot accept it any more. */
+  /** Whether elections have reached the next list's terms, so that voters can no longer accept it. */
   protected isOvertaken({ number }: VoterList, replies: readonly ListReply[]): boolean {
     return replies.some(({ greatestTerm }) => greatestTerm >= number);
   }
@@ -215,7 +206,7 @@ export class ListChange {
       const number = Math.max(this.nextNumber(list, promised), this.#options.minNumber ?? 0);
       const changed = { ...this.#changed(list, number), set: setIdOf(list) };
       const accepted = isForced ? undefined : this.alreadyAccepted(promised);
-      // Elections may have reached the terms of a list that was left half accepted. Its seats get a new number then.
+      // Elections may have reached the terms of a partly accepted list. It is then proposed with a new number.
       const isPassed = accepted !== undefined && this.isOvertaken(accepted, promised);
       const next = isPassed ? { ...accepted, number } : (accepted ?? changed);
       if (next === changed && !isForced && !this.leavesEnough(changed, promised)) return;
@@ -227,7 +218,7 @@ export class ListChange {
     else if (this.isOvertaken(this.#next, replies)) this.#retryWithHigherRound(this.#round, nowMs);
   }
 
-  /** Goes on with a newer list, which all voters have to take over. */
+  /** Continues from a newer list, which all voters have to adopt. */
   #adopt(list: VoterList, nowMs: number): void {
     const { change } = this.#options;
     const had = this.#list !== undefined && change.kind === 'join' && journalOf(this.#list, change.voter) !== undefined;
@@ -237,15 +228,12 @@ export class ListChange {
     this.#resendMs = nowMs;
   }
 
-  /**
-   * Asks for a greater round, since another proposer has a newer one. If that happens again, it leaves the other one the
-   * time to finish.
-   */
+  /** From the second preemption on, backs off to let the other proposer finish. */
   #retryWithHigherRound(round: number, nowMs: number): void {
     this.#round = round + 1;
     this.#restart();
     const { proposer, promiseMs } = this.#options;
-    // Different for each proposer. Otherwise two of them would go on to disturb each other.
+    // Differs per proposer, so that two of them do not keep preempting each other.
     const backoff = this.#overtaken === 0 ? 0 : promiseMs * (2 + (proposer % 16) / 4);
     this.#overtaken += 1;
     this.#resendMs = nowMs + backoff;
@@ -261,7 +249,6 @@ export class ListChange {
     return Math.max(this.#options.promiseMs, ...[...this.#replies.values()].map(({ promiseMs }) => promiseMs));
   }
 
-  /** Tells whether the list contains the wanted change. */
   #isIn(list: VoterList): boolean {
     const { change } = this.#options;
     if (change.kind === 'join') return journalOf(list, change.voter) === change.journal;

@@ -9,14 +9,14 @@ import { describeSet, isSameSet, type ObservedSet, ObservedSets } from './voter-
 const FIT = Object.freeze({ none: 0, sharesName: 1, listsJournal: 2 });
 
 /**
- * Keeps the messages of other voter sets away from a voter, and reports them (rule P13, voter sets). Without it, a voter
- * would take a foreign list with a greater number for its own next one, and record for good that it was removed.
+ * Filters out and reports the messages of other voter sets (rule P13, voter sets). Without it, a voter would take a
+ * foreign list with a higher number for its own next one, and permanently record that it was removed.
  */
 export class SetGuard {
   readonly #settings: VoterSettings;
   readonly #durable: VoterDurableState;
   readonly #outbox: VoterOutbox;
-  /** All sets that were heard before this voter began, and the foreign ones since. */
+  /** All sets seen before this voter bootstrapped, and the foreign ones since. */
   readonly #sets = new ObservedSets();
 
   constructor(settings: VoterSettings, durable: VoterDurableState, outbox: VoterOutbox) {
@@ -25,17 +25,16 @@ export class SetGuard {
     this.#outbox = outbox;
   }
 
-  /** Returns the voters of other sets that were heard recently. */
   foreignVoters(nowMs: number): readonly NodeId[] {
     return this.#sets.all.filter(({ list }) => !this.isOwn(list, nowMs)).flatMap((set) => set.aliveVoters(nowMs));
   }
 
-  /** Tells whether a first start has to wait, because it would create a second set beside one that is running. */
+  /** Bootstrapping must wait if it would create a second set beside a running one. */
   blocksFirstStart(nowMs: number): boolean {
     return this.#durable.list === undefined && this.#sets.all.some((set) => set.aliveVoters(nowMs).length > 0);
   }
 
-  /** Notes the list of a voter that has begun, and tells whether its message may be processed. */
+  /** Records a bootstrapped voter's list, and returns whether its message may be processed. */
   admits(voter: NodeId, list: VoterList, nowMs: number): boolean {
     if (this.#durable.hasBegun && this.isOwn(list, nowMs)) return true;
     const set = this.#sets.of(list, nowMs);
@@ -46,14 +45,14 @@ export class SetGuard {
   }
 
   /**
-   * Tells whether a list belongs to the set of this voter. A voter that has not begun has no set yet. It goes by the one that
-   * fits best, and by none while two that fit equally well are alive.
+   * Whether a list belongs to this voter's set. Before bootstrapping, that is the set that fits best, or none while two
+   * that fit equally well are alive.
    */
   isOwn(list: VoterList, nowMs: number): boolean {
     const { hasBegun, list: own } = this.#durable;
     if (hasBegun && own !== undefined) return isSameSet(own, list);
     const fit = this.#fitOf(this.#sets.all.find((set) => isSameSet(set.list, list))?.list ?? list);
-    // A voter with `add` need not know the present names.
+    // A voter with `add` need not know the current names.
     if (fit === FIT.none && !this.#settings.add && !this.#durable.isNewcomer) return false;
     return this.#sets.all.every((other) => {
       if (isSameSet(other.list, list)) return true;

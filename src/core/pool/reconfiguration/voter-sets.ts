@@ -4,21 +4,21 @@ import type { JournalId, VoterSetId } from '../ids.js';
 import type { Introduction, Seat, VoterList } from '../messages.js';
 import type { VoterDurableState } from '../voter/journal.js';
 
-/** The most sets that one process tracks (rule P11, limits). The one that was heard longest ago makes room. */
+/** How many sets a process tracks (rule P11, limits). The least recently seen is evicted. */
 const MAX_SETS = 8;
-/** The least time between two equal reports about one set. */
+/** The minimum interval between identical reports about one set. */
 const REPORT_INTERVAL_MS = 60_000;
 
 /**
- * Returns the id of the voter set that a list belongs to (rule P13, voter sets). A list that names none is a first list, or
- * was written by a release without ids. Every voter derives the same id from it, and the next list records that id.
+ * The id of a list's voter set (rule P13, voter sets). A list without one is a first list, or was written by a release
+ * without ids. Every voter derives the same id from it, and the next list records that id.
  */
 export function setIdOf({ set, seats }: VoterList): VoterSetId {
   return set ?? seats[0]?.journal ?? 0;
 }
 
 /**
- * Tells whether two lists belong to one voter set (rule P13). A shared journal proves it too: a release without ids drops the
+ * Whether two lists belong to one voter set (rule P13). A shared journal proves it too: a release without ids drops the
  * id from every list that it stores or proposes, and consecutive lists always share a journal.
  */
 export function isSameSet(one: VoterList, other: VoterList): boolean {
@@ -26,18 +26,15 @@ export function isSameSet(one: VoterList, other: VoterList): boolean {
   return one.seats.some(({ journal }) => other.seats.some((seat) => seat.journal === journal));
 }
 
-/** Describes a set for an error message: `set 1x2y3z (v1, v2, v3)`. */
 export function describeSet(list: VoterList): string {
   return `set ${setIdOf(list).toString(36)} (${list.seats.map(({ voter }) => voter).join(', ')})`;
 }
 
-/** A voter set from which messages have arrived. */
 export class ObservedSet {
-  /** The newest list of this set. */
   list: VoterList;
   readonly firstSeenMs: number;
   lastSeenMs: number;
-  /** The time until which each voter on the list counts as alive. */
+  /** Until when each voter on the list counts as alive. */
   readonly #aliveUntil = new Map<NodeId, number>();
   #report: { readonly topic: string; readonly atMs: number } | undefined;
 
@@ -47,7 +44,7 @@ export class ObservedSet {
     this.lastSeenMs = nowMs;
   }
 
-  /** Notes a message of `voter`, which then counts as alive for `aliveForMs`. */
+  /** `voter` counts as alive for `aliveForMs` after this message. */
   receive(voter: NodeId, list: VoterList, nowMs: number, aliveForMs: number): void {
     this.lastSeenMs = nowMs;
     this.#aliveUntil.set(voter, nowMs + aliveForMs);
@@ -58,17 +55,15 @@ export class ObservedSet {
     }
   }
 
-  /** Returns the voters on the list that were heard recently. */
   aliveVoters(nowMs: number): readonly NodeId[] {
     return this.list.seats.map(({ voter }) => voter).filter((voter) => nowMs < (this.#aliveUntil.get(voter) ?? nowMs));
   }
 
-  /** Tells whether enough voters were heard recently to elect a leader. */
   hasQuorum(nowMs: number): boolean {
     return this.aliveVoters(nowMs).length >= quorumSize(this.list.seats.length);
   }
 
-  /** Rate-limits the reports about this set. A report on another topic is due at once. */
+  /** Rate-limits the reports about this set. A report on another topic is allowed immediately. */
   tryReport(topic: string, nowMs: number): boolean {
     if (this.#report?.topic === topic && nowMs < this.#report.atMs + REPORT_INTERVAL_MS) return false;
     this.#report = { topic, atMs: nowMs };
@@ -76,7 +71,6 @@ export class ObservedSet {
   }
 }
 
-/** The voter sets that a process has heard. */
 export class ObservedSets {
   #sets: readonly ObservedSet[] = [];
 
@@ -84,7 +78,7 @@ export class ObservedSets {
     return this.#sets;
   }
 
-  /** Returns the set of `list`, and starts to track it if it is new. `kept` is never evicted to make room. */
+  /** Returns the set of `list`, tracking it if it is new. `kept` is never evicted. */
   of(list: VoterList, nowMs: number, kept?: ObservedSet): ObservedSet {
     if (kept !== undefined && isSameSet(kept.list, list)) return kept;
     const known = this.#sets.find((set) => isSameSet(set.list, list));
@@ -96,7 +90,7 @@ export class ObservedSets {
   }
 }
 
-/** Returns the journal that has the seat of this voter; `undefined` if there is no such seat. */
+/** `undefined` if the voter is not on the list. */
 export function journalOf({ seats }: VoterList, voter: NodeId): JournalId | undefined {
   return seats.find((seat) => seat.voter === voter)?.journal;
 }
@@ -109,12 +103,11 @@ export function isSameList(a: VoterList | undefined, b: VoterList): boolean {
   });
 }
 
-/** Makes the message with which a voter says which list it knows. */
 export function introductionOf(voter: NodeId, { journal, list, hasBegun }: VoterDurableState): Introduction {
   return { kind: 'introduction', voter, journal: journal.id, createdMs: journal.createdMs, list, hasBegun };
 }
 
-/** Sorts seats by the names of their voters, as in every list. */
+/** Every list is sorted by voter name. */
 export function sortSeats(seats: readonly Seat[]): readonly Seat[] {
   return [...seats].sort((a, b) => (a.voter < b.voter ? -1 : 1));
 }

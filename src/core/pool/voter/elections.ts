@@ -8,18 +8,12 @@ import { FreeElections, type KnownElection } from './free-elections.js';
 import { KnownGroup, type ShardChoice, type SharingMember } from './known-group.js';
 import type { KnownSession, Sessions } from './sessions.js';
 
-/** The limits that keep a voter from causing more work than everybody can do. */
 export interface InvitationLimits {
-  /** The time after which a new member gets elections of others (rule P12, fair share). */
   readonly settleMs: number;
-  /** The most free elections for which members may be invited at a time (rule P11, limits). */
   readonly maxInvited: number;
 }
 
-/**
- * The elections of one pool that somebody wants: their sessions, the one that this voter stands by, and the next to
- * invite.
- */
+/** One pool's active elections on a voter: their sessions, who holds each grant, and whom to invite next. */
 export class Elections {
   readonly #sessions: Sessions;
   readonly #intervals: PoolIntervals;
@@ -28,11 +22,11 @@ export class Elections {
   readonly #known = new Map<ElectionName, KnownElection>();
   readonly #free: FreeElections;
   readonly #groups = new Map<ElectionName, KnownGroup>();
-  /** Elections that somebody has wanted since the last {@link takeRecent}, and that nobody wants now. */
+  /** Elections that have lost their last session since the last {@link takeRecent}. */
   readonly #recent = new Set<ElectionName>();
   /**
-   * The time until which members may name further shards that they led before this voter met them. It holds for all
-   * groups, since a member may come to its second group only after seconds.
+   * Until when members may report further shards that they led before this voter knew them. It covers all groups, since
+   * a member may take seconds to get to its second group.
    */
   #learnsUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -60,7 +54,6 @@ export class Elections {
     return this.#known.get(election);
   }
 
-  /** Notes that the session takes part in the election. */
   enter(session: KnownSession, election: ElectionName, nowMs: number): KnownElection {
     const known = this.#known.get(election) ?? this.#create(election, nowMs);
     known.sessions.add(session.session);
@@ -83,8 +76,8 @@ export class Elections {
       holder: undefined,
     };
     this.#known.set(election, known);
-    // The first invitation waits a little. Other members are likely to join at the same time, and all voters should
-    // choose among the same ones.
+    // Delay the first invitation: other members are likely to join at the same time, and all voters should choose among
+    // the same ones.
     this.#free.delay(known, nowMs + this.#intervals.repeatMs);
     this.#recent.delete(election);
     return known;
@@ -97,7 +90,7 @@ export class Elections {
     this.release(session, known);
     session.elections.delete(election);
     known.sessions.delete(session.session);
-    // A member that gives a shard away is the only one below its share. It would get that very shard back at once.
+    // A member that hands over a shard is the only one below its share, and would get the same shard straight back.
     if (!hasLedShard) known.invited.delete(session.session);
     this.#dropIfUnwanted(known);
   }
@@ -112,10 +105,7 @@ export class Elections {
 
   // ------------------------------------------------------------ shard groups
 
-  /**
-   * Notes the groups of which the session wants a share (rule P12, fair share).
-   * @returns the groups for which there is no room.
-   */
+  /** Sets the groups in which the session wants a share (rule P12). Returns those for which there is no room. */
   setGroups(session: KnownSession, groups: readonly ShardGroup[], nowMs: number): readonly ElectionName[] {
     const refused: ElectionName[] = [];
     for (const group of session.groups) {
@@ -143,7 +133,6 @@ export class Elections {
     return refused;
   }
 
-  /** Returns the number of shards that each member leads, group by group. */
   spreads(): readonly ShardSpread[] {
     const led = new Map<SharingMember, number>();
     for (const { holder, isLed } of this.#known.values()) {
@@ -157,10 +146,10 @@ export class Elections {
     });
   }
 
-  /** Returns the groups of which the session has more than its share. */
+  /** The groups in which the session exceeds its share. */
   surplusOf(session: KnownSession, nowMs: number): readonly GroupShare[] {
     const shares: GroupShare[] = [];
-    // While many elections are free, for example since a member has died, nobody knows yet who will lead more than others.
+    // While many elections are free, as after a member has died, it is not yet known who will end up with too many.
     if (this.#free.size * 50 > this.#known.size) return shares;
     for (const group of session.groups) {
       const share = this.#groups.get(group)?.shareOf(session.session, nowMs, this.#intervals.heartbeatMs);
@@ -179,7 +168,6 @@ export class Elections {
     this.#resize(known, before, 0);
   }
 
-  /** Adds or removes elections after the number of shards has changed. */
   #resize(group: KnownGroup, before: number, nowMs: number): void {
     const { shards } = group;
     for (let shard = before; shard < shards; shard++) {
@@ -196,7 +184,7 @@ export class Elections {
     }
   }
 
-  /** Notes the session whose share this shard is a part of; 0 for none. */
+  /** Counts the shard toward this session's share; 0 for none. */
   #hold(known: KnownElection, session: Session): void {
     if (known.group === undefined) return;
     const holder = known.group.get(session);
@@ -206,7 +194,7 @@ export class Elections {
     known.holder = holder;
   }
 
-  // ------------------------------------------------------------ promises
+  // ------------------------------------------------------------ grants
 
   grant(session: KnownSession, known: KnownElection, isLed: boolean): void {
     known.standsBy = session.session;
@@ -216,11 +204,11 @@ export class Elections {
     session.granted.add(known.election);
   }
 
-  /** Stops standing by the session. Another one may be invited at once (rule P7, invitations; rule P8, handover). */
+  /** Ends the grant, so that another session can be invited immediately (rule P7, invitations; rule P8, handover). */
   release(session: KnownSession, known: KnownElection): void {
     if (known.standsBy !== session.session) return;
     known.invited.clear();
-    // A session that has just stopped leading is invited last, since it may have lost its connection.
+    // The former leader is invited last, since it may have lost its connection.
     if (known.isLed) known.invited.add(session.session);
     known.standsBy = 0;
     known.isLed = false;
@@ -229,25 +217,22 @@ export class Elections {
     session.granted.delete(known.election);
   }
 
-  /**
-   * Delays the next invitation. A session leads, and will ask this voter again to stand by it. Nobody else has to
-   * stand.
-   */
+  /** Delays the next invitation: a leader exists and will request this voter's grant again. */
   leaveToLeader(known: KnownElection, nowMs: number): void {
     if (known.turn === 'taken') return;
     this.#free.delay(known, Math.max(known.inviteMs, nowMs + 2 * this.#intervals.heartbeatMs));
   }
 
   /**
-   * Notes that a session leads a shard which this voter took for free. A member names thousands of shards bit by bit to a
-   * voter that has just met it. The rest only seem free, so nobody is invited meanwhile (rule P11, limits).
-   * @returns true if this voter is still learning who leads.
+   * Records that a session leads a shard that this voter considered free. A member reports thousands of shards
+   * gradually to a voter that has just met it. The rest only seem free, so invitations pause meanwhile (rule P11).
+   * @returns whether this voter is still learning who leads.
    */
   learnLeader({ session }: KnownSession, { group }: KnownElection, nowMs: number): boolean {
     const joinedMs = group?.get(session)?.joinedMs;
     if (joinedMs === undefined) return false;
     const { heartbeatMs } = this.#intervals;
-    // Outlasts a promise, since frames may be lost. After a longer silence the session is forgotten, and joins anew.
+    // Longer than a grant, since heartbeats may be lost. After a longer silence the session is forgotten and rejoins.
     const gapMs = 6 * heartbeatMs;
     if (nowMs > Math.max(joinedMs + gapMs, this.#learnsUntilMs)) return false;
     this.#learnsUntilMs = nowMs + gapMs;
@@ -255,7 +240,7 @@ export class Elections {
     return true;
   }
 
-  /** Chooses the next sessions to invite: one for each election whose turn it is (rule P7). */
+  /** Chooses a session to invite for each election that is due (rule P7). */
   *invitations(nowMs: number): Generator<{ readonly election: ElectionName; readonly session: Session }> {
     for (const known of this.#free.promoteDue(nowMs)) this.#hold(known, 0);
     const choices = new Map<KnownGroup, ShardChoice>();
@@ -267,7 +252,7 @@ export class Elections {
     }
   }
 
-  /** @param choices the functions that share out the shards of each group, as far as they are known. */
+  /** @param choices caches one chooser per group for this round of invitations. */
   #chooseFor(known: KnownElection, choices: Map<KnownGroup, ShardChoice>): Session {
     const { group, shard, sessions, invited } = known;
     const choose = group && (choices.get(group) ?? group.chooser());
@@ -278,19 +263,17 @@ export class Elections {
     return choose?.(shard, invited) ?? this.#nextOf(known);
   }
 
-  /** Returns the time of the next invitation. */
   nextInvitationMs(): number {
     return this.#free.nextMs();
   }
 
-  /** Returns the elections that somebody has wanted since the last call, and that nobody wants now. */
   takeRecent(): ReadonlySet<ElectionName> {
     const recent = new Set(this.#recent);
     this.#recent.clear();
     return recent;
   }
 
-  /** Returns the first session, in the order of this election, that was not invited yet. There always is one. */
+  /** The first session in this election's order that has not been invited yet. There always is one. */
   #nextOf({ election, sessions, invited }: KnownElection): Session {
     let first: Session = 0;
     let minPlace = Number.POSITIVE_INFINITY;

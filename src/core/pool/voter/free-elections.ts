@@ -3,47 +3,45 @@ import type { ElectionName, Session } from '../ids.js';
 import type { PoolIntervals } from '../options.js';
 import type { KnownGroup, SharingMember } from './known-group.js';
 
-/** With more open invitations than this, one after every frame would only cause more frames (rule P11). */
+/** Above this many open invitations, inviting after every heartbeat would only cause more heartbeats (rule P11). */
 const MANY_INVITED = 100;
 
-/** With more elections due than this, their order is not kept up to date after every change (rule P11). */
+/** Above this many due elections, the queue is not sorted after every change (rule P11). */
 const LONG_QUEUE = 5_000;
 
-/** An election in which a known session takes part, in memory only (rule P2, memory). The vote is in the journal. */
+/** A voter's in-memory state of an active election (rule P2, memory). The vote is in the journal. */
 export interface KnownElection {
   readonly election: ElectionName;
   readonly sessions: Set<Session>;
-  /** The session that this voter stands by; `0` while the election is free. */
+  /** The session that holds this voter's grant; `0` while the election is free. */
   standsBy: Session;
-  /** True if that session says that it leads. */
+  /** Whether that session claims to lead. */
   isLed: boolean;
-  /** The fencing token that the leader has named, while {@link isLed}. It is only displayed. */
+  /** The leader's fencing token, while {@link isLed}. For display only. */
   token: Term;
-  /** The sessions that were invited since the election became free. */
+  /** The sessions invited since the election became free. */
   readonly invited: Set<Session>;
-  /** `due`: free, and it is time to invite somebody. `waits`: free, until {@link inviteMs}. `taken`: not free. */
+  /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
-  /** The time of the next invitation, if it waits for one. */
   inviteMs: number;
-  /** The group to which the election belongs, if it is one for a shard (rule P12, fair share), and the shard's number. */
+  /** For a shard, its group and number (rule P12, fair share). */
   group: KnownGroup | undefined;
   shard: number;
-  /** The member whose share this shard is a part of: it leads it, stands for it, or was invited last. */
+  /** The member whose share this shard counts toward: its leader, its candidate, or the last one invited. */
   holder: SharingMember | undefined;
 }
 
 /**
- * The elections in which a voter stands by nobody, in the order in which it invites members to them (rule P7,
- * invitations). Thousands become free at once when a member dies, and no frame may have to look at all of them.
+ * The elections in which a voter has no outstanding grant, in invitation order (rule P7, invitations). Thousands become
+ * free at once when a member dies, and no heartbeat may have to scan them all.
  */
 export class FreeElections {
   readonly #intervals: PoolIntervals;
   readonly #maxInvited: number;
-  /** All elections that are due, in order, and some that no longer are. */
+  /** All due elections in order, plus stale entries. */
   #queue: KnownElection[] = [];
-  /** The number of elections at the end of the queue that are not in order yet. */
+  /** The length of the queue's unsorted tail. */
   #unsorted = 0;
-  /** The number of elections that are due. */
   #due = 0;
   readonly #waiting = new Set<KnownElection>();
   /** No waiting election is due before this time. */
@@ -51,7 +49,6 @@ export class FreeElections {
   /** The earliest time of the next invitations, while many are open or after {@link pause}. */
   #roundMs = 0;
 
-  /** @param maxInvited the most elections for which members may be invited at a time (rule P11, limits). */
   constructor(intervals: PoolIntervals, maxInvited: number) {
     this.#intervals = intervals;
     this.#maxInvited = maxInvited;
@@ -61,7 +58,6 @@ export class FreeElections {
     return this.#due + this.#waiting.size;
   }
 
-  /** Makes it this election's turn. */
   add(known: KnownElection): void {
     if (known.turn === 'due') return;
     this.#waiting.delete(known);
@@ -71,7 +67,6 @@ export class FreeElections {
     this.#due += 1;
   }
 
-  /** Leaves this election alone until `untilMs`. */
   delay(known: KnownElection, untilMs: number): void {
     this.#dequeue(known);
     known.turn = 'waits';
@@ -80,7 +75,6 @@ export class FreeElections {
     this.#waitMs = Math.min(this.#waitMs, untilMs);
   }
 
-  /** Invites nobody until `untilMs`. */
   pause(untilMs: number): void {
     this.#roundMs = Math.max(this.#roundMs, untilMs);
   }
@@ -91,7 +85,7 @@ export class FreeElections {
     this.#waiting.delete(known);
   }
 
-  /** Its entry stays in the queue until that is sorted, or until nothing is due. */
+  /** The entry stays in the queue until the next sort, or until nothing is due. */
   #dequeue(known: KnownElection): void {
     if (known.turn !== 'due') return;
     this.#due -= 1;
@@ -100,7 +94,7 @@ export class FreeElections {
     this.#unsorted = 0;
   }
 
-  /** Returns the elections that have waited long enough. It is their turn now. */
+  /** Marks the elections whose delay is over as due, and returns them. */
   promoteDue(nowMs: number): readonly KnownElection[] {
     if (nowMs < this.#waitMs) return [];
     const over = [...this.#waiting].filter(({ inviteMs }) => nowMs >= inviteMs);
@@ -110,7 +104,7 @@ export class FreeElections {
     return over;
   }
 
-  /** Takes the elections for which somebody is to be invited now, and lets them wait for an answer. */
+  /** Takes the elections for the next round of invitations, and delays them while the invitations are open. */
   take(nowMs: number): readonly KnownElection[] {
     if (!this.#hasRoom || nowMs < this.#roundMs) return [];
     this.#sort();
@@ -120,35 +114,32 @@ export class FreeElections {
     for (const known of this.#queue) {
       if (taken.length === room) break;
       passed += 1;
-      // One that was taken and has become free again is there twice.
+      // An election that was taken and has become free again is queued twice.
       if (known.turn !== 'due') continue;
       taken.push(known);
       this.delay(known, Number.POSITIVE_INFINITY);
     }
     this.#queue.splice(0, passed);
-    // Thousands of candidacies take longer than one. Further members would only stand against the first ones.
+    // Thousands of candidacies take longer than one. Further candidates would only compete with the first ones.
     const untilMs = nowMs + this.#intervals.heartbeatMs * Math.ceil(this.#waiting.size / 500);
     for (const known of taken) this.delay(known, untilMs);
     if (this.#waiting.size > MANY_INVITED) this.#roundMs = nowMs + this.#intervals.repeatMs / 10;
     return taken;
   }
 
-  /** Returns the time of the next invitations; one in the past means at once. */
+  /** May be in the past. */
   nextMs(): number {
     return this.#hasRoom ? this.#roundMs : this.#waitMs;
   }
 
-  /** True if there is room for a good part of the elections that are due. A few at a time would cost more frames. */
+  /** Waits for room for a sizeable batch. Inviting a few at a time would cost more heartbeats. */
   get #hasRoom(): boolean {
     return this.#due > 0 && this.#maxInvited - this.#waiting.size >= Math.min(this.#due, this.#maxInvited / 2);
   }
 
-  /**
-   * Puts the queue into order. All voters have the same one, so that they invite the same members: first the elections to
-   * which fewer members were invited, and then by the number of the shard.
-   */
+  /** All voters use the same order, so that they invite the same members: fewest invitations first, then by shard. */
   #sort(): void {
-    // A few newcomers stay at the end of a long queue. To sort it for each of them would keep frames waiting.
+    // Leave a short tail of a long queue unsorted. Sorting for each new entry would delay heartbeats.
     const isLong = this.#due > LONG_QUEUE && this.#unsorted < this.#due / 4;
     if (this.#unsorted === 0 || isLong) return;
     this.#unsorted = 0;

@@ -3,30 +3,29 @@ import type { ElectionName, JournalId, PoolName, Session } from '../ids.js';
 import type { AcceptedList, ListRound, VoterList } from '../messages.js';
 
 /**
- * One record in a voter's journal. Records are applied in the order in which they were written. A record is there as a
- * whole or not at all. The runtime appends them, several in one write. At any time it may replace all of them by
- * {@link VoterDurableState.records}.
+ * One record in a voter's journal. Records are atomic, and are applied in the order they were written. The runtime
+ * appends several per write, and may at any time compact the journal to {@link VoterDurableState.records}.
  */
 export type JournalRecord =
-  /** The list of voters. Written before any other voter hears of it (rule P9, first start). */
+  /** The voter list. Durable before any other voter learns of it (rule P9, first start). */
   | { readonly kind: 'list'; readonly list: VoterList }
-  /** Every voter on the list has written it. From now on this one may vote. */
+  /** Every voter on the list has stored it, so this one may vote. */
   | { readonly kind: 'begun' }
   /**
-   * The others have begun without this journal, and it takes a seat among them (rule P9, lost disk). Written before any
-   * of them hears of it. So it never takes itself for a voter of the first start.
+   * This journal is joining a running set (rule P9, lost disk). Durable before any other voter learns of it, so that
+   * this voter never mistakes itself for one that is bootstrapping.
    */
   | { readonly kind: 'newcomer' }
-  /** Takes no request for another list of an earlier round, and gives this one to nobody else (rule P9). */
+  /** A Paxos promise: earlier rounds are ignored, and this one goes to no other proposer (rule P9). */
   | { readonly kind: 'round'; readonly round: ListRound }
-  /** Has accepted this list as the next one (rule P9). */
+  /** This list was accepted as the next one (rule P9). */
   | ({ readonly kind: 'accepted' } & AcceptedList)
   /**
-   * Promises last `promiseMs`, in whole milliseconds (rule P4, promise). Written before anybody relies on a longer
-   * promise, and after the end of all promises that were longer.
+   * The duration of grants, in whole milliseconds (rule P4, promise). Written before anybody relies on a longer grant,
+   * and after all longer grants have expired.
    */
   | { readonly kind: 'promise'; readonly promiseMs: number }
-  /** The vote of this voter in `term` went to `session` (rule P1, votes). */
+  /** This voter voted for `session` in `term` (rule P1, votes). */
   | {
       readonly kind: 'vote';
       readonly pool: PoolName;
@@ -34,21 +33,19 @@ export type JournalRecord =
       readonly term: Term;
       readonly session: Session;
     }
-  /**
-   * In all elections of the pool that are not remembered, the votes of terms up to `floor` are used (rule P2, memory).
-   */
+  /** In the pool's forgotten elections, all terms up to `floor` count as voted in (rule P2, memory). */
   | { readonly kind: 'floor'; readonly pool: PoolName; readonly floor: Term }
   /** The vote in this election is forgotten. Always written after a floor that covers it. */
   | { readonly kind: 'forget'; readonly pool: PoolName; readonly election: ElectionName };
 
-/** The identity of a journal. The runtime writes it when it makes a new directory, before the voter starts. */
+/** A journal's identity, written when its directory is created. */
 export interface JournalHeader {
   readonly id: JournalId;
-  /** The time of that moment, in milliseconds of wall time. */
+  /** Wall time. */
   readonly createdMs: number;
 }
 
-/** The newest vote of a voter in an election: its term, and the session that got it. */
+/** A voter's latest vote in an election. */
 export interface Vote {
   readonly term: Term;
   readonly session: Session;
@@ -59,13 +56,12 @@ interface PoolVotes {
   readonly votes: Map<ElectionName, Vote>;
 }
 
-/** The round of a voter that has given none. */
 const NO_ROUND: ListRound = Object.freeze({ number: 0, proposer: 0 });
 
-/** Terms beyond this one were made up by some member. They are left out of {@link VoterDurableState.greatestTerm}. */
+/** Higher terms can only come from a faulty member, and are ignored by {@link VoterDurableState.greatestTerm}. */
 const MAX_PLAUSIBLE_TERM = 2 ** 52;
 
-/** Everything that a voter remembers after a crash (rule P2). */
+/** A voter's hard state: everything that survives a crash (rule P2). */
 export class VoterDurableState {
   readonly journal: JournalHeader;
   #list: VoterList | undefined;
@@ -74,7 +70,7 @@ export class VoterDurableState {
   #isListed = false;
   #round: ListRound = NO_ROUND;
   #accepted: AcceptedList | undefined;
-  /** In milliseconds. The model checker takes names in `Ms` for points in time. */
+  /** In milliseconds. The model checker treats fields that end in `Ms` as points in time. */
   #promiseLength = 0;
   readonly #pools = new Map<PoolName, PoolVotes>();
 
@@ -90,52 +86,47 @@ export class VoterDurableState {
     return this.#hasBegun;
   }
 
-  /** True if this journal is on the list. Another one has its seat otherwise, or nobody (rule P9, list of voters). */
+  /** Whether this journal is on the list (rule P9, list of voters). */
   get isListed(): boolean {
     return this.#isListed;
   }
 
-  /** True if this journal takes a seat among voters that had begun without it (rule P9, lost disk). */
+  /** Whether this journal joins, or has joined, a set that bootstrapped without it (rule P9, lost disk). */
   get isNewcomer(): boolean {
     return this.#isNewcomer;
   }
 
-  /** The newest round that was given to anybody. */
   get round(): ListRound {
     return this.#round;
   }
 
-  /** The list that was accepted to follow the present one. */
+  /** The list accepted as the successor of the current one. */
   get accepted(): AcceptedList | undefined {
     return this.#accepted;
   }
 
-  /** The longest time for which a promise may still last after a crash; 0 if none was ever made (rule P4, promise). */
+  /** How long a grant may outlast a crash; 0 if none was ever made (rule P4, promise). */
   get promiseMs(): number {
     return this.#promiseLength;
   }
 
-  /** Returns the vote in this election, if it is remembered. */
   vote(pool: PoolName, election: ElectionName): Vote | undefined {
     return this.#pools.get(pool)?.votes.get(election);
   }
 
-  /**
-   * Returns the floor of the pool. In elections that are not remembered, votes of terms up to the floor count as used.
-   */
+  /** In forgotten elections, all terms up to the floor count as voted in. */
   floor(pool: PoolName): Term {
     return Math.max(this.#pools.get(pool)?.floor ?? 0, this.#list?.number ?? 0);
   }
 
   /**
-   * Returns the newest term in which this voter has voted. If it remembers none, that is the floor. Terms begin anew with
-   * every list of voters, so none is below its number (rule P9).
+   * The latest term in which this voter has voted, or the floor. It is never below the list's number, at which terms
+   * restart (rule P9).
    */
   newestTerm(pool: PoolName, election: ElectionName): Term {
     return Math.max(this.vote(pool, election)?.term ?? this.floor(pool), this.#list?.number ?? 0);
   }
 
-  /** Returns the greatest term of all votes and floors, in all pools. */
   greatestTerm(): Term {
     let greatest = this.#list?.number ?? 0;
     const note = (term: Term): void => {
@@ -148,12 +139,10 @@ export class VoterDurableState {
     return greatest;
   }
 
-  /** Returns every pool of which anything is remembered. */
   pools(): Iterable<PoolName> {
     return this.#pools.keys();
   }
 
-  /** Returns every election of the pool with a vote that is remembered. */
   electionsOf(pool: PoolName): Iterable<ElectionName> {
     return this.#pools.get(pool)?.votes.keys() ?? [];
   }
@@ -196,7 +185,7 @@ export class VoterDurableState {
     }
   }
 
-  /** Returns the shortest list of records that leads to this state, for a journal that has grown long. */
+  /** The shortest sequence of records that reproduces this state, for compaction. */
   *records(): Generator<JournalRecord> {
     if (this.#list !== undefined) yield { kind: 'list', list: this.#list };
     if (this.#hasBegun) yield { kind: 'begun' };

@@ -2,48 +2,43 @@ import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
 
-/** A session that takes part in a shard group. */
 export interface SharingMember {
   readonly session: Session;
   readonly member: NodeId;
-  /** A number that stands for the member's name in the orders of the shards. */
+  /** A hash of the member's name, from which its rank in each shard derives. */
   readonly place: number;
-  /** The number of shards that it wants to choose from. */
+  /** The size of the group according to this member. */
   shards: number;
-  /** True while it should get no more than it has. */
+  /** While set, it gets no further shards. */
   isPaused: boolean;
   readonly joinedMs: number;
-  /** The number of shards that it leads, stands for, or was invited to last. */
+  /** The number of shards that it leads, campaigns for, or was last invited to. */
   held: number;
-  /** The number of shards that it should lead, as of the last count. */
+  /** The number of shards that it should lead, as last computed. */
   share: number;
 }
 
-/** Names the next session to invite to a shard; `undefined` if all were invited. */
+/** Returns the next session to invite to a shard; `undefined` if all have been invited. */
 export type ShardChoice = (shard: number, invited: ReadonlySet<Session>) => Session | undefined;
 
-/**
- * A shard group, as a voter knows it: the sessions that take part, and the fair share of each (rule P12, fair share).
- */
+/** A voter's view of a shard group: its sessions, and the fair share of each (rule P12, fair share). */
 export class KnownGroup {
   readonly group: ElectionName;
   readonly #settleMs: number;
   readonly #participants = new Map<Session, SharingMember>();
-  /** The time of the next count of shares. */
+  /** When to recompute the shares. */
   #countMs = Number.NEGATIVE_INFINITY;
 
-  /** @param settleMs the time after which a new member gets elections of others. */
   constructor(group: ElectionName, settleMs: number) {
     this.group = group;
     this.#settleMs = settleMs;
   }
 
-  /** The number of participants. */
   get size(): number {
     return this.#participants.size;
   }
 
-  /** The number of shards: the greatest one that any participant has named. */
+  /** The highest shard count of any participant. */
   get shards(): number {
     let max = 0;
     for (const { shards } of this.#participants.values()) max = Math.max(max, shards);
@@ -72,22 +67,21 @@ export class KnownGroup {
   }
 
   leave(session: Session): void {
-    // The shares of the others are greater now. With the old ones, they would hand over what they have just taken.
+    // The others' shares have grown. With the old ones, they would hand over what they have just taken.
     this.#countMs = Number.NEGATIVE_INFINITY;
     this.#participants.delete(session);
   }
 
   /**
-   * Begins to share free elections out.
-   * @returns a function that names the next session for a shard: the first in the order of its election that has less
-   *   than its share. If there is none, it names the first of the others.
+   * Returns a function that assigns free shards: each to the first session in the shard's order that is below its share
+   * or, failing that, to the first of the others.
    */
   chooser(): ShardChoice {
     const participants = [...this.#participants.values()];
     const active = participants.filter(({ isPaused }) => !isPaused);
     const total = participants.reduce((sum, { isPaused, held }) => sum - (isPaused ? held : 0), this.shards);
     const base = Math.floor(total / active.length);
-    // So many members get one more than the others.
+    // How many more members may get one shard above the base share.
     let extra = (total % active.length) - active.filter(({ held }) => held > base).length;
     return (shard, invited) => {
       let first: SharingMember | undefined;
@@ -106,7 +100,7 @@ export class KnownGroup {
     };
   }
 
-  /** Returns the share of a session if it holds more than that; `undefined` otherwise. */
+  /** The session's share if it holds more than that; `undefined` otherwise. */
   shareOf(session: Session, nowMs: number, countEveryMs: number): number | undefined {
     if (nowMs >= this.#countMs) {
       this.#countMs = nowMs + countEveryMs;
@@ -116,13 +110,10 @@ export class KnownGroup {
     return participant !== undefined && participant.held > participant.share ? participant.share : undefined;
   }
 
-  /**
-   * Calculates the share of each member. Those that lead most keep one more than the others, where the shards cannot be
-   * divided evenly. So no election changes its leader without need.
-   */
+  /** The remainder goes to the members that hold the most, so that no shard moves needlessly. */
   #countShares(nowMs: number): void {
     const settled: SharingMember[] = [];
-    // Free shards count too. Whoever has just taken many of them would otherwise hand some over, and get others.
+    // Free shards count too. A member that has just taken many would otherwise hand some over, only to get others.
     let total = this.shards;
     for (const participant of this.#participants.values()) {
       participant.share = Number.POSITIVE_INFINITY;
@@ -136,12 +127,12 @@ export class KnownGroup {
   }
 }
 
-/** Returns the place of a member in the order of a shard. It does the same as {@link placeInOrder}, with fewer steps. */
+/** A member's rank in a shard's order: a cheaper equivalent of {@link placeInOrder}. */
 function placeOf({ place }: SharingMember, shard: number): number {
   let hash = Math.imul(place ^ Math.imul(shard + 1, 0x9e3779b1), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** Added to the place of a member that has its share already, so that it comes after all others. */
+/** Added to the rank of a member that has its share, so that it comes after all others. */
 const FULL = 2 ** 32;

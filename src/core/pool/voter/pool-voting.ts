@@ -9,29 +9,29 @@ import type { VoterDurableState } from './journal.js';
 import { type KnownSession, Sessions } from './sessions.js';
 import type { VoterOutbox } from './voter-io.js';
 
-/** The part of an answer that is the same in all answers to one frame. */
+/** The fields that are the same in all responses to one heartbeat. */
 type AnswerHeader = Pick<Answer, 'epoch' | 'shares'>;
 
-/** The data that all pools of one voter share. */
+/** The state shared by all pools of one voter. */
 export interface VoterContext {
   readonly settings: VoterSettings;
   readonly durable: VoterDurableState;
   readonly outbox: VoterOutbox;
-  /** The newest epoch. The next one is greater by one (rule P5, lease). */
+  /** The latest epoch issued (rule P5, lease). */
   epoch: Epoch;
   /** The end of the wait after the start (rule P4, promise). */
   votesFromMs: number;
-  /** The write that says how long promises last; 0 if the journal has said so since before the start (rule P4). */
+  /** The write that records the grant duration; 0 if the journal had it before this start (rule P4). */
   promiseWrite: WriteNumber;
-  /** The last time at which this voter was out of step with a leader: it declined one, or was still learning of them. */
+  /** When this voter last declined a leader, or was still learning who leads. */
   outOfStepMs: number;
-  /** True if a voter of another set was heard shortly before the present frame (rule P13, voter sets). */
+  /** Whether a voter of another set was seen shortly before the current heartbeat (rule P13, voter sets). */
   hearsForeignSet: boolean;
 }
 
 /**
- * The part of a voter in one pool: takes frames, votes, stands by sessions, and answers. Each `protected` method holds
- * one rule. Tests override it, to take the rule away and see the harm.
+ * A voter's role in one pool: it processes heartbeats, votes, grants leases and sends invitations. Each `protected`
+ * method holds one rule, so that a mutant can remove it.
  */
 export class PoolVoting {
   protected readonly pool: PoolName;
@@ -71,8 +71,7 @@ export class PoolVoting {
       (isVote ? votes : others).push(stance);
       if (isVote) after = Math.max(after, this.writeBehindVote(this.context.outbox.newestWrite > newestWrite));
     }
-    // Sent as an answer of its own, without the votes. Otherwise a slow disk could end what this session leads
-    // elsewhere.
+    // Respond separately without the votes, or a slow disk could cost this session its leases in other elections.
     if (votes.length > 0 && session.granted.size > votes.length) this.#answer(frame, header, others, 0);
     this.#answer(frame, header, [...others, ...votes], after);
     this.#invite(nowMs);
@@ -84,7 +83,7 @@ export class PoolVoting {
     this.#invite(nowMs);
   }
 
-  /** Forgets the votes in elections that nobody has wanted since the last call (rule P2, memory). */
+  /** Forgets the votes in elections that have had no session since the last call (rule P2, memory). */
   forgetElections(): void {
     const { durable, outbox } = this.context;
     const recent = this.#elections.takeRecent();
@@ -121,18 +120,14 @@ export class PoolVoting {
 
   // ------------------------------------------------------------ rules
 
-  /**
-   * Tells whether a frame is newer than all before it. The claims in an older one are out of date (rule P6, both sides
-   * know the same).
-   */
+  /** The claims in an older heartbeat are out of date (rule P6, both sides know the same). */
   protected isNewer(frame: Frame, session: KnownSession): boolean {
     return frame.number > session.newestFrame;
   }
 
   /**
-   * Tells whether the frame names the present epoch. Only then are its claims taken. A frame that was under way while
-   * this voter restarted may claim something that the session has given up since. The session would never give it up
-   * again (rule P6).
+   * Claims are accepted only from a heartbeat that names the current epoch. One that was in flight while this voter
+   * restarted may claim something that the session has since released, and would never release again (rule P6).
    */
   protected isCurrent({ epochs }: Frame, session: KnownSession): boolean {
     const { id } = this.context.settings;
@@ -140,8 +135,7 @@ export class PoolVoting {
   }
 
   /**
-   * Makes a new epoch. No two are ever the same, so nothing that was said to a session before it was forgotten can
-   * count as valid (rule P5, lease).
+   * Epochs never repeat, so nothing granted to a session before it was forgotten can count as valid (rule P5, lease).
    */
   protected newEpoch(_session: Session): Epoch {
     this.context.epoch += 1;
@@ -149,82 +143,70 @@ export class PoolVoting {
   }
 
   /**
-   * Returns the term at which the next list begins, if there may be one already. Under the present list, this voter votes
-   * in earlier terms only (rule P9, change of the list).
+   * The first term of the next list, if one may have been chosen. Under the current list, this voter only votes in
+   * earlier terms (rule P9, change of the list).
    */
   protected termsEnd(): Term {
     return this.context.durable.accepted?.list.number ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Returns the write that the answer waits for. A vote that was given before waits too, since its write may still be
-   * under way (rule P1, votes).
+   * The write that a vote's response waits for. A repeated vote waits too, since its write may still be in flight (rule
+   * P1, votes).
    */
   protected writeBehindVote(_isNew: boolean): WriteNumber {
     return this.context.outbox.newestWrite;
   }
 
   /**
-   * Returns the write that every answer waits for. A crash could otherwise make this voter forget how long it has
-   * promised to stand by a session (rule P4, promise).
+   * The write that every response waits for. After a crash, this voter could otherwise forget how long its grants last
+   * (rule P4, promise).
    */
   protected writeBehindPromise(): WriteNumber {
     return this.context.promiseWrite;
   }
 
-  /**
-   * Tells whether to stand by a leader with this token. The token does not matter: promises keep leaders apart, and
-   * terms only number them (rule P6).
-   */
+  /** A leader's token does not affect the grant: leases keep leaders apart, and terms only number them (rule P6). */
   protected mayFollow(_token: Term, _newestTerm: Term): boolean {
     return true;
   }
 
   /**
-   * Returns the milliseconds after which a new member gets elections of others: 3000 at the default. A copy that crashes
-   * again and again would otherwise move them around (rule P12, fair share).
+   * How long a member must have been present before shards move to it. An instance in a crash loop would otherwise keep
+   * moving them (rule P12, fair share).
    */
   protected settleMs(): number {
     return 6 * this.context.settings.promiseMs;
   }
 
   /**
-   * Returns the most free elections for which members are invited at a time. Further ones follow as the first get their
-   * candidates. Otherwise candidacies for thousands of shards would end before everybody has handled them (rule P11,
-   * limits).
+   * The maximum number of elections with an open invitation. Without it, candidacies for thousands of shards would time
+   * out before everyone had processed them (rule P11, limits).
    */
   protected maxInvited(): number {
     return 1_000;
   }
 
   /**
-   * Notes a leader that this voter did not know. While it learns of more and more, it is not in step. A rolling update
-   * would otherwise go on to the next voter, and end the leases of the rest (rule P10).
+   * A voter that is still learning who leads is not in step. A rolling update would otherwise move on to the next
+   * voter, and end the remaining leases (rule P10).
    */
   protected learnLeader(session: KnownSession, known: KnownElection, nowMs: number): void {
     if (this.#elections.learnLeader(session, known, nowMs)) this.context.outOfStepMs = nowMs;
   }
 
-  /**
-   * Makes this election free at once. Promises to the session in other elections are not touched (rule P8, handover).
-   */
+  /** Frees this election immediately. The session's grants in other elections are unaffected (rule P8, handover). */
   protected leave(session: KnownSession, election: ElectionName, _nowMs: number): void {
     this.#elections.leave(session, election);
   }
 
-  /**
-   * Raises the floor. In elections that are not remembered, all votes up to the floor count as used, so that none is
-   * given twice (rule P2).
-   */
+  /** In forgotten elections, all terms up to the floor count as voted in, so that no vote is given twice (rule P2). */
   protected raiseFloor(floor: Term): void {
     const { durable, outbox } = this.context;
     if (floor > durable.floor(this.pool)) outbox.record({ kind: 'floor', pool: this.pool, floor });
   }
 
-  /**
-   * Takes the shard groups in a frame.
-   * @returns the shares to answer with; `undefined` if there is nothing to say, as nearly always.
-   */
+  /** Returns the shares to respond with, usually none. */
   #onGroups({ groups }: Frame, session: KnownSession, nowMs: number): readonly GroupShare[] | undefined {
     if (groups === undefined && session.groups.size === 0) return undefined;
     const refused = this.#elections.setGroups(session, groups ?? [], nowMs);
@@ -251,7 +233,7 @@ export class PoolVoting {
       this.#elections.grant(session, known, kind === 'leads');
       known.token = term;
     }
-    // The session has given up whatever it asked for before.
+    // This claim replaces whatever the session requested before.
     else this.#elections.release(session, known);
     if (kind === 'leads' && stance !== 'standsBy') {
       this.context.outOfStepMs = nowMs;
@@ -273,8 +255,8 @@ export class PoolVoting {
   }
 
   /**
-   * Writes down how long promises last, if the journal says otherwise. It is called with the first promise after the
-   * start, when all earlier ones have ended. So a shorter length is true by now (rule P4, promise).
+   * Records the grant duration if it has changed. This happens with the first grant after the start, when all earlier
+   * grants have expired, so it is safe to shorten it (rule P4, promise).
    */
   #rememberPromise(): void {
     const { settings, durable, outbox } = this.context;
@@ -285,7 +267,7 @@ export class PoolVoting {
     if (promiseMs > known) this.context.promiseWrite = outbox.newestWrite;
   }
 
-  /** Tells whether no promise to another session is in the way (rule P4). */
+  /** Whether no other session holds a live grant (rule P4). */
   #isFree({ standsBy }: KnownElection, session: KnownSession, nowMs: number): boolean {
     if (nowMs < this.context.votesFromMs) return false;
     if (standsBy === 0 || standsBy === session.session) return true;
@@ -295,10 +277,7 @@ export class PoolVoting {
     return true;
   }
 
-  /**
-   * Votes, if the vote of that term is still free.
-   * @returns true if this session has the vote (rule P1).
-   */
+  /** Votes unless the term's vote is taken. Returns whether this session has the vote (rule P1). */
   #vote(election: ElectionName, term: Term, session: Session): boolean {
     const { durable, outbox } = this.context;
     const vote = durable.vote(this.pool, election);
@@ -308,14 +287,14 @@ export class PoolVoting {
     return true;
   }
 
-  /** Returns the newest term in which this voter has voted, or can no longer vote (rule P2). */
+  /** The highest term in which this voter has voted or can no longer vote (rule P2). */
   #newestTerm(election: ElectionName): Term {
     return this.context.durable.newestTerm(this.pool, election);
   }
 
   // ------------------------------------------------------------ sessions
 
-  /** Adds a session. Returns `undefined` if there is no room (rule P11, limits). */
+  /** Returns `undefined` if there is no room (rule P11, limits). */
   #register(frame: Frame): KnownSession | undefined {
     if (!this.#sessions.isFull) return this.#sessions.register(frame, this.newEpoch(frame.session));
     if (!this.#reportedFull) {
@@ -327,7 +306,7 @@ export class PoolVoting {
     return undefined;
   }
 
-  /** Forgets a session whose promise has ended, or that was silent for long (rule P5). It will repeat its claims. */
+  /** Forgets a session whose grant has expired or that has long been silent (rule P5). It will resend its claims. */
   protected forget(session: KnownSession, nowMs: number): void {
     for (const election of session.elections) this.#elections.leave(session, election);
     this.#elections.setGroups(session, [], nowMs);

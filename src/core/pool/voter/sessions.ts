@@ -3,31 +3,23 @@ import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.js';
 import type { Frame } from '../messages.js';
 import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 
-/**
- * A session that a voter knows, in memory only (rule P2, memory). After it was forgotten, it starts again with a new
- * epoch.
- */
+/** A voter's in-memory state of a session (rule P2, memory). A forgotten session returns with a new epoch. */
 export interface KnownSession {
   readonly session: Session;
   readonly member: NodeId;
   readonly epoch: Epoch;
   newestFrame: FrameNumber;
-  /**
-   * The end of the promise that the newest frame has renewed (rule P4, promise). The promise binds the voter only while
-   * {@link granted} is not empty.
-   */
+  /** When the grant expires (rule P4, promise). It binds the voter only while {@link granted} is not empty. */
   promisedUntilMs: number;
-  /** The time after which a silent member counts as dead. It could have sent at least two frames by then. */
+  /** When a silent member counts as dead. It could have sent at least two heartbeats by then. */
   aliveUntilMs: number;
-  /** The elections in which it takes part. */
   readonly elections: Set<ElectionName>;
-  /** The elections in which this voter stands by it. The promise is about these. */
+  /** The elections in which it holds this voter's grant. */
   readonly granted: Set<ElectionName>;
-  /** The shard groups of which it wants a share (rule P12, fair share). */
+  /** The shard groups in which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
 }
 
-/** The sessions of one pool that one voter knows. */
 export class Sessions {
   readonly #settings: VoterSettings;
   readonly #intervals: PoolIntervals;
@@ -42,14 +34,13 @@ export class Sessions {
     return this.#known.size;
   }
 
-  /** True if there is no room for another session (rule P11, limits). */
   get isFull(): boolean {
     return this.#known.size >= this.#settings.maxSessions;
   }
 
   /**
-   * The interval between frames of members that only wait. It grows with their number, so that all of them together
-   * send at most a hundred frames a second (rule P7, invitations).
+   * The heartbeat interval of members that only wait. It grows with their number, so that together they send at most a
+   * hundred heartbeats a second (rule P7, invitations).
    */
   get idleMs(): number {
     return Math.max(this.#intervals.idleMs, this.#known.size * 10);
@@ -69,7 +60,6 @@ export class Sessions {
     return known;
   }
 
-  /** Notes a frame of this session. */
   receive(session: KnownSession, frame: FrameNumber, nowMs: number): void {
     session.newestFrame = frame;
     session.promisedUntilMs = nowMs + this.#settings.promiseMs;
@@ -80,17 +70,15 @@ export class Sessions {
     this.#known.delete(session);
   }
 
-  /** Returns the time at which to forget a session if it stays silent. */
+  /** When to forget the session if it stays silent. */
   knownUntilMs({ granted, promisedUntilMs, aliveUntilMs }: KnownSession): number {
     return granted.size > 0 ? promisedUntilMs : aliveUntilMs;
   }
 
-  /** Returns the sessions that have been silent for too long. */
   silent(nowMs: number): readonly KnownSession[] {
     return [...this.#known.values()].filter((session) => nowMs >= this.knownUntilMs(session));
   }
 
-  /** Returns the time at which the next session is to be forgotten. */
   nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const session of this.#known.values()) nextMs = Math.min(nextMs, this.knownUntilMs(session));

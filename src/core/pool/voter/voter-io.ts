@@ -4,56 +4,45 @@ import type { Answer, Frame, Introduction, Invitation, ListMessage } from '../me
 import type { VoterSettings } from '../options.js';
 import type { JournalRecord, VoterDurableState } from './journal.js';
 
-/** The arguments of {@link VoterRules}. */
 export interface VoterRulesOptions {
   readonly settings: VoterSettings;
-  /** A number from 1 to 2^48 - 1, drawn at random at every start. The voter's epochs begin here (rule P5, lease). */
+  /** A random number from 1 to 2^48 - 1, drawn at every start. The voter's epochs start here (rule P5, lease). */
   readonly incarnation: number;
-  /** The content of the journal. The voter changes this object from now on, so nobody else may. */
+  /** The journal's contents. The voter mutates this object from now on, so nothing else may. */
   readonly durable: VoterDurableState;
 }
 
 /**
- * The inputs of a voter. `nowMs` is the instant at which the input is taken, in monotonic milliseconds from any origin.
- * A voter knows no wall time. `start` comes first, and only once.
+ * An input of a voter. `nowMs` is monotonic; a voter uses no wall time. `start` comes first, and only once.
  *
- * The runtime gives frames to the voter before all other waiting inputs (rule P11, limits). This matters most for a
- * `deadline` that came due while the event loop was blocked. Frames that arrived meanwhile go first, since their
- * senders are alive.
+ * The runtime delivers heartbeats before other pending inputs (rule P11, limits). This matters most for a `deadline`
+ * that fell due while the event loop was blocked: the members whose heartbeats arrived meanwhile are alive.
  */
 export type VoterInput = { readonly nowMs: number } & (
   | { readonly kind: 'start' }
-  /**
-   * `pool` is taken from the subject on which the frame arrived. A pool's name in the frame itself could not be
-   * trusted.
-   */
+  /** `pool` comes from the subject, which NATS permissions protect. A name in the message could not be trusted. */
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }
   | { readonly kind: 'introduction'; readonly introduction: Introduction }
   | { readonly kind: 'listMessage'; readonly message: ListMessage }
-  /** The time that the last outcome has named is here. Coming too early does no harm. */
+  /** An early deadline is harmless. */
   | { readonly kind: 'deadline' }
 );
 
 /**
- * The effects that the runtime performs for a voter, in this order.
+ * The effects of a voter, in this order. Any message may be lost.
  *
- * An effect with `after` is performed when that write and all writes before it are durable. Nothing else waits. The
- * runtime takes the next input during a write, and puts all records that come up meanwhile into a single next write
- * (rule P1, votes).
+ * An effect with `after` waits until that write and all earlier ones are durable. Nothing else waits: the runtime keeps
+ * processing inputs during a write, and batches their records into the next one (rule P1, votes).
  *
- * The voter does not learn of failed writes. For the voter, these only take longer: the runtime tries again until one
- * succeeds, and the effects that rely on it keep waiting. In place of the failed records, the runtime may write
- * {@link VoterDurableState.records} to a new file, which contain everything up to that moment. While the disk is full,
- * this voter gives no new votes, and present leaders go on.
+ * To the voter, a failed write only takes longer. The runtime retries until one succeeds, possibly by writing {@link
+ * VoterDurableState.records} to a new file. While the disk is full, this voter casts no new votes, and current leaders
+ * keep their leases.
  */
 export type VoterEffect =
   | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
-  /** Append these records to the journal. Writes are numbered without gaps, in the order of these effects. */
+  /** Appends to the journal. Writes are numbered consecutively. */
   | { readonly kind: 'write'; readonly write: WriteNumber; readonly records: readonly JournalRecord[] }
-  /**
-   * Send an answer to a session. It may get lost, since members repeat claims that are not acknowledged. If several
-   * answers to one session wait, the newest is enough. So the number of sessions limits what has to be kept.
-   */
+  /** Of several held responses to one session, the latest suffices, so the number of sessions bounds the memory. */
   | {
       readonly kind: 'answer';
       readonly pool: PoolName;
@@ -61,39 +50,36 @@ export type VoterEffect =
       readonly answer: Answer;
       readonly after: WriteNumber;
     }
-  /** Send an invitation to a session. It may get lost. */
   | { readonly kind: 'invite'; readonly pool: PoolName; readonly to: Session; readonly invitation: Invitation }
-  /** Send an introduction to every other voter. It may get lost. If several wait, the newest is enough. */
+  /** Goes to every other voter. Of several held introductions, the latest suffices. */
   | { readonly kind: 'introduce'; readonly introduction: Introduction; readonly after: WriteNumber }
-  /** Send a message about the list to every other voter. It may get lost. */
   | { readonly kind: 'sendToVoters'; readonly message: ListMessage; readonly after: WriteNumber };
 
-/** The result of one input. */
 export interface VoterOutcome {
   readonly effects: readonly VoterEffect[];
-  /** The time at which to give the input `deadline`, if nothing else happens before; `Infinity` for never. */
+  /** When to give `deadline` if no other input comes first; `Infinity` for never. */
   readonly nextDeadlineMs: number;
 }
 
-/** Collects the effects of one input of a voter, and puts them into the right order (see {@link VoterEffect}). */
+/** Collects the effects of one input, in the order of {@link VoterEffect}. */
 export class VoterOutbox {
   readonly #durable: VoterDurableState;
   #records: JournalRecord[] = [];
   #reports: VoterEffect[] = [];
   #messages: VoterEffect[] = [];
-  /** The newest write before this input. */
+  /** The latest write before this input. */
   #writes: WriteNumber = 0;
 
   constructor(durable: VoterDurableState) {
     this.#durable = durable;
   }
 
-  /** The newest write, including that of this input. An effect that waits for it waits for everything up to now. */
+  /** The latest write, including this input's. An effect that waits for it waits for every record so far. */
   get newestWrite(): WriteNumber {
     return this.#records.length === 0 ? this.#writes : this.#writes + 1;
   }
 
-  /** Remembers `record`, in memory at once and in the journal with the next write. */
+  /** Applies `record` in memory immediately, and to the journal with the next write. */
   record(record: JournalRecord): void {
     this.#durable.apply(record);
     this.#records.push(record);
@@ -119,7 +105,6 @@ export class VoterOutbox {
     this.#messages.push({ kind: 'sendToVoters', message, after: this.newestWrite });
   }
 
-  /** Returns the effects since the last call, in order. */
   drain(): readonly VoterEffect[] {
     const effects = this.#reports;
     if (this.#records.length > 0) {

@@ -12,23 +12,21 @@ import { PoolVoting, type VoterContext } from './pool-voting.js';
 import type { VoterInput, VoterOutcome, VoterRulesOptions } from './voter-io.js';
 import { VoterOutbox } from './voter-io.js';
 
-/** The most pools that one voter serves at a time (rule P11, limits). */
+/** Per voter (rule P11, limits). */
 const MAX_POOLS = 10_000;
 
 /**
- * The rules of one voter: a state machine without a clock, a timer or IO of its own. Everything that it does is the
- * {@link VoterOutcome} of a {@link VoterInput}.
+ * The state machine of a voter. It has no clock, timer or I/O of its own.
  *
  * ```text
- * VoterRules ── FirstStart           until all voters have met (rule P9, first start)
- *       ├────── Newcomer             until a voter with a new directory has a seat (rule P9, lost disk)
- *       ├────── ListAcceptor           accepts and takes over other lists of voters
- *       ├────── SetGuard             keeps other voter sets away from these three (rule P13, voter sets)
- *       ├────── PoolVoting           for each pool: frames, votes, answers
- *       │         ├── Sessions       the members that it knows
- *       │         └── Elections      the member that it stands by in each, and the next to invite
- *       ├────── VoterDurableState    what it remembers after a crash
- *       └────── VoterOutbox          its effects, in order
+ * VoterRules ── FirstStart         bootstrapping (rule P9, first start)
+ *       ├────── Newcomer           joining a running set with a new directory (rule P9, lost disk)
+ *       ├────── ListAcceptor       accepting and adopting changes of the voter list
+ *       ├────── SetGuard           keeping other voter sets away from these three (rule P13, voter sets)
+ *       ├────── PoolVoting         per pool: heartbeats, votes and grants
+ *       │         ├── Sessions     the known members
+ *       │         └── Elections    who holds each grant, and whom to invite next
+ *       └────── VoterDurableState  what survives a crash
  * ```
  */
 export class VoterRules {
@@ -41,7 +39,7 @@ export class VoterRules {
   readonly #listAcceptor: ListAcceptor;
   readonly #setGuard: SetGuard;
   readonly #pools = new Map<PoolName, PoolVoting>();
-  /** The time of the next search for elections that nobody wants. */
+  /** When to look for elections to forget. */
   #cleanupMs = Number.POSITIVE_INFINITY;
 
   constructor({ settings, incarnation, durable }: VoterRulesOptions) {
@@ -85,14 +83,13 @@ export class VoterRules {
   }
 
   /**
-   * Returns the milliseconds after a start in which it votes for nobody, since it has forgotten its promises. Those of
-   * its last run may have been longer than the ones it makes now (rule P4, promise).
+   * How long the voter abstains after a start, having forgotten its grants. Those of its last run may have been longer
+   * than the ones it makes now (rule P4, promise).
    */
   protected waitAfterStartMs(): number {
     return Math.max(this.settings.promiseMs, this.#durable.promiseMs);
   }
 
-  /** Takes one input, and returns its effects. */
   handle(input: VoterInput): VoterOutcome {
     const { nowMs } = input;
     switch (input.kind) {
@@ -101,8 +98,7 @@ export class VoterRules {
         break;
       case 'frame':
         this.#context.hearsForeignSet = this.foreignVoters(nowMs).length > 0;
-        // Until all voters have met, nobody can vote, and members get no answer. Nor do they get any from a voter that
-        // was replaced.
+        // Members get no response before the voters have bootstrapped, or from a replaced voter.
         if (this.#durable.hasBegun && this.#durable.isListed) this.#poolOf(input.pool)?.onFrame(input.frame, nowMs);
         break;
       case 'introduction':
@@ -136,7 +132,6 @@ export class VoterRules {
     };
   }
 
-  /** Returns the voters of other sets that were heard recently (rule P13, voter sets). */
   foreignVoters(nowMs: number): readonly NodeId[] {
     return this.#setGuard.foreignVoters(nowMs);
   }
@@ -159,7 +154,7 @@ export class VoterRules {
   #onListMessage(message: ListMessage, nowMs: number): void {
     if (message.kind === 'listRequest') {
       if (message.list === undefined || this.#setGuard.isOwn(message.list, nowMs)) this.#listAcceptor.receive(message);
-      // The proposer may be a new directory of this set that has heard only a stray voter so far.
+      // The proposer may be a new directory of this set that has only seen a stray voter so far.
       else if (this.#durable.hasBegun) this.#outbox.introduce(introductionOf(this.settings.id, this.#durable));
       return;
     }
