@@ -4,15 +4,13 @@ import type { Terminal } from './output/terminal.js';
 
 /** The arguments of {@link Command.run}. */
 export interface CommandCall {
-  readonly given: FlagValues;
+  readonly flags: FlagValues;
   readonly terminal: Terminal;
   readonly env: NodeJS.ProcessEnv;
-  /**
-   * Aborts when this process is asked to end, for example with Ctrl-C. Never aborts for a command with `ownsSignals`.
-   */
+  /** Aborts when the process is asked to exit, for example by Ctrl-C. Never aborts if the command `ownsSignals`. */
   readonly signal: AbortSignal;
-  /** Calls `callback` each time that this process is asked to end. Returns a function that ends this. */
-  readonly onEndAsked: (callback: () => void) => () => void;
+  /** Calls `callback` each time the process is asked to exit. Returns a function that unsubscribes. */
+  readonly onExitRequest: (callback: () => void) => () => void;
 }
 
 /** A command: the word after `graft`. */
@@ -21,26 +19,26 @@ export interface Command {
   readonly summary: string;
   /** The arguments after the command's name, for `--help`. */
   readonly usage: string;
-  /** The explanation in `--help`. */
-  readonly details: string;
+  /** The description in `--help`, line by line. */
+  readonly details: readonly string[];
   readonly examples: readonly string[];
   readonly flags: readonly { readonly title: string; readonly flags: Flags }[];
-  /** The exit codes that it can have, for `--help`. */
+  /** Its exit codes, besides the three that every command has. */
   readonly exits: readonly (keyof typeof EXIT)[];
   /** True if the words after `--` are a command line of their own. */
   readonly takesProgram?: boolean;
   /** True if it handles signals itself. */
   readonly ownsSignals?: boolean;
-  /** True if it writes results until it is asked to end. It also ends when nobody reads them any more. */
+  /** Whether it streams results, and so should exit when their reader goes away. */
   readonly endsWithReader?: boolean;
   /** @returns the exit code. */
   readonly run: (call: CommandCall, program: readonly string[]) => Promise<number>;
 }
 
 export const COMMON_FLAGS = {
-  json: { help: 'JSON, one value a line' },
-  'no-color': { help: 'no colours; $NO_COLOR does the same' },
-  help: { help: 'this text', short: 'h' },
+  json: { help: 'print JSON, one value per line' },
+  'no-color': { help: 'disable colours, as $NO_COLOR does' },
+  help: { help: 'show this help', short: 'h' },
 } as const satisfies Flags;
 
 export function allFlags({ flags }: Command): Flags {
@@ -55,7 +53,7 @@ export function commandHelp(name: string, command: Command): string {
   return [
     `graft ${name}: ${command.summary}`,
     `Usage: graft ${name} ${command.usage}`,
-    command.details,
+    command.details.join('\n'),
     ...groups.map(({ title, flags }) => `${title}:\n${flagsHelp(flags)}`),
     `Exit codes:\n${[...new Set(exits)].sort().join('\n')}`,
     `Examples:\n${command.examples.map((example) => `  ${example}`).join('\n')}`,

@@ -10,7 +10,7 @@ const exitCode = await runProgram({
   env: process.env,
   out: new Output(process.stdout),
   error: new Output(errorStream()),
-  onEndAsked(callback) {
+  onExitRequest(callback) {
     for (const signal of SIGNALS) process.on(signal, callback);
     return () => {
       for (const signal of SIGNALS) process.off(signal, callback);

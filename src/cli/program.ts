@@ -5,14 +5,14 @@ import { parseFlags } from './flags/flags.js';
 import type { Output } from './output/output.js';
 import { Terminal } from './output/terminal.js';
 
-export interface ProgramStart {
+export interface ProgramOptions {
   /** The arguments after `graft`. */
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly out: Output;
   readonly error: Output;
-  /** Calls `callback` when this process is asked to end. Returns a function that ends this. */
-  readonly onEndAsked: (callback: () => void) => () => void;
+  /** Calls `callback` each time the process is asked to exit. Returns a function that unsubscribes. */
+  readonly onExitRequest: (callback: () => void) => () => void;
 }
 
 type CommandLoader = () => Promise<Command>;
@@ -49,15 +49,13 @@ async function findCommand([name = '', ...args]: readonly string[]): Promise<Fou
   const longName = `${name} ${args[0] ?? ''}`;
   const subcommand = POOL_COMMANDS.get(longName);
   if (subcommand !== undefined) return { name: longName, command: await subcommand(), args: args.slice(1) };
-  const [options] = split(args, true);
-  const poolForm = name === 'voters' || namesPool(options) ? POOL_COMMANDS.get(name) : undefined;
+  const [own] = split(args, true);
+  const poolForm = name === 'voters' || selectsPool(own) ? POOL_COMMANDS.get(name) : undefined;
   return { name, command: await (poolForm ?? COMMANDS.get(name))?.(), args };
 }
 
-/**
- * Tells whether a command is meant for pools. Several commands have such a form, with its own options and help text.
- */
-const namesPool = (args: readonly string[]): boolean =>
+/** Whether the arguments select the pool form of a command, which has its own flags and help. */
+const selectsPool = (args: readonly string[]): boolean =>
   args.some((arg) => arg === '--pool' || arg.startsWith('--pool='));
 
 interface FoundCommand {
@@ -66,27 +64,25 @@ interface FoundCommand {
   readonly args: readonly string[];
 }
 
-/**
- * Runs `graft`, from its arguments to its exit code. Resolves when all output has been read or is lost. Never rejects.
- */
-export async function runProgram(start: ProgramStart): Promise<number> {
-  const asked = new AbortController();
-  const exitCode = await runWords(start, asked);
-  await start.out.flushed(asked.signal);
-  // Errors and notes may stay unread. A command does not wait for them.
-  await start.error.flushed(AbortSignal.abort());
+/** Runs `graft` and resolves with its exit code, once the output has been read or is lost. Never rejects. */
+export async function runProgram(options: ProgramOptions): Promise<number> {
+  const exiting = new AbortController();
+  const exitCode = await dispatch(options, exiting);
+  await options.out.flushed(exiting.signal);
+  // Do not wait for a reader of the standard error.
+  await options.error.flushed(AbortSignal.abort());
   return exitCode;
 }
 
-async function runWords(start: ProgramStart, asked: AbortController): Promise<number> {
-  const { out, error } = start;
-  const [first = ''] = start.args;
+async function dispatch(options: ProgramOptions, exiting: AbortController): Promise<number> {
+  const { out, error } = options;
+  const [first = ''] = options.args;
   if (['--version', '-V', 'version'].includes(first)) {
     out.write(`${VERSION}\n`);
     return EXIT.done;
   }
   const isHelp = ['--help', '-h', 'help'].includes(first);
-  const { name, command, args } = await findCommand(isHelp ? start.args.slice(1) : start.args);
+  const { name, command, args } = await findCommand(isHelp ? options.args.slice(1) : options.args);
   if (isHelp) {
     out.write(`${command === undefined ? await help() : commandHelp(name, command)}\n`);
     return EXIT.done;
@@ -97,37 +93,41 @@ async function runWords(start: ProgramStart, asked: AbortController): Promise<nu
     );
     return EXIT.usage;
   }
-  return await runCommandNamed(name, command, { ...start, args }, asked);
+  return await execute(name, command, { ...options, args }, exiting);
 }
 
-async function runCommandNamed(
+async function execute(
   name: string,
   command: Command,
-  start: ProgramStart,
-  asked: AbortController,
+  options: ProgramOptions,
+  exiting: AbortController,
 ): Promise<number> {
-  const { out, error, env } = start;
-  const [args, program] = split(start.args, command.takesProgram === true);
+  const { out, error, env } = options;
+  const [args, program] = split(options.args, command.takesProgram === true);
   let isJson = args.includes('--json');
-  if (command.endsWithReader === true) out.readerGone.addEventListener('abort', () => asked.abort(new EndAsked()));
-  const stopListening = command.ownsSignals === true ? () => undefined : start.onEndAsked(() => end(asked));
+  if (command.endsWithReader === true)
+    out.readerGone.addEventListener('abort', () => exiting.abort(new ExitRequested()));
+  const stopListening = command.ownsSignals === true ? () => undefined : options.onExitRequest(() => end(exiting));
   try {
-    // Comes before the options are checked, so that `graft run --pool --help` works: `--pool` has no value there.
+    // Before parsing, so that `graft run --pool --help` works although `--pool` has no value.
     if (args.includes('--help') || args.includes('-h')) {
       out.write(`${commandHelp(name, command)}\n`);
       return EXIT.done;
     }
-    const given = parseFlags(allFlags(command), args, env);
-    isJson = given.switch('json');
-    if (given.words.length > 0 && name !== 'log') {
-      throw new UsageError(`${JSON.stringify(given.words[0])} is no option of graft ${name}`);
+    const flags = parseFlags(allFlags(command), args, env);
+    isJson = flags.switch('json');
+    if (flags.words.length > 0 && name !== 'log') {
+      throw new UsageError(`${JSON.stringify(flags.words[0])} is not an option of graft ${name}`);
     }
-    const terminal = new Terminal({ out, error, env, json: isJson, noColor: given.switch('no-color') });
-    return await command.run({ given, terminal, env, signal: asked.signal, onEndAsked: start.onEndAsked }, program);
+    const terminal = new Terminal({ out, error, env, json: isJson, noColor: flags.switch('no-color') });
+    return await command.run(
+      { flags, terminal, env, signal: exiting.signal, onExitRequest: options.onExitRequest },
+      program,
+    );
   } catch (failure) {
-    if (failure instanceof EndAsked) return EXIT.done;
+    if (failure instanceof ExitRequested) return EXIT.done;
     const { code, message } = failureText(failure);
-    const hint = failure instanceof UsageError ? `; see graft ${name}${namesPool(args) ? ' --pool' : ''} --help` : '';
+    const hint = failure instanceof UsageError ? `; see graft ${name}${selectsPool(args) ? ' --pool' : ''} --help` : '';
     error.write(isJson ? `${JSON.stringify({ error: code, message })}\n` : `graft: ${message}${hint}\n`);
     return exitCodeOf(failure);
   } finally {
@@ -135,13 +135,13 @@ async function runCommandNamed(
   }
 }
 
-/** Ends a command without an error, as Ctrl-C does. */
-class EndAsked extends Error {}
+/** The abort reason when the process is asked to exit. It is not a failure. */
+class ExitRequested extends Error {}
 
-/** Asks the command to end. The second time, the process ends at once. */
-function end(asked: AbortController): void {
-  if (asked.signal.aborted) endAtOnce();
-  asked.abort(new EndAsked());
+/** Asks the command to finish. A second request terminates the process immediately. */
+function end(exiting: AbortController): void {
+  if (exiting.signal.aborted) endAtOnce();
+  exiting.abort(new ExitRequested());
 }
 
 /** Splits the arguments at `--`. */
@@ -155,15 +155,15 @@ async function help(): Promise<string> {
     [...COMMANDS].map(async ([name, load]) => `  ${name.padEnd(10)} ${(await load()).summary}`),
   );
   return [
-    'graft: leader election among a few processes, over NATS or HTTP',
+    'graft: leader election and replicated state, over NATS or HTTP',
     'Usage: graft COMMAND [options]',
     `Commands:\n${commands.join('\n')}`,
     [
-      'Pools, for any number of copies without disks (docs/guide/pools.md):',
-      '  voters     runs one of the few voters of all pools; graft voters status asks them',
+      'Pools, for any number of diskless instances (docs/guide/pools.md):',
+      '  voters     runs a voter, which all pools share; graft voters status shows the voters',
       '  run, status, watch, dashboard, step-down and demo with --pool: graft COMMAND --pool --help',
     ].join('\n'),
-    'graft COMMAND --help explains a command, its options, exit codes and examples. graft --version says which this is.',
+    'graft COMMAND --help shows the options, exit codes and examples of a command. graft --version prints the version.',
     'Try it: graft demo',
   ].join('\n\n');
 }

@@ -24,7 +24,7 @@ export async function graftHere(args: readonly string[], { env = {} }: Pick<Graf
     env: { ...BARE_ENV, ...env },
     out: new Output(out),
     error: new Output(error),
-    onEndAsked: () => () => undefined,
+    onExitRequest: () => () => undefined,
   });
   return { code, stdout: out.text, stderr: error.text };
 }

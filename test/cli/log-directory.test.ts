@@ -22,7 +22,7 @@ test('shows whose log it is, its entries and its snapshot, and that all is whole
   expect(stdout).toMatch(/^entries +4 to 9, the last of term 9$/m);
   expect(stdout).toMatch(/^snapshot +of entry 4, with 9 bytes$/m);
   expect(stdout).toMatch(new RegExp(`^in use +by process ${process.pid} on `, 'm'));
-  expect(stdout).toMatch(/^checked +every segment and snapshot is whole$/m);
+  expect(stdout).toMatch(/^checked +all segments and snapshots are intact$/m);
   const { storageId } = user.log;
   await user.log.close();
   expect(JSON.parse((await graftHere(['log', directory, '--json'])).stdout)).toEqual({

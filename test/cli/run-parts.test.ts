@@ -4,18 +4,12 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../src/base/timings.js';
 import { parseFlags } from '../../src/cli/flags/flags.js';
+import { NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../../src/cli/flags/node-flags.js';
 import { table } from '../../src/cli/output/terminal.js';
 import { isProgram } from '../../src/cli/run/find-program.js';
 import type { ProgramEnd } from '../../src/cli/run/guard/guard-messages.js';
-import {
-  NODE_FLAGS,
-  PROGRAM_FLAGS,
-  readMarginFlags,
-  readOnExitFlag,
-  readTimingFlags,
-  TIMING_FLAGS,
-} from '../../src/cli/run/run-flags.js';
-import { FailedRuns, RESTART_PAUSES } from '../../src/cli/run/supervisor.js';
+import { PROGRAM_FLAGS, readMarginFlags, readOnExitFlag } from '../../src/cli/run/run-flags.js';
+import { FailedRuns, RESTART_BACKOFF } from '../../src/cli/run/supervisor.js';
 import { brief, durationText, elapsed } from '../../src/cli/text/time-text.js';
 import { BackOff } from '../../src/runtime/work/lead-options.js';
 
@@ -30,7 +24,7 @@ describe('the margins before the end of the lease', () => {
   });
 
   test.each([
-    [['--kill-before', '5ms'], 'to kill takes time'],
+    [['--kill-before', '5ms'], 'killing takes time'],
     [['--warn-before', '50ms'], 'less than --kill-before'],
     [['--warn-before', '400ms'], 'no room between heartbeats'],
     [['--heartbeat-interval', '200ms'], 'no room between heartbeats'],
@@ -40,7 +34,7 @@ describe('the margins before the end of the lease', () => {
 });
 
 test('the longest election timeout follows the shortest one, unless it is given', () => {
-  expect(TIMING_FLAGS['election-timeout-max'].default).toBe('twice the shortest');
+  expect(TIMING_FLAGS['election-timeout-max'].default).toBe('twice the minimum');
   expect(DEFAULT_TIMINGS.electionTimeoutMaxMs).toBe(2 * DEFAULT_TIMINGS.electionTimeoutMinMs);
   expect(readTimingFlags(given())).toEqual({});
   expect(readTimingFlags(given('--election-timeout-min', '2s'))).toEqual({
@@ -68,7 +62,7 @@ test('--on-exit is one of four', () => {
 });
 
 test('the pauses before a restart double from 100 ms to 30 s, and begin again after a run of 10 s', () => {
-  const backOff = new BackOff(RESTART_PAUSES);
+  const backOff = new BackOff(RESTART_BACKOFF);
   const waits = Array.from({ length: 11 }, () => backOff.next(50));
   expect(waits).toEqual([100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000]);
   expect([backOff.next(10_000), backOff.next(50)]).toEqual([100, 200]);

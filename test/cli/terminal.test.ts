@@ -66,12 +66,18 @@ describe('a terminal', () => {
     expect(terminal(true, { env: { NO_COLOR: '' } }).terminal.paint('red', 'no')).toContain('\u001b');
   });
 
+  test('prints a result as one line of JSON with --json', () => {
+    const { out, terminal: it } = terminal(false, { json: true });
+    it.result({ a: 1 }, ['a is 1']);
+    expect(out.text).toBe('{"a":1}\n');
+  });
+
   test('keeps results and notes apart', () => {
     const { out, error, terminal: it } = terminal(false);
     it.line('result');
-    it.value({ a: 1 });
+    it.result({ a: 1 }, ['a is 1']);
     it.note('note');
-    expect([out.text, error.text]).toEqual(['result\n{"a":1}\n', 'note\n']);
+    expect([out.text, error.text]).toEqual(['result\na is 1\n', 'note\n']);
   });
 
   test('drops notes when 64 KiB of them are unread, and never a result', () => {

@@ -29,7 +29,7 @@ function watched(graceMs = 1_000) {
   watchdog.stop();
   const go = (instant: BothClocks): void => {
     now = instant;
-    watchdog.look();
+    watchdog.check();
   };
   return { watchdog, done, go };
 }
@@ -44,7 +44,7 @@ describe('a program under a lease', () => {
   test('with a prolonged lease runs on', () => {
     const { watchdog, done, go } = watched();
     for (let ms = 0; ms < 5_000; ms += 100) {
-      watchdog.prolong(at(ms + 450));
+      watchdog.renew(at(ms + 450));
       go(at(ms));
     }
     expect(done).toEqual([]);
@@ -52,7 +52,7 @@ describe('a program under a lease', () => {
 
   test('is not saved by an older lease end that arrives late', () => {
     const { watchdog, done, go } = watched();
-    watchdog.prolong(at(200));
+    watchdog.renew(at(200));
     go(at(100));
     expect(done).toEqual([]);
     go(at(360));
@@ -63,7 +63,7 @@ describe('a program under a lease', () => {
     const { watchdog, done, go } = watched(500);
     watchdog.terminate();
     for (let ms = 0; ms <= 600; ms += 50) {
-      watchdog.prolong(at(ms + 450));
+      watchdog.renew(at(ms + 450));
       go(at(ms));
       if (done.length > 1) break;
     }
@@ -115,14 +115,14 @@ describe('a machine was suspended for less than its lease, and then the guard he
 
   test('the program is killed before the lease ends by wall time', () => {
     const { watchdog, done, go } = watched();
-    watchdog.prolong(fed(leaseLeftMs(lease, { nowMs: awake.monotonicMs, wallMs: awake.wallMs })));
+    watchdog.renew(fed(leaseLeftMs(lease, { nowMs: awake.monotonicMs, wallMs: awake.wallMs })));
     go({ monotonicMs: 60, wallMs: awake.wallMs + 10 });
     expect(done).toEqual(['killed at 60']);
   });
 
   test('twin: with the rest by the monotonic clock alone it would outlive the lease by 200 ms and more', () => {
     const { watchdog, done, go } = watched();
-    watchdog.prolong(fed(lease.endMs - awake.monotonicMs));
+    watchdog.renew(fed(lease.endMs - awake.monotonicMs));
     go({ monotonicMs: 260, wallMs: awake.wallMs + 210 });
     expect(done).toEqual([]);
   });

@@ -86,16 +86,16 @@ test('people read it with what is to be set, in the words of Node.start and of g
   expect(tuneLines(status, tuned, terminal)).toEqual([
     'jobs: a leads, term 4; the timings are too tight',
     '',
-    '                      present  recommended  graft run',
+    '                      current  recommended  graft run',
     'electionTimeoutMinMs  500      2000         --election-timeout-min',
     'electionTimeoutMaxMs  1000     4000         --election-timeout-max',
     'heartbeatIntervalMs   100      400          --heartbeat-interval',
     '',
-    'measured            by  how often  p50     p99     three times  longest',
-    'round trip          a   1000       200 ms  200 ms  200 ms       200 ms',
-    'event loop late by  a   1000       5.0 ms  5.0 ms  5.0 ms       5.0 ms',
-    'write               a   1          2.0 ms  2.0 ms  2.0 ms       2.0 ms',
-    '                    b   1          3.0 ms  3.0 ms  3.0 ms       3.0 ms',
+    'measured          by  samples  p50     p99     recurring  max',
+    'round trip        a   1000     200 ms  200 ms  200 ms     200 ms',
+    'event loop delay  a   1000     5.0 ms  5.0 ms  5.0 ms     5.0 ms',
+    'write             a   1        2.0 ms  2.0 ms  2.0 ms     2.0 ms',
+    '                  b   1        3.0 ms  3.0 ms  3.0 ms     3.0 ms',
     '',
     'no answer from c',
     '',
@@ -107,7 +107,7 @@ test('people read it with what is to be set, in the words of Node.start and of g
     'electionTimeoutMaxMs  4000 ms: 2 times the least, so that votes do not split (diss. 9.3)',
     'heartbeatIntervalMs   400 ms: 4.5 in each lease of 1809 ms (rule 8)',
     '',
-    'to be set, on all nodes alike: ' +
+    'set on all nodes: ' +
       'timings: { electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 4000, heartbeatIntervalMs: 400 }',
   ]);
 });

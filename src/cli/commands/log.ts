@@ -14,9 +14,10 @@ import { table } from '../output/terminal.js';
 export const logCommand: Command = {
   summary: 'checks the log of a node or a replica, and shows its content',
   usage: 'PATH [options]',
-  details:
-    'Reads and checks the file in which a node keeps its term and vote, of this library or of Go graft, or the directory in\n' +
-    'which a replica keeps its log. It takes no lock and changes nothing, so the node may run meanwhile.',
+  details: [
+    'Reads and verifies the file in which a node of this library or of Go graft stores its term and vote, or the log',
+    'directory of a replica. It takes no lock and changes nothing, so the node can keep running.',
+  ],
   examples: [
     'graft log /var/lib/reports/graft.json',
     'graft log graft.json --json | jq .term',
@@ -24,15 +25,11 @@ export const logCommand: Command = {
   ],
   flags: [],
   exits: ['log'],
-  async run({ given, terminal }) {
-    const [path, ...rest] = given.words;
+  async run({ flags, terminal }) {
+    const [path, ...rest] = flags.words;
     if (path === undefined || rest.length > 0) throw new UsageError('graft log takes one FILE or DIRECTORY');
     const { content, rows, checked } = await readLog(path);
-    if (terminal.json) {
-      terminal.value(content);
-      return EXIT.done;
-    }
-    for (const line of table([...rows, ['checked', terminal.paint('green', checked)]])) terminal.line(line);
+    terminal.result(content, table([...rows, ['checked', terminal.paint('green', checked)]]));
     return EXIT.done;
   },
 };
@@ -47,13 +44,13 @@ async function readLog(path: string): Promise<ShownLog> {
 export interface ShownLog {
   /** The value for `--json`. */
   readonly content: object;
-  /** The table for people: a name and a text each. */
+  /** The table for the terminal. */
   readonly rows: readonly (readonly [name: string, text: string])[];
-  /** Says what was checked and found right. */
+  /** What was verified. */
   readonly checked: string;
 }
 
-/** Makes a function that reports a failure to read `path`. */
+/** Returns a rejection handler that reports a failure to read `path`. */
 export function unreadable(path: string): (cause: Error) => never {
   return (cause) => {
     if (cause instanceof GraftError) throw cause;
@@ -62,9 +59,9 @@ export function unreadable(path: string): (cause: Error) => never {
 }
 
 /**
- * Reads the file in which a node keeps its term and vote.
- * @param path the path as it was given.
- * @param file the real path. Links are resolved once, since the lock is beside the real file, and a save may replace it.
+ * Reads a node's vote file.
+ * @param file the real path. Symlinks are resolved once, since the lock is next to the real file and a save may replace
+ *   it.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`, `LOG_TERM_TOO_LARGE`.
  */
 export async function readLogFile(path: string, file: string): Promise<ShownLog> {
@@ -80,17 +77,15 @@ export async function readLogFile(path: string, file: string): Promise<ShownLog>
       ['new', isNew ? 'yes: its node waits longer before it votes' : 'no'],
       ['in use', lockText(owner)],
     ],
-    checked: 'the digest is right',
+    checked: 'the digest matches',
   };
 }
 
-/** The number of times that a log is read while its replica runs. */
-const ATTEMPTS = 10;
+const MAX_READ_ATTEMPTS = 10;
 
 /**
- * Reads the directory in which a replica keeps its log.
- * @param path the path as it was given.
- * @param directory the real path.
+ * Reads a replica's log directory.
+ * @param directory the real path of `path`.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
  */
 export async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
@@ -113,7 +108,7 @@ export async function readLogDirectory(path: string, directory: string): Promise
       ['directory', path],
       ['replica', `${of.id} of cluster ${of.cluster}`],
       ['storage id', String(storageId)],
-      ['counts', isSeated ? 'yes' : 'not yet: its replica does not vote, and learns from the others'],
+      ['counts', isSeated ? 'yes' : 'not yet: the replica is a learner, which receives the log but does not vote'],
       ['term', String(term)],
       ['vote', vote ?? 'none in this term'],
       [
@@ -124,22 +119,19 @@ export async function readLogDirectory(path: string, directory: string): Promise
       ['segments', `${segments.length}, with ${bytes} bytes`],
       ['in use', lockText(owner)],
     ],
-    checked: 'every segment and snapshot is whole',
+    checked: 'all segments and snapshots are intact',
   };
 }
 
-/**
- * Reads a log, several times if need be. While its replica runs, a file may be written, or removed, between two steps of
- * the reading, which looks like damage.
- */
+/** Retries while the replica is running: a file that is written or removed between two reads looks like corruption. */
 async function inspect(directory: string): Promise<LogInspection> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await inspectLog(nodeFileSystem(process.platform), directory);
     } catch (error) {
-      const isDamaged = error instanceof GraftError && error.code === 'LOG_CORRUPT';
+      const isCorrupt = error instanceof GraftError && error.code === 'LOG_CORRUPT';
       const isInUse = (await lockHolderOf(join(directory, LOCKED_NAME))) !== undefined;
-      if (!isDamaged || !isInUse || attempt === ATTEMPTS) throw error;
+      if (!isCorrupt || !isInUse || attempt === MAX_READ_ATTEMPTS) throw error;
     }
   }
 }
@@ -151,8 +143,8 @@ export interface LockHolder {
 }
 
 /**
- * Returns the process that has locked `file`, by its real path. A lock that was left by a crash has no holder. If it is
- * unknown whether the process lives, it counts as alive.
+ * Returns the process that has locked `file`, a real path. A lock left by a crash has no holder. A process whose state
+ * is unknown counts as alive.
  */
 export async function lockHolderOf(file: string): Promise<LockHolder | undefined> {
   const owner = parseOwner(await readlink(`${file}.lock`).catch(() => ''));
@@ -164,7 +156,6 @@ export async function lockHolderOf(file: string): Promise<LockHolder | undefined
   return life === 'ended' ? undefined : { pid, host };
 }
 
-/** Words a holder for a table. */
 export function lockText(holder: LockHolder | undefined): string {
   return holder === undefined ? 'no' : `by process ${holder.pid} on ${holder.host}`;
 }

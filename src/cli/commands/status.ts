@@ -1,7 +1,6 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
-import { parsePoolName } from '../../core/pool/ids.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import {
   isDegraded,
@@ -13,45 +12,45 @@ import {
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
-import { askingFlags, openClient } from '../flags/cluster-flags.js';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import {
-  askingPoolFlags,
   createQueryDriver,
-  openPoolClient,
+  POOL_CLIENT_FLAGS,
   POOL_TRANSPORT_FLAGS,
+  PoolQuery,
   readTimeoutFlag,
   TIMEOUT_FLAG,
 } from '../flags/pool-flags.js';
 import { statusLines } from '../text/cluster-text.js';
 import { overviewLines, voterLines } from '../text/pool-text.js';
 
-/** Milliseconds between two rounds while a node may be stalled. */
+/** The polling interval while a node may be stalled. */
 const RECHECK_MS = 100;
 
 export const statusCommand: Command = {
-  summary: 'shows every node of a cluster, and the leader',
+  summary: 'shows the leader and every node of a cluster',
   usage: '--cluster NAME [options]',
-  details:
-    'Asks every node for its status, and lists the voters that do not answer. It has no vote, and does not need the\n' +
-    'permissions of a node (docs/reference/nats.md has those that it needs).',
+  details: [
+    'Queries every node for its status, and lists the voters that do not respond. It does not vote, and needs fewer',
+    'permissions than a node (see docs/reference/nats.md).',
+  ],
   examples: [
     'graft status --cluster reports',
     'graft status -c reports --voters a,b,c --server nats://n1:4222,nats://n2:4222 --creds ops.creds',
     'graft status -c reports --json | jq .leader',
-    'graft status -c reports >/dev/null || page somebody        # 0 only when all is well',
+    'graft status -c reports >/dev/null || alert        # exit code 0 only when healthy',
   ],
-  flags: askingFlags(STATUS_LIMIT_MS),
+  flags: clusterClientFlags(STATUS_LIMIT_MS),
   exits: ['noLeader', 'degraded', 'unreachable'],
   async run(call) {
     await using client = await openClient(call);
-    const status = await settledStatus(client, { limitMs: call.given.durationMs('timeout'), signal: call.signal });
-    if (call.terminal.json) call.terminal.value(status);
-    else for (const line of statusLines(status, call.terminal)) call.terminal.line(line);
+    const status = await settledStatus(client, { limitMs: call.flags.durationMs('timeout'), signal: call.signal });
+    call.terminal.result(status, statusLines(status, call.terminal));
     return exitCodeFor(status);
   },
 };
 
-/** Asks again while a node lags, until it has made progress or counts as stalled. */
+/** Polls again while a replica lags, until it has made progress or counts as stalled. */
 async function settledStatus(client: ClusterClient, limit: CallLimit): Promise<ClusterStatus> {
   const first = await client.status(limit);
   const endMs = performance.now() + STALL_MS;
@@ -73,43 +72,46 @@ export function exitCodeFor({ leader, missingCount, troubles }: ClusterStatus): 
 export const poolStatusCommand: Command = {
   summary: 'shows the elections of a pool, their leaders, and the voters',
   usage: '--pool NAME [options]',
-  details:
-    'Asks the voters; with --jetstream, the members. The permission of the service is enough. `promise left` is the time for\n' +
-    'which a majority of the voters keeps its promise to a leader that has fallen silent.',
+  details: [
+    "Queries the voters or, with --jetstream, the members. The service's own permissions are enough. `promise left`",
+    'is how long a majority of the voters would still honour their lease grant if the leader fell silent now.',
+  ],
   examples: [
     'graft status --pool orders',
     'graft status --pool orders --jetstream',
     'graft status --pool orders --json | jq ".elections[].leader"',
   ],
-  flags: askingPoolFlags(),
+  flags: POOL_CLIENT_FLAGS,
   exits: ['noLeader', 'degraded', 'unreachable'],
   async run(call) {
-    const pool = parsePoolName(call.given.required('pool'));
-    await using poolClient = await openPoolClient(call, pool);
-    const overview = await poolClient.overview(pool, { timeoutMs: readTimeoutFlag(call.given), signal: call.signal });
-    if (call.terminal.json) call.terminal.value(overview);
-    else for (const line of overviewLines(overview, call.terminal)) call.terminal.line(line);
+    await using query = await PoolQuery.open(call);
+    const overview = await query.overview(call.signal);
+    call.terminal.result(overview, overviewLines(overview, call.terminal));
     return poolExitCodeFor(overview);
   },
 };
 
 export const votersStatusCommand: Command = {
-  summary: 'shows the voters of all pools',
+  summary: 'shows the voters, which all pools share',
   usage: '[options]',
-  details:
-    'Asks the voters, with their own permission. `in step for` is the time for which a voter has been standing by every\n' +
-    'leader that it hears. A rolling update may restart the next voter when this has reached --promise.',
-  examples: ['graft voters status', 'graft voters status >/dev/null || page somebody    # 0 only when all vote'],
-  flags: [{ title: 'How it asks', flags: TIMEOUT_FLAG }, ...POOL_TRANSPORT_FLAGS],
+  details: [
+    'Queries the voters, and needs their permissions. `in step for` is how long a voter has been granting leases to',
+    'every leader whose heartbeats it receives. A rolling update may restart the next voter once this reaches',
+    '--promise.',
+  ],
+  examples: [
+    'graft voters status',
+    'graft voters status >/dev/null || alert    # exit code 0 only when all voters vote',
+  ],
+  flags: [{ title: 'The query', flags: TIMEOUT_FLAG }, ...POOL_TRANSPORT_FLAGS],
   exits: ['degraded', 'unreachable'],
   async run(call) {
-    const { given, terminal, signal } = call;
+    const { flags, terminal, signal } = call;
     await using poolClient = await VoterClient.open(await createQueryDriver(call), undefined, call.signal);
-    const reports = await poolClient.reports({ timeoutMs: readTimeoutFlag(given), signal });
+    const reports = await poolClient.reports({ timeoutMs: readTimeoutFlag(flags), signal });
     const [missing, troubles] = [missingOf(reports), poolTroublesOf(reports)];
     const voters = reports.map(({ kind: _kind, asker: _asker, ...voter }) => voter);
-    if (terminal.json) terminal.value({ voters, missing, troubles });
-    else for (const line of voterLines({ voters, notInStep: [], missing, troubles }, terminal)) terminal.line(line);
+    terminal.result({ voters, missing, troubles }, voterLines({ voters, notInStep: [], missing, troubles }, terminal));
     return missing.length + troubles.length > 0 ? EXIT.degraded : EXIT.done;
   },
 };

@@ -5,63 +5,70 @@ import type { ElectionOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
-import { askingFlags, openClient } from '../flags/cluster-flags.js';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
 import { durationText } from '../text/time-text.js';
 
 export const stepDownCommand: Command = {
   summary: 'makes the leader hand over',
   usage: '--cluster NAME [--to ID] [options]',
-  details:
-    'A planned handover: the work of the leader ends first, then another takes over within milliseconds. Only where the\n' +
-    "leader's node was started with allowStepDown (graft run --allow-step-down).",
+  details: [
+    "A planned leadership transfer: the leader's work ends first, then another node takes over within milliseconds.",
+    'The leader must have been started with allowStepDown (graft run --allow-step-down).',
+  ],
   examples: ['graft step-down --cluster reports', 'graft step-down --cluster reports --to b'],
   flags: [
-    { title: 'What is asked', flags: { to: { value: 'ID', help: 'who leads next', default: "the leader's heir" } } },
-    ...askingFlags(STEP_DOWN_LIMIT_MS, "how long the leader's work and the handover may take"),
+    {
+      title: 'The handover',
+      flags: { to: { value: 'ID', help: 'the node to lead next', default: "the leader's designated successor" } },
+    },
+    ...clusterClientFlags(STEP_DOWN_LIMIT_MS, "how long to wait for the leader's work to end and for the handover"),
   ],
   exits: ['noLeader', 'refused', 'unreachable', 'unanswered'],
   async run(call) {
-    const { given, terminal, signal } = call;
+    const { flags, terminal, signal } = call;
     await using client = await openClient(call);
     const begunMs = performance.now();
     const { from, to, term } = await client.stepDown({
-      to: given.text('to'),
-      limitMs: given.durationMs('timeout'),
+      to: flags.text('to'),
+      limitMs: flags.durationMs('timeout'),
       signal,
     });
     const tookMs = Math.round(performance.now() - begunMs);
-    if (terminal.json) terminal.value({ from, to, term, tookMs });
-    else if (to === undefined) terminal.line(`${from} has stepped down; nobody was heard to lead yet`);
-    else terminal.line(`${from} has handed over to ${to}, which leads term ${term} (${tookMs} ms)`);
+    terminal.result({ from, to, term, tookMs }, [
+      to === undefined
+        ? `${from} has stepped down; no new leader is known yet`
+        : `${from} has handed over to ${to}, which leads term ${term} (${tookMs} ms)`,
+    ]);
     return to === undefined ? EXIT.noLeader : EXIT.done;
   },
 };
 
 /** The same as for `graft step-down` without --pool. */
 const POOL_TIMEOUT_MS = 60_000;
-const ANSWER_LIMIT_MS = 1_000;
-const LOOK_EVERY_MS = 20;
+const QUERY_TIMEOUT_MS = 1_000;
+const POLL_MS = 20;
 
 export const poolStepDownCommand: Command = {
-  summary: 'makes a member of a pool let others lead',
+  summary: 'makes a member of a pool hand over',
   usage: '--pool NAME --member NAME [--election NAME] [options]',
-  details:
-    'A planned handover: the work of the member ends first, then the next member leads within milliseconds. Later, the member\n' +
-    'may lead again. This needs the permission of the service, and one more: to publish to graft-pool.NAME.member.*\n' +
-    '(docs/guide/pools.md).',
+  details: [
+    "A planned leadership transfer: the member's work ends first, then the next member takes over within",
+    "milliseconds. The member may lead again later. This needs the service's permissions, plus permission to publish",
+    'to graft-pool.NAME.member.* (see docs/guide/pools.md).',
+  ],
   examples: ['graft step-down --pool orders --member orders-7d9f', 'graft step-down --pool orders --election nightly'],
   flags: [
     {
-      title: 'What is asked',
+      title: 'The handover',
       flags: {
         ...POOL_FLAGS,
         ...JETSTREAM_FLAGS,
-        member: { value: 'NAME', help: 'the member that lets others lead', default: 'the leader of the election' },
+        member: { value: 'NAME', help: 'the member that hands over', default: 'the leader of the election' },
         election: { value: 'NAME', help: 'the election', default: 'all that the member leads' },
         timeout: {
           value: 'TIME',
-          help: 'how long the work and the handover may take',
+          help: 'how long to wait for the work to end and for the handover',
           default: durationText(POOL_TIMEOUT_MS),
         },
       },
@@ -70,36 +77,37 @@ export const poolStepDownCommand: Command = {
   ],
   exits: ['noLeader', 'unreachable', 'unanswered'],
   async run(call) {
-    const { given, terminal, signal } = call;
-    const pool = parsePoolName(given.required('pool'));
-    const [member, named] = [given.text('member'), given.text('election')];
+    const { flags, terminal, signal } = call;
+    const pool = parsePoolName(flags.required('pool'));
+    const [member, named] = [flags.text('member'), flags.text('election')];
     const election = named === undefined ? undefined : parseElectionName(named);
-    if (election === undefined) given.required('member');
-    const limitMs = given.durationMs('timeout') ?? POOL_TIMEOUT_MS;
+    if (election === undefined) flags.required('member');
+    const limitMs = flags.durationMs('timeout') ?? POOL_TIMEOUT_MS;
     await using poolClient = await openPoolClient(call, pool);
-    const look = async () =>
-      (await poolClient.overview(pool, { timeoutMs: Math.min(limitMs, ANSWER_LIMIT_MS), signal }, election)).elections;
-    const isMeant = (each: ElectionOverview) =>
+    const poll = async () =>
+      (await poolClient.overview(pool, { timeoutMs: Math.min(limitMs, QUERY_TIMEOUT_MS), signal }, election)).elections;
+    const isSelected = (each: ElectionOverview) =>
       each.leader !== undefined &&
       (member === undefined || each.leader === member) &&
       (election === undefined || each.election === election);
-    const asked = (await look()).filter(isMeant);
-    if (asked.length === 0) {
+    const selected = (await poll()).filter(isSelected);
+    if (selected.length === 0) {
       throw new GraftError('NO_LEADER', `${member ?? 'nobody'} leads ${election ?? 'no election'} in pool ${pool}`);
     }
     const begunMs = performance.now();
-    for (const { session = 0, election: name } of asked) poolClient.requestStepDown(pool, session, name);
+    for (const { session = 0, election: name } of selected) poolClient.requestStepDown(pool, session, name);
     for (;;) {
-      const now = await look();
-      const successors = asked.flatMap(({ election: name, session }) =>
+      const now = await poll();
+      const successors = selected.flatMap(({ election: name, session }) =>
         now.filter((each) => each.election === name && each.leader !== undefined && each.session !== session),
       );
       const tookMs = Math.round(performance.now() - begunMs);
-      if (successors.length === asked.length) {
+      if (successors.length === selected.length) {
         for (const [index, { election: name, leader: to, term }] of successors.entries()) {
-          const from = asked[index]?.leader;
-          if (terminal.json) terminal.value({ election: name, from, to, term, tookMs });
-          else terminal.line(`${from} has handed ${name} over to ${to} (${tookMs} ms)`);
+          const from = selected[index]?.leader;
+          terminal.result({ election: name, from, to, term, tookMs }, [
+            `${from} has handed ${name} over to ${to} (${tookMs} ms)`,
+          ]);
         }
         return EXIT.done;
       }
@@ -107,11 +115,11 @@ export const poolStepDownCommand: Command = {
       if (tookMs > limitMs) {
         throw new GraftError(
           'NO_ANSWER',
-          `no other member leads ${asked.map((each) => each.election).join(', ')} after ${durationText(limitMs)}: the ` +
+          `no other member leads ${selected.map((each) => each.election).join(', ')} after ${durationText(limitMs)}: the ` +
             'work may take longer, or there is no other member',
         );
       }
-      await pause(LOOK_EVERY_MS, signal);
+      await pause(POLL_MS, signal);
     }
   },
 };

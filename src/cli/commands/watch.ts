@@ -1,193 +1,202 @@
 import { GraftError } from '../../base/errors.js';
-import { type ClusterStatus, changesBetween } from '../../client/index.js';
-import { parsePoolName } from '../../core/pool/ids.js';
+import { type ClusterClient, type ClusterStatus, changesBetween } from '../../client/index.js';
 import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
-import { askingFlags, openClient } from '../flags/cluster-flags.js';
-import { INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.js';
-import { askingPoolFlags, openPoolClient, readTimeoutFlag } from '../flags/pool-flags.js';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
+import { type FlagValues, INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.js';
+import { POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
+import type { Terminal } from '../output/terminal.js';
 import { changeText, statusLines } from '../text/cluster-text.js';
 import { overviewLines } from '../text/pool-text.js';
 import { clockTime } from '../text/time-text.js';
 
-/** The number of recent changes on the live screen. */
-const RECENT = 12;
-const DEFAULT_TIMEOUT_MS = 500;
+/** How many recent changes the live screen shows. */
+const MAX_RECENT = 12;
+const CLUSTER_TIMEOUT_MS = 500;
+
+const WATCH_FLAGS = {
+  title: 'Polling',
+  flags: { interval: INTERVAL_FLAG, for: { value: 'TIME', help: 'exit after this long', default: 'never' } },
+} as const;
 
 export const watchCommand: Command = {
-  summary: 'shows the same as status, live, and all changes',
+  summary: 'shows the status live, with every change',
   usage: '--cluster NAME [options]',
-  details:
-    'On a terminal, the cluster and its recent changes, until Ctrl-C. Elsewhere one line for each change; with --json one\n' +
-    'object for each: {"at", "change", "status"}. It asks every --interval, so it misses changes that are\n' +
-    'over sooner. It has no vote, and counts toward no quorum.',
+  details: [
+    'On a terminal, shows the cluster and its recent changes until Ctrl-C. Otherwise prints one line per change; with',
+    '--json, one object per change: {"at", "change", "status"}. It polls every --interval, so it misses changes that are',
+    'over sooner. It does not vote or count toward a quorum.',
+  ],
   examples: [
     'graft watch --cluster reports',
     'graft watch --cluster reports --json | jq -c .change',
     'graft watch --cluster reports --for 10m > changes.txt',
   ],
-  flags: [
-    {
-      title: 'What is shown',
-      flags: {
-        interval: INTERVAL_FLAG,
-        for: { value: 'TIME', help: 'ends after this', default: 'never' },
-      },
-    },
-    ...askingFlags(DEFAULT_TIMEOUT_MS),
-  ],
+  flags: [WATCH_FLAGS, ...clusterClientFlags(CLUSTER_TIMEOUT_MS)],
   exits: ['unreachable'],
   endsWithReader: true,
   async run(call) {
-    const intervalMs = readIntervalFlag(call.given);
-    const limitMs = call.given.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
-    const forMs = call.given.durationMs('for');
+    const schedule = readSchedule(call.flags);
+    const limitMs = call.flags.durationMs('timeout') ?? CLUSTER_TIMEOUT_MS;
     await using client = await openClient(call);
-    const over = new AbortController();
-    const signal = AbortSignal.any([call.signal, over.signal]);
-    if (forMs !== undefined) void pause(forMs, signal).then(() => over.abort());
-    const screen = new Screen(call);
-    call.terminal.enterScreen();
-    try {
-      while (!signal.aborted) {
-        try {
-          for await (const status of client.watch({ intervalMs, limitMs, signal })) {
-            screen.take(status);
-            // Waits for a reader that has stopped. Otherwise unread results would fill the memory.
-            await call.terminal.resultsRead(signal);
-          }
-        } catch (error) {
-          // The connection worked before, so the server will come back. The first connection has to succeed.
-          if (!screen.hasSeen || !(error instanceof GraftError)) throw error;
-          screen.complain(error.message);
-          await pause(intervalMs, signal);
-        }
-      }
-    } finally {
-      over.abort();
-      call.terminal.leaveScreen();
-    }
-    return EXIT.done;
+    return await watch(new ClusterSource(client, limitMs, call.terminal), schedule, call);
   },
 };
 
-/** Prints the results of all rounds: a live screen, lines or JSON. */
+export const poolWatchCommand: Command = {
+  summary: 'shows the status of a pool live, with every change',
+  usage: '--pool NAME [options]',
+  details: [
+    'On a terminal, shows the pool and its recent changes until Ctrl-C. Otherwise prints one line per change; with --json,',
+    'one object per change: {"at", "change"}. It polls every --interval, so it misses changes that are over sooner.',
+  ],
+  examples: ['graft watch --pool orders', 'graft watch --pool orders --json --for 10m > changes.txt'],
+  flags: [WATCH_FLAGS, ...POOL_CLIENT_FLAGS],
+  exits: ['unreachable'],
+  endsWithReader: true,
+  async run(call) {
+    const schedule = readSchedule(call.flags);
+    await using query = await PoolQuery.open(call);
+    return await watch(new PoolSource(query, call.terminal), schedule, call);
+  },
+};
+
+interface Schedule {
+  readonly intervalMs: number;
+  readonly forMs: number | undefined;
+}
+
+function readSchedule(flags: FlagValues): Schedule {
+  return { intervalMs: readIntervalFlag(flags), forMs: flags.durationMs('for') };
+}
+
+/** The result of one poll. */
+interface Round {
+  readonly atMs: number;
+  readonly statusLines: readonly string[];
+  /** What changed since the previous poll, as text and as the fields for `--json`. */
+  readonly changes: readonly { readonly text: string; readonly fields: object }[];
+}
+
+interface WatchSource {
+  poll(signal: AbortSignal): Promise<Round>;
+}
+
+/** Polls `source` and prints the results until the process is asked to exit or `--for` has passed. */
+async function watch(source: WatchSource, { intervalMs, forMs }: Schedule, call: CommandCall): Promise<number> {
+  const { terminal } = call;
+  const over = new AbortController();
+  const signal = AbortSignal.any([call.signal, over.signal]);
+  if (forMs !== undefined) void pause(forMs, signal).then(() => over.abort());
+  const screen = new Screen(terminal);
+  let hasConnected = false;
+  terminal.enterScreen();
+  try {
+    while (!signal.aborted) {
+      const nextMs = performance.now() + intervalMs;
+      try {
+        const round = await source.poll(signal);
+        if (!signal.aborted) screen.show(round);
+        hasConnected = true;
+      } catch (error) {
+        if (signal.aborted) break;
+        // The first poll has to succeed. After that, a failure is an outage that will end.
+        if (!hasConnected || !(error instanceof GraftError)) throw error;
+        screen.showError(error.message);
+      }
+      // Backpressure: if the reader has stopped, unread results would fill the memory.
+      await terminal.resultsRead(signal);
+      await pause(Math.max(0, nextMs - performance.now()), signal);
+    }
+  } finally {
+    over.abort();
+    terminal.leaveScreen();
+  }
+  return EXIT.done;
+}
+
+/** Prints each round as a live screen, as lines or as JSON. */
 class Screen {
-  readonly #call: CommandCall;
+  readonly #terminal: Terminal;
   readonly #recent: string[] = [];
-  #before: ClusterStatus | undefined;
-  #complaint = '';
+  #lastError = '';
 
-  constructor(call: CommandCall) {
-    this.#call = call;
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
   }
 
-  get hasSeen(): boolean {
-    return this.#before !== undefined;
-  }
-
-  take(status: ClusterStatus): void {
-    const { terminal } = this.#call;
-    const at = new Date(status.atMs).toISOString();
-    for (const change of changesBetween(this.#before, status)) {
-      const line = `${clockTime(status.atMs)}  ${changeText(change, status, terminal)}`;
-      if (terminal.json) terminal.value({ at, change, status });
-      else if (!terminal.isLive) terminal.line(line);
+  show({ atMs, statusLines, changes }: Round): void {
+    const terminal = this.#terminal;
+    for (const { text, fields } of changes) {
+      const line = `${clockTime(atMs)}  ${text}`;
+      if (!terminal.isLive) terminal.result({ at: new Date(atMs).toISOString(), ...fields }, [line]);
       this.#recent.push(line);
     }
-    this.#recent.splice(0, this.#recent.length - RECENT);
-    this.#before = status;
-    this.#complaint = '';
-    terminal.repaint([...statusLines(status, terminal), '', terminal.paint('dim', 'changes'), ...this.#recent]);
+    this.#recent.splice(0, this.#recent.length - MAX_RECENT);
+    this.#lastError = '';
+    terminal.repaint([...statusLines, '', terminal.paint('dim', 'changes'), ...this.#recent]);
   }
 
-  complain(text: string): void {
-    const { terminal } = this.#call;
-    if (text === this.#complaint) return;
-    this.#complaint = text;
+  showError(text: string): void {
+    const terminal = this.#terminal;
+    if (text === this.#lastError) return;
+    this.#lastError = text;
     if (terminal.isLive) terminal.repaint([terminal.paint('red', text), '', ...this.#recent]);
     else terminal.note(`graft: ${text}`);
   }
 }
 
-export const poolWatchCommand: Command = {
-  summary: 'shows the same as status --pool, live, and all changes',
-  usage: '--pool NAME [options]',
-  details:
-    'On a terminal, the pool and its recent changes, until Ctrl-C. Elsewhere one line for each change; with --json one\n' +
-    'object for each: {"at", "change"}. It asks every --interval, so it misses changes that are over sooner.',
-  examples: ['graft watch --pool orders', 'graft watch --pool orders --json --for 10m > changes.txt'],
-  flags: [
-    {
-      title: 'What is shown',
-      flags: { interval: INTERVAL_FLAG, for: { value: 'TIME', help: 'ends after this', default: 'never' } },
-    },
-    ...askingPoolFlags(),
-  ],
-  exits: ['unreachable'],
-  endsWithReader: true,
-  async run(call) {
-    const { given, terminal } = call;
-    const pool = parsePoolName(given.required('pool'));
-    const [intervalMs, limitMs, forMs] = [readIntervalFlag(given), readTimeoutFlag(given), given.durationMs('for')];
-    await using poolClient = await openPoolClient(call, pool);
-    const over = new AbortController();
-    const signal = AbortSignal.any([call.signal, over.signal]);
-    if (forMs !== undefined) void pause(forMs, signal).then(() => over.abort());
-    const screen = new PoolScreen(call);
-    terminal.enterScreen();
-    try {
-      while (!signal.aborted) {
-        const overview = await poolClient.overview(pool, { timeoutMs: limitMs, signal }).catch((error: unknown) => {
-          // Somebody has answered before, so there will be answers again. The first question has to succeed.
-          if (signal.aborted || (screen.hasSeen && error instanceof GraftError)) return overviewOf(pool, []);
-          throw error;
-        });
-        if (!signal.aborted) screen.take(overview);
-        await terminal.resultsRead(signal);
-        await pause(intervalMs, signal);
-      }
-    } finally {
-      over.abort();
-      terminal.leaveScreen();
-    }
-    return EXIT.done;
-  },
-};
+class ClusterSource implements WatchSource {
+  readonly #client: ClusterClient;
+  readonly #limitMs: number;
+  readonly #terminal: Terminal;
+  #previous: ClusterStatus | undefined;
 
-/** Prints the results of all rounds: a live screen, lines or JSON. */
-class PoolScreen {
-  readonly #call: CommandCall;
-  readonly #recent: string[] = [];
-  #before: ReadonlySet<string> | undefined;
-
-  constructor(call: CommandCall) {
-    this.#call = call;
+  constructor(client: ClusterClient, limitMs: number, terminal: Terminal) {
+    this.#client = client;
+    this.#limitMs = limitMs;
+    this.#terminal = terminal;
   }
 
-  get hasSeen(): boolean {
-    return this.#before !== undefined;
-  }
-
-  take(overview: PoolOverview): void {
-    const { terminal } = this.#call;
-    const nowMs = Date.now();
-    const facts = factsOf(overview);
-    for (const change of facts.filter((fact) => this.#before?.has(fact) !== true)) {
-      const line = `${clockTime(nowMs)}  ${change}`;
-      if (terminal.json) terminal.value({ at: new Date(nowMs).toISOString(), change });
-      else if (!terminal.isLive) terminal.line(line);
-      this.#recent.push(line);
-    }
-    this.#recent.splice(0, this.#recent.length - RECENT);
-    this.#before = new Set(facts);
-    terminal.repaint([...overviewLines(overview, terminal), '', terminal.paint('dim', 'changes'), ...this.#recent]);
+  async poll(signal: AbortSignal): Promise<Round> {
+    const status = await this.#client.status({ limitMs: this.#limitMs, signal });
+    const changes = changesBetween(this.#previous, status).map((change) => ({
+      text: changeText(change, status, this.#terminal),
+      fields: { change, status },
+    }));
+    this.#previous = status;
+    return { atMs: status.atMs, statusLines: statusLines(status, this.#terminal), changes };
   }
 }
 
-/** Lists the state of the pool in sentences. A sentence that was not in the last round is a change. */
+class PoolSource implements WatchSource {
+  readonly #query: PoolQuery;
+  readonly #terminal: Terminal;
+  #previous: ReadonlySet<string> | undefined;
+
+  constructor(query: PoolQuery, terminal: Terminal) {
+    this.#query = query;
+    this.#terminal = terminal;
+  }
+
+  async poll(signal: AbortSignal): Promise<Round> {
+    const overview = await this.#query.overview(signal).catch((error: unknown) => {
+      // An outage is reported as a change, so that it also appears in the JSON output.
+      if (this.#previous !== undefined && error instanceof GraftError) return overviewOf(this.#query.pool, []);
+      throw error;
+    });
+    const facts = factsOf(overview);
+    const changes = facts
+      .filter((fact) => !this.#previous?.has(fact))
+      .map((text) => ({ text, fields: { change: text } }));
+    this.#previous = new Set(facts);
+    return { atMs: Date.now(), statusLines: overviewLines(overview, this.#terminal), changes };
+  }
+}
+
+/** Lists the state of the pool as sentences. A sentence that was not in the previous round is a change. */
 function factsOf({ elections, voters, servers, missing, troubles }: PoolOverview): readonly string[] {
   if (voters.length === 0 && servers === undefined) return ['no voter answers'];
   return [

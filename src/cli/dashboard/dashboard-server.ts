@@ -15,20 +15,20 @@ import { type GuardRefusal, RequestGuard } from './request-guard.js';
 /** Each open page has one connection for events, and one for files. */
 const MAX_CONNECTIONS = 2 * MAX_LISTENERS;
 
-export interface DashboardServerStart {
+export interface DashboardServerOptions {
   readonly listen: ListenAddress;
   /** The files of the page, by path. */
   readonly assets: ReadonlyMap<string, Asset>;
   /** The host names of this server, besides IP addresses and `localhost`. */
   readonly names: readonly string[];
   readonly cluster: string;
-  /** Milliseconds without a snapshot after which a page reports that it is out of date. */
+  /** How long a page waits for a snapshot before it marks itself as stale. */
   readonly patienceMs: number;
-  /** Makes the leader step down when a page asks for it. Without it, pages only watch. */
+  /** The client for step-down requests. Without it, the page is read-only. */
   readonly stepDownClient: ClusterClient | undefined;
 }
 
-/** Serves the page, sends it snapshots, and takes its requests for a step-down. */
+/** Serves the page, streams snapshots to it, and handles its step-down requests. */
 export class DashboardServer implements AsyncDisposable {
   readonly #listener: HttpListener;
   readonly #assets: ReadonlyMap<string, Asset>;
@@ -38,7 +38,7 @@ export class DashboardServer implements AsyncDisposable {
   readonly #stepDown: StepDownRoute | undefined;
   readonly #closing = new AbortController();
 
-  private constructor({ assets, names, cluster, patienceMs, stepDownClient }: DashboardServerStart) {
+  private constructor({ assets, names, cluster, patienceMs, stepDownClient }: DashboardServerOptions) {
     this.#assets = assets;
     this.#guard = new RequestGuard(names);
     const stepDownToken = stepDownClient === undefined ? null : this.#token;
@@ -49,13 +49,10 @@ export class DashboardServer implements AsyncDisposable {
     );
   }
 
-  /**
-   * Starts to listen.
-   * @throws UsageError when it cannot listen there.
-   */
-  static async start(start: DashboardServerStart): Promise<DashboardServer> {
-    const dashboard = new DashboardServer(start);
-    await dashboard.#listener.listen(start.listen, 'listen');
+  /** @throws UsageError if the address cannot be used. */
+  static async start(options: DashboardServerOptions): Promise<DashboardServer> {
+    const dashboard = new DashboardServer(options);
+    await dashboard.#listener.listen(options.listen, 'listen');
     return dashboard;
   }
 
@@ -63,8 +60,8 @@ export class DashboardServer implements AsyncDisposable {
     return `${this.#listener.origin}/`;
   }
 
-  tell(snapshot: Snapshot | PoolSnapshot): void {
-    this.#pages.tell(snapshot);
+  publish(snapshot: Snapshot | PoolSnapshot): void {
+    this.#pages.publish(snapshot);
   }
 
   /** Closes all connections, and resolves when the last one has ended. */
@@ -82,8 +79,7 @@ export class DashboardServer implements AsyncDisposable {
     for (const [name, value] of Object.entries(PAGE_HEADERS)) response.setHeader(name, value);
     const [path = ''] = (request.url ?? '').split('?');
     const isCommand = path === '/step-down';
-    const refused =
-      this.#guard.refusalToRead(request) ?? refusesMethod(request, isCommand ? ['POST'] : ['GET', 'HEAD']);
+    const refused = this.#guard.refusalToRead(request) ?? checkMethod(request, isCommand ? ['POST'] : ['GET', 'HEAD']);
     if (refused !== undefined) refuse(response, refused);
     else if (isCommand) await this.#answerStepDown(request, response);
     else if (path === '/events') this.#answerEvents(request, response);
@@ -92,7 +88,7 @@ export class DashboardServer implements AsyncDisposable {
 
   #answerAsset(asset: Asset | undefined, request: IncomingMessage, response: ServerResponse): void {
     if (asset === undefined) {
-      refuse(response, { status: 404, message: 'there is nothing here; see /' });
+      refuse(response, { status: 404, message: 'not found; see /' });
       return;
     }
     response.writeHead(200, { 'content-type': asset.type, 'content-length': asset.body.length });
@@ -112,23 +108,23 @@ export class DashboardServer implements AsyncDisposable {
 
   async #answerStepDown(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const route = this.#stepDown;
-    const refused = route === undefined ? WATCHES_ONLY : this.#guard.refusalToCommand(request, this.#token);
+    const refused = route === undefined ? READ_ONLY : this.#guard.refusalToCommand(request, this.#token);
     if (refused !== undefined) refuse(response, refused);
     else await route?.answer(request, response);
   }
 }
 
-const WATCHES_ONLY: GuardRefusal = {
+const READ_ONLY: GuardRefusal = {
   status: 403,
-  message: 'this page only watches: start graft dashboard with --allow-step-down',
+  message: 'this page is read-only: start graft dashboard with --allow-step-down',
 };
 
-function refusesMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): GuardRefusal | undefined {
+function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): GuardRefusal | undefined {
   if (allowed.includes(method)) return undefined;
   return { status: 405, message: `use ${allowed.join(' or ')} here`, headers: { allow: allowed.join(', ') } };
 }
 
-/** Refuses a request and closes its connection, since the rest of the body is not awaited. */
+/** Rejects a request and closes its connection, since the body is left unread. */
 function refuse(response: ServerResponse, { status, message, headers }: GuardRefusal): void {
   response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
@@ -137,13 +133,13 @@ function refuse(response: ServerResponse, { status, message, headers }: GuardRef
 
 const BODY_LIMITS = { maxBytes: MAX_QUESTION_BYTES, timeoutMs: 5_000 };
 
-/** Makes the leader hand over, for a page that may ask for it. The body is the same question that a node gets. */
+/** Handles an authorized step-down request. Its body has the same format as the request that a node receives. */
 export class StepDownRoute {
   readonly #client: ClusterClient;
   readonly #signal: AbortSignal;
-  #isUnderWay = false;
+  #isInProgress = false;
 
-  /** @param signal ends a step-down that is under way. */
+  /** @param signal aborts a step-down in progress. */
   constructor(client: ClusterClient, signal: AbortSignal) {
     this.#client = client;
     this.#signal = signal;
@@ -151,34 +147,36 @@ export class StepDownRoute {
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await readBody(request, BODY_LIMITS);
-    const asked =
-      'bytes' in body ? decodeQuestion(body.bytes) : { error: body.rejection, message: 'no body came whole' };
-    if ('error' in asked) {
+    const parsed =
+      'bytes' in body
+        ? decodeQuestion(body.bytes)
+        : { error: body.rejection, message: 'the body was not received completely' };
+    if ('error' in parsed) {
       response.shouldKeepAlive = false;
-      answerJson(response, asked, 400);
+      answerJson(response, parsed, 400);
       return;
     }
-    if (this.#isUnderWay) {
+    if (this.#isInProgress) {
       // A second one would make the new leader hand over too.
-      answerJson(response, { error: 'busy', message: 'a step-down is under way' }, 409);
+      answerJson(response, { error: 'busy', message: 'a step-down is already in progress' }, 409);
       return;
     }
-    this.#isUnderWay = true;
+    this.#isInProgress = true;
     try {
-      const { from, to, term } = await this.#client.stepDown({ ...asked, signal: this.#signal });
+      const { from, to, term } = await this.#client.stepDown({ ...parsed, signal: this.#signal });
       answerJson(response, { from, to: to ?? null, term });
     } catch (error) {
       if (!(error instanceof GraftError)) throw error;
       answerJson(response, { error: error.code, message: error.message }, 409);
     } finally {
-      this.#isUnderWay = false;
+      this.#isInProgress = false;
     }
   }
 }
 
 /**
- * The headers of every answer. The page loads nothing from elsewhere, contains no inline script or style, cannot be
- * framed, and is not cached. So even if a node sent a text with a script in it, the script could not run.
+ * The headers of every response. The page loads nothing from other sites, has no inline script or style, cannot be
+ * framed, and is not cached. So even if a node reported a string that contains a script, it could not run.
  */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy': [

@@ -2,22 +2,20 @@ import { type ClusterStatus, changesBetween, type NodeReport } from '../../clien
 import { changeText } from '../text/cluster-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 
-const RECENT = 40;
+const MAX_CHANGES = 40;
 /**
- * The most nodes that a snapshot contains: every voter of the greatest cluster, and some observers. Nobody could read
- * more, and a snapshot is sent several times a second.
+ * Enough for every voter of the largest cluster and some observers. Nobody could read more, and a snapshot is sent
+ * several times a second.
  */
 const MAX_NODES = 300;
-/**
- * The most problems in a snapshot. Somebody who answers in the name of many nodes could invent one for each of them.
- */
-const MAX_TROUBLES = 40;
-/** The longest text in a snapshot. An invented node could name all the voters that there can be. */
+/** A sender that impersonates many nodes could make up a warning for each of them. */
+const MAX_WARNINGS = 40;
+/** A forged report could list every possible voter in one warning. */
 const MAX_TEXT = 400;
 
 const PLAIN = { paint: (_style: string, text: string): string => text };
 
-/** The results of all rounds so far. */
+/** The latest status of a cluster, and its history over all polls. */
 export class Observation {
   readonly #sinceMs: number;
   readonly #history = new LeaderHistory();
@@ -32,7 +30,7 @@ export class Observation {
 
   take(status: ClusterStatus): void {
     const { atMs, leader, term } = status;
-    if (this.#obstacle !== undefined) this.#note({ atMs, kind: 'appeared', text: 'the cluster can be asked again' });
+    if (this.#obstacle !== undefined) this.#note({ atMs, kind: 'appeared', text: 'the cluster is reachable again' });
     this.#obstacle = undefined;
     for (const change of changesBetween(this.#status, status)) {
       this.#note({ atMs, kind: change.kind, text: changeText(change, status, PLAIN) });
@@ -43,14 +41,13 @@ export class Observation {
     this.#status = status;
   }
 
-  /** Notes that nobody can be asked, and why. */
-  lose(why: string, atMs: number): void {
+  recordOutage(why: string, atMs: number): void {
     if (this.#obstacle !== why) this.#note({ atMs, kind: 'obstacle', text: why });
     this.#obstacle = why;
     this.#history.take({ kind: 'unseen', leader: null, term: this.#status?.term ?? 0 }, atMs);
   }
 
-  /** @param ageMs milliseconds since the last round was asked. */
+  /** @param ageMs the time since the last successful poll began. */
   snapshot(atMs: number, ageMs: number): Snapshot {
     const status = this.#status;
     const missing = status?.missing ?? [];
@@ -65,7 +62,7 @@ export class Observation {
       unshownNodes: (status?.nodes.length ?? 0) - nodes.length,
       missing,
       unnamedMissing: (status?.missingCount ?? 0) - missing.length,
-      troubles: (status?.troubles ?? []).slice(0, MAX_TROUBLES).map(cut),
+      troubles: (status?.troubles ?? []).slice(0, MAX_WARNINGS).map(truncate),
       obstacle: this.#obstacle ?? null,
       periods,
       reigns: periods,
@@ -74,8 +71,8 @@ export class Observation {
   }
 
   #note(change: PastChange): void {
-    this.#changes.push({ ...change, text: cut(change.text) });
-    this.#changes.splice(0, this.#changes.length - RECENT);
+    this.#changes.push({ ...change, text: truncate(change.text) });
+    this.#changes.splice(0, this.#changes.length - MAX_CHANGES);
   }
 }
 
@@ -86,7 +83,7 @@ function shownOf({ nodes, leader }: ClusterStatus): readonly NodeReport[] {
   return [...nodes].sort((one, other) => rank(one) - rank(other)).slice(0, MAX_NODES);
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   return text.length <= MAX_TEXT ? text : `${text.slice(0, MAX_TEXT - 1)}…`;
 }
 
@@ -96,7 +93,7 @@ function kindOf({ leader, nodes }: ClusterStatus): LeaderPeriod['kind'] {
   return nodes.length === 0 ? 'unseen' : 'nobody';
 }
 
-/** Returns the rest of the leader's lease; 0 if there is no lease. */
+/** The time left on the leader's lease; 0 if there is no lease. */
 function leaseLeftOf({ nodes, leader }: ClusterStatus): number {
   const leaseLeftMs = nodes.find((node) => node.isLeader && node.id === leader)?.leaseLeftMs ?? 0;
   return Number.isFinite(leaseLeftMs) ? leaseLeftMs : 0;
@@ -115,10 +112,7 @@ function viewOf(node: NodeReport): NodeView {
   };
 }
 
-/**
- * The number of periods that are kept. A cluster that changes its leader more often has greater problems than its
- * history.
- */
+/** A cluster that changes its leader more often has bigger problems than a truncated history. */
 const MAX_PERIODS = 64;
 
 /** The history of leaders, as far as it was observed. */
@@ -129,7 +123,7 @@ export class LeaderHistory {
     return [...this.#past];
   }
 
-  /** Notes the state from `atMs` on. */
+  /** Records the state from `atMs` on. */
   take(now: Pick<LeaderPeriod, 'kind' | 'leader' | 'term'>, atMs: number): void {
     const last = this.#past.at(-1);
     if (last !== undefined) {
@@ -152,40 +146,39 @@ function isSame(
 }
 
 /**
- * The least limit while every node answers. A node nearby answers sooner, even if its event loop is a little busy, so
- * it is not called silent too early.
+ * The minimum timeout while every node responds. A nearby node responds sooner even if its event loop is a little busy.
  */
-const LEAST_WHILE_ALL_ANSWER_MS = 300;
-/** The least limit while some node is silent. It is shorter, so that the leader's lease is shown before it is over. */
-const LEAST_WHILE_ONE_IS_SILENT_MS = 200;
+const MIN_WHILE_ALL_RESPOND_MS = 300;
+/** The minimum while a node is silent. It is shorter, so that the leader's lease is shown before it has run out. */
+const MIN_WHILE_ONE_IS_SILENT_MS = 200;
 const ROUND_TRIPS = 4;
-/** One round in this many takes the full limit, to notice nodes that have become slow. */
-const WHOLE_EVERY = 40;
+/** One poll in this many uses the full timeout, to find nodes that have become slow. */
+const FULL_TIMEOUT_EVERY = 40;
 
 /**
- * The time limit of a round, in milliseconds. With a voter that is gone, every round takes the whole limit. The answers
- * of the others are as old as that when they are shown, and a lease would be over before anybody sees it. So the limit
- * adapts to the nodes that do answer, with some time to spare.
+ * The adaptive timeout of a poll. With a voter down, every poll takes the whole timeout. The other responses are that
+ * old when they are shown, and a lease would have run out before anyone saw it. So the timeout follows the round trips
+ * of the nodes that do respond, with a margin.
  */
-export class RoundLimit {
-  readonly #longestMs: number;
+export class PollTimeout {
+  readonly #maxMs: number;
   #nextMs: number;
   #rounds = 0;
 
-  constructor(longestMs: number) {
-    this.#longestMs = longestMs;
-    this.#nextMs = longestMs;
+  constructor(maxMs: number) {
+    this.#maxMs = maxMs;
+    this.#nextMs = maxMs;
   }
 
   get ms(): number {
-    return this.#rounds % WHOLE_EVERY === 0 ? this.#longestMs : this.#nextMs;
+    return this.#rounds % FULL_TIMEOUT_EVERY === 0 ? this.#maxMs : this.#nextMs;
   }
 
   learn({ nodes, missingCount }: Pick<ClusterStatus, 'nodes' | 'missingCount'>): void {
     this.#rounds++;
-    const leastMs = missingCount === 0 ? LEAST_WHILE_ALL_ANSWER_MS : LEAST_WHILE_ONE_IS_SILENT_MS;
+    const minMs = missingCount === 0 ? MIN_WHILE_ALL_RESPOND_MS : MIN_WHILE_ONE_IS_SILENT_MS;
     const slowestMs = Math.max(...nodes.map(({ roundTripMs }) => roundTripMs));
-    const neededMs = nodes.length === 0 ? this.#longestMs : Math.max(leastMs, ROUND_TRIPS * slowestMs);
-    this.#nextMs = Math.min(this.#longestMs, neededMs);
+    const neededMs = nodes.length === 0 ? this.#maxMs : Math.max(minMs, ROUND_TRIPS * slowestMs);
+    this.#nextMs = Math.min(this.#maxMs, neededMs);
   }
 }

@@ -1,16 +1,16 @@
 import type { ServerResponse } from 'node:http';
 import type { Greeting, PoolSnapshot, Snapshot } from './page-protocol.js';
 
-/** The most pages that can be open at the same time. */
+/** The maximum number of pages that are open at once. */
 export const MAX_LISTENERS = 32;
-/** A page that has read nothing for this many snapshots is gone. */
+/** A page that has read nothing for this many snapshots is disconnected. */
 const MAX_SKIPPED = 100;
 
 /** The open pages. Each gets all snapshots as server-sent events. */
 export class OpenPages {
   readonly #greeting: Greeting;
   readonly #skipped = new Map<ServerResponse, number>();
-  #newest: Snapshot | PoolSnapshot | undefined;
+  #latest: Snapshot | PoolSnapshot | undefined;
 
   constructor(greeting: Greeting) {
     this.#greeting = greeting;
@@ -31,11 +31,11 @@ export class OpenPages {
     response.writeHead(200, { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' });
     // Tells the browser how many milliseconds to wait before it reconnects.
     response.write(`retry: 1000\n\n${event('greeting', this.#greeting)}`);
-    if (this.#newest !== undefined) response.write(event('snapshot', this.#newest));
+    if (this.#latest !== undefined) response.write(event('snapshot', this.#latest));
   }
 
-  tell(snapshot: Snapshot | PoolSnapshot): void {
-    this.#newest = snapshot;
+  publish(snapshot: Snapshot | PoolSnapshot): void {
+    this.#latest = snapshot;
     this.#send(event('snapshot', snapshot));
   }
 

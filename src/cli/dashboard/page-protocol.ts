@@ -1,19 +1,18 @@
-/**
- * The answer of one node, in the form that the page reads. It is JSON, so absent values are null. Times are
- * milliseconds.
- */
+/** One node's report, as the page reads it. It is JSON, so absent values are null. */
 export interface NodeView {
   readonly id: string;
-  /** The number of this process. Two processes that share an id differ in it. */
+  /** Distinguishes two processes that share an id. */
   readonly incarnation: number;
   readonly state: string;
   readonly term: number;
   /** The leader that this node knows. */
   readonly leader: string | null;
   readonly isLeader: boolean;
-  /** The state of its work under `lead()`; null if its version does not tell. */
+  /** The state of its work under `lead()`; null if its version does not report that. */
   readonly work: string | null;
-  /** The rest of its lease when it answered, by its own clock. Null in interop mode, where it has no end. */
+  /**
+   * The time left on its lease when it responded, by its own clock. Null in interop mode, where a lease never expires.
+   */
   readonly leaseLeftMs: number | null;
   readonly heir: string | null;
   readonly priority: number;
@@ -21,11 +20,11 @@ export interface NodeView {
   readonly version: string;
   readonly uptimeMs: number;
   readonly roundTripMs: number;
-  /** The state of its log; null if it is no replica. */
+  /** The state of its log; null if it is not a replica. */
   readonly replica: { readonly counts: boolean; readonly commitIndex: number; readonly appliedIndex: number } | null;
 }
 
-/** A period with one leader, without a leader, or in which nobody could be asked. */
+/** A period with one leader, without a leader, or in which the cluster was unreachable. */
 export interface LeaderPeriod {
   readonly kind: 'leader' | 'nobody' | 'unseen';
   /** Null if nobody led. */
@@ -47,11 +46,11 @@ export interface Snapshot {
   readonly atMs: number;
   /** The start of the observation. */
   readonly sinceMs: number;
-  /** The greatest age of the answers, in milliseconds. It counts from the question. */
+  /** The maximum age of the reports, counted from when they were requested. */
   readonly ageMs: number;
   readonly leader: string | null;
   readonly term: number;
-  /** The longest rest of a lease that this leader has reported, in milliseconds. That is nearly the whole lease. */
+  /** The most time left that this leader has reported on its lease, which is nearly the whole lease. */
   readonly longestLeaseMs: number;
   readonly nodes: readonly NodeView[];
   /** The number of nodes that answered and are not shown. */
@@ -61,7 +60,7 @@ export interface Snapshot {
   /** The number of voters that did not answer and whose ids are unknown. */
   readonly unnamedMissing: number;
   readonly troubles: readonly string[];
-  /** The reason why nobody can be asked now. Everything else in the snapshot is older then. */
+  /** Why the cluster is unreachable, while it is. The rest of the snapshot is stale then. */
   readonly obstacle: string | null;
   /** The periods, the newest last. */
   readonly periods: readonly LeaderPeriod[];
@@ -71,7 +70,7 @@ export interface Snapshot {
   readonly changes: readonly PastChange[];
 }
 
-/** A state in words, and how bad it is. */
+/** A description of a state, with its severity. */
 export interface StateView {
   readonly tone: 'good' | 'warn' | 'bad' | 'unseen';
   readonly text: string;
@@ -84,7 +83,7 @@ export interface HolderView {
   readonly led: number;
   /** The number of shards that it leads once the spread is even. */
   readonly share: number;
-  /** The number of shards that it has got in the present or a recent move; negative if it has given some away. */
+  /** The shards gained in the current or a recent move; negative if it gave some away. */
   readonly gained: number;
 }
 
@@ -105,14 +104,14 @@ export interface PoolRow extends StateView {
 
 /** Everything that the page of a pool shows at one instant. */
 export interface PoolSnapshot extends Pick<Snapshot, 'sinceMs' | 'troubles' | 'changes'> {
-  /** Its tone is `unseen` if nobody can be asked. Everything else in the snapshot is older then. */
+  /** Its tone is `unseen` while the pool is unreachable. The rest of the snapshot is stale then. */
   readonly headline: StateView;
   readonly counts: string;
   readonly spreads: readonly SpreadView[];
   readonly isOnJetstream: boolean;
   /** The voters, or on JetStream the servers that keep the bucket. */
   readonly keepers: readonly PoolRow[];
-  /** The elections that are no shards. Those without a leader come first. */
+  /** The elections that are not shards. Those without a leader come first. */
   readonly elections: readonly PoolRow[];
 }
 
@@ -120,11 +119,11 @@ export interface PoolSnapshot extends Pick<Snapshot, 'sinceMs' | 'troubles' | 'c
 export interface Greeting {
   /** The name of the cluster, or of the pool. */
   readonly cluster: string;
-  /** The version of the package that serves the page. A page of another version loads itself again. */
+  /** The version of the package that serves the page. A page of another version reloads itself. */
   readonly version: string;
-  /** Milliseconds without a snapshot after which the page is out of date, even if the connection seems to be open. */
+  /** How long the page waits for a snapshot before it is stale, even if the connection seems open. */
   readonly patienceMs: number;
-  /** The token for a request to step down; null if this page only watches. It is new at every start of the server. */
+  /** The token for a request to step down; null if the page is read-only. It is new at every start of the server. */
   readonly stepDownToken: string | null;
 }
 

@@ -4,18 +4,17 @@ import { spreadText } from '../text/pool-text.js';
 import { elapsed } from '../text/time-text.js';
 import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
 
-/** The most changes that are remembered. */
-const MOST_CHANGES = 100;
+const MAX_CHANGES = 100;
 const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle' } as const;
 
-/** Everything that has been seen of a pool: the last look, and the changes before it. */
+/** The latest overview of a pool, and the changes that led to it. */
 export class PoolObservation {
   readonly #sinceMs: number;
   #overview: PoolOverview;
   #seenMs: number;
   #moves: ReadonlyMap<string, ShardMoves> = new Map();
   #changes: readonly PastChange[] = [];
-  /** The reason why nobody can be asked now. */
+  /** Why the pool is unreachable, while it is. */
   #obstacle: string | undefined;
 
   constructor(first: PoolOverview, atMs: number) {
@@ -31,12 +30,12 @@ export class PoolObservation {
     const isSeen = this.#obstacle === undefined;
     return {
       sinceMs: this.#sinceMs,
-      headline: isSeen ? poolHeadline(overview, spreads) : { tone: 'unseen', text: 'Out of sight' },
+      headline: isSeen ? poolHeadline(overview, spreads) : { tone: 'unseen', text: 'Unreachable' },
       counts: isSeen ? poolCounts(overview) : '',
-      troubles: isSeen ? overview.troubles : [`Nobody can be asked, so this is what was known last: ${this.#obstacle}`],
+      troubles: isSeen ? overview.troubles : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
       spreads,
       isOnJetstream: overview.servers !== undefined,
-      keepers: keeperRows(overview),
+      keepers: backendRows(overview),
       elections: electionRows(overview),
       changes: this.#changes,
     };
@@ -44,11 +43,12 @@ export class PoolObservation {
 
   take(overview: PoolOverview, atMs: number): void {
     if (overview.isUnreachable === true) {
-      this.lose('neither JetStream nor a member answers', atMs);
+      this.recordOutage('neither JetStream nor a member answers', atMs);
       return;
     }
-    if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'in sight again' }]);
-    for (const rowsOf of [keeperRows, electionRows]) this.#note(newsIn(rowsOf(this.#overview), rowsOf(overview), atMs));
+    if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'reachable again' }]);
+    for (const rowsOf of [backendRows, electionRows])
+      this.#note(changesIn(rowsOf(this.#overview), rowsOf(overview), atMs));
     const all = new Map<string, ShardMoves>();
     for (const spread of overview.spreads) {
       const moves = this.#moves.get(spread.group) ?? new ShardMoves(spread);
@@ -61,18 +61,17 @@ export class PoolObservation {
     this.#obstacle = undefined;
   }
 
-  /** Notes that nobody could be asked. */
-  lose(obstacle: string, atMs: number): void {
-    if (this.#obstacle === undefined) this.#note([{ atMs, kind: 'obstacle', text: 'out of sight' }]);
+  recordOutage(obstacle: string, atMs: number): void {
+    if (this.#obstacle === undefined) this.#note([{ atMs, kind: 'obstacle', text: 'unreachable' }]);
     this.#obstacle = obstacle;
   }
 
   #note(changes: readonly PastChange[]): void {
-    this.#changes = [...this.#changes, ...changes].slice(-MOST_CHANGES);
+    this.#changes = [...this.#changes, ...changes].slice(-MAX_CHANGES);
   }
 }
 
-function newsIn(before: readonly PoolRow[], after: readonly PoolRow[], atMs: number): readonly PastChange[] {
+function changesIn(before: readonly PoolRow[], after: readonly PoolRow[], atMs: number): readonly PastChange[] {
   const known = new Map(before.map(({ name, text }) => [name, text]));
   return after
     .filter(({ name, text }) => known.get(name) !== text)
@@ -82,15 +81,15 @@ function newsIn(before: readonly PoolRow[], after: readonly PoolRow[], atMs: num
 const SILENT = { tone: 'bad', text: 'does not answer', detail: '' } as const;
 const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
   meeting: 'waits for the others',
-  joining: 'takes its seat',
+  joining: 'is joining',
   listed: 'does not vote yet',
   replaced: 'was replaced or removed',
 };
 
-/** Returns the worst that can be said of the pool. It has no number that keeps changing, since it is read aloud. */
+/** Returns the most severe state of the pool. It has no changing numbers, since screen readers announce it. */
 export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
   const tones = spreads.map(({ state }) => state.tone);
-  if (overview.memberCount === 0) return { tone: 'bad', text: 'No member is there' };
+  if (overview.memberCount === 0) return { tone: 'bad', text: 'The pool has no members' };
   if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
   if (electionRows(overview).some(({ tone }) => tone === 'bad'))
     return { tone: 'bad', text: 'An election has no leader' };
@@ -108,18 +107,18 @@ export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadVie
 /** Returns the line below the headline. */
 export function poolCounts(overview: PoolOverview): string {
   const { memberCount, electionCount, servers } = overview;
-  const keepers = keeperRows(overview);
+  const keepers = backendRows(overview);
   const inStep = keepers.filter(({ tone }) => tone === 'good').length;
-  const ofKeepers = `${inStep} of ${counted(keepers.length, servers === undefined ? 'voter' : 'server')} in step`;
+  const backendCount = `${inStep} of ${counted(keepers.length, servers === undefined ? 'voter' : 'server')} in step`;
   return [
     counted(memberCount, 'member'),
     counted(electionCount, 'election'),
-    ...(keepers.length > 0 ? [ofKeepers] : []),
+    ...(keepers.length > 0 ? [backendCount] : []),
   ].join(' · ');
 }
 
-/** Returns a row for each voter, or for each server that keeps the bucket. */
-export function keeperRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
+/** Returns a row for each voter, or for each JetStream server that replicates the bucket. */
+export function backendRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
   if (servers !== undefined) {
     return servers.map(({ server: name, answers, leads }) => {
       return answers
@@ -138,7 +137,7 @@ export function keeperRows({ voters, notInStep, servers, missing }: PoolOverview
   );
 }
 
-/** Returns a row for each election that is no shard. Those without a leader come first. */
+/** Returns a row for each election that is not a shard. Those without a leader come first. */
 export function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] {
   return elections
     .filter(({ election }) => !isShardOf(spreads, election))
@@ -153,9 +152,9 @@ export function counted(count: number, what: string): string {
   return `${count.toLocaleString('en')} ${what}${count === 1 ? '' : 's'}`;
 }
 
-/** The time for which gains and losses stay in the picture after a move has ended, in milliseconds. */
+/** How long gains and losses stay visible after a move has ended. */
 const SHOWN_FOR_MS = 10_000;
-/** Shards have no leader for a moment while they are handed over. That is an alarm only after this many milliseconds. */
+/** Shards are briefly leaderless during a handover. That becomes an alarm only after this time. */
 const ALARM_AFTER_MS = 1_000;
 
 /**
@@ -168,7 +167,7 @@ export class ShardMoves {
   #before: SpreadOverview;
   /** The end of the last move; `Infinity` during a move. */
   #endedMs: number;
-  /** The time of the last look at which every shard had a leader. */
+  /** The time of the last poll at which every shard had a leader. */
   #allLedMs = Number.NEGATIVE_INFINITY;
 
   constructor(spread: SpreadOverview) {
@@ -177,7 +176,7 @@ export class ShardMoves {
     this.#endedMs = isEven(spread) ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   }
 
-  /** Takes the next look, and returns what has changed. */
+  /** Records the next poll, and returns what has changed. */
   take(spread: SpreadOverview, atMs: number): readonly PastChange[] {
     const last = this.#spread;
     this.#spread = spread;
@@ -191,7 +190,7 @@ export class ShardMoves {
       ...onlyIn(spread, last).map((member) => change('appeared', `${member} has joined`)),
       ...onlyIn(last, spread).map((member) => change('silent', `${member} is gone`)),
     ];
-    // A whole move may lie between two looks.
+    // A whole move may happen between two polls.
     if (isEven(last) && (!isEven(spread) || gains(last, spread) > 0)) {
       this.#before = last;
       this.#endedMs = Number.POSITIVE_INFINITY;

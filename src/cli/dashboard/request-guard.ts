@@ -4,7 +4,6 @@ import { isIP } from 'node:net';
 import { UsageError } from '../exit.js';
 import { TOKEN_HEADER } from './page-protocol.js';
 
-/** The reason to refuse a request. */
 export interface GuardRefusal {
   readonly status: number;
   readonly message: string;
@@ -12,10 +11,9 @@ export interface GuardRefusal {
 }
 
 /**
- * Decides who may ask. A web site that is open in another tab could attack this server in two ways. It can make the
- * browser send requests here: the `origin` shows this. It can make its own host name resolve to this machine (DNS
- * rebinding): the `host` shows this. IP addresses and `localhost` belong to no web site. All other host names have to
- * be allowed.
+ * Protects the server from a web site that is open in another tab. Such a site can make the browser send requests here
+ * (CSRF), which `origin` reveals. It can also make its own host name resolve to this machine (DNS rebinding), which
+ * `host` reveals. IP addresses and `localhost` belong to no web site; any other host name must be allowed explicitly.
  */
 export class RequestGuard {
   readonly #names: ReadonlySet<string>;
@@ -25,22 +23,21 @@ export class RequestGuard {
     this.#names = new Set(['localhost', ...names.map((name) => name.toLowerCase())]);
   }
 
-  /** Returns the reason to send nothing in answer to `request`, if there is one. */
+  /** Returns the reason to reject `request`, if there is one. */
   refusalToRead({ headers, url }: IncomingMessage): GuardRefusal | undefined {
     const { host = '', origin } = headers;
     const name = hostName(host);
     if (name === undefined || !(this.#names.has(name) || isIP(name) !== 0)) {
       return {
         status: 421,
-        message: `this is not ${JSON.stringify(host)}: start graft dashboard with --allow-host for it`,
+        message: `the host ${JSON.stringify(host)} is not allowed: start graft dashboard with --allow-host for it`,
       };
     }
     const site = headers['sec-fetch-site'] ?? 'none';
     const isOther = (origin !== undefined && !isOriginOf(origin, host)) || !['same-origin', 'none'].includes(`${site}`);
-    // Following a link to the page is allowed, wherever the link is. It is not allowed for the events: nobody links to
-    // them, and they have few places.
+    // A link from any site may open the page, but not the event stream, whose connections are limited.
     const isLink = url === '/' && headers['sec-fetch-mode'] === 'navigate' && origin === undefined;
-    return isOther && !isLink ? { status: 403, message: 'another site asks: only this page may' } : undefined;
+    return isOther && !isLink ? { status: 403, message: 'cross-site requests are not allowed' } : undefined;
   }
 
   /** Returns the reason to refuse a command, if there is one. */
@@ -48,10 +45,11 @@ export class RequestGuard {
     const { headers } = request;
     const refused = this.refusalToRead(request);
     if (refused !== undefined) return refused;
-    if (headers.origin === undefined) return { status: 403, message: 'no origin is named: only this page may ask' };
-    const given = headers[TOKEN_HEADER];
-    if (typeof given === 'string' && isEqual(given, token)) return undefined;
-    return { status: 403, message: 'this is no page of this start of graft dashboard: load it again' };
+    if (headers.origin === undefined)
+      return { status: 403, message: 'the Origin header is missing: only the page may send this request' };
+    const sent = headers[TOKEN_HEADER];
+    if (typeof sent === 'string' && isEqual(sent, token)) return undefined;
+    return { status: 403, message: 'the token is not from this run of graft dashboard: reload the page' };
   }
 }
 
@@ -67,19 +65,19 @@ function isOriginOf(origin: string, host: string): boolean {
 }
 
 /** Compares in constant time, so that the time does not show how much of the token is right. */
-function isEqual(given: string, token: string): boolean {
-  const [one, other] = [Buffer.from(given), Buffer.from(token)];
+function isEqual(sent: string, token: string): boolean {
+  const [one, other] = [Buffer.from(sent), Buffer.from(token)];
   return one.length === other.length && timingSafeEqual(one, other);
 }
 
 /**
- * Checks the names in `--allow-host`.
- * @throws UsageError for a text that is never a host name in a browser. Allowing it would have no effect.
+ * Validates the names in `--allow-host`.
+ * @throws UsageError for a name that a browser would never send, so that allowing it would have no effect.
  */
 export function parseAllowedNames(names: readonly string[]): readonly string[] {
   const wrong = names.find((name) => !/^[\w.-]+$/.test(name));
   if (wrong === undefined) return names;
   throw new UsageError(
-    `--allow-host has ${JSON.stringify(wrong)}: give names, without scheme and port, and commas between`,
+    `--allow-host has ${JSON.stringify(wrong)}: give comma-separated host names, without scheme or port`,
   );
 }

@@ -1,57 +1,54 @@
-import { access, constants } from 'node:fs/promises';
 import { ClusterClient } from '../../client/index.js';
 import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
 import { NatsInquirer } from '../../transport/nats/index.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';
-import type { Flag, Flags, FlagValues } from './flags.js';
+import { type Flag, type Flags, type FlagValues, readableFile } from './flags.js';
 import { NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.js';
 
-/** The options that name the cluster to ask. */
 export const CLUSTER_FLAGS = {
-  cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: "the cluster's name" },
+  cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
   voters: {
     value: 'IDS',
     env: 'GRAFT_VOTERS',
-    help: 'ids of all voters, with commas between',
+    help: 'comma-separated ids of all voters',
     default: 'as the nodes report',
   },
 } as const satisfies Flags;
 
-/** The options for the connection. `served` adds those that only a node has over HTTP. */
+/** The connection flags. `served` adds the HTTP flags that only a node has. */
 export function transportFlags(served: Flags = {}) {
   return [
-    { title: 'NATS, as the nats command line calls it', flags: NATS_FLAGS },
-    { title: 'Or HTTP', flags: { ...HTTP_FLAGS, ...served } },
-    { title: 'TLS, for NATS or HTTP; the variables count for NATS only', flags: TLS_FLAGS },
+    { title: 'NATS (named as in the nats CLI)', flags: NATS_FLAGS },
+    { title: 'HTTP, instead of NATS', flags: { ...HTTP_FLAGS, ...served } },
+    { title: 'TLS, for NATS or HTTP; the variables apply to NATS only', flags: TLS_FLAGS },
   ] as const;
 }
 
-/** The options of a command that asks a cluster. Each command has its own time limit. */
-export function askingFlags(limitMs: number, help = 'how long an answer may take') {
+/** The flags of a command that queries a cluster. Each command has its own default timeout. */
+export function clusterClientFlags(limitMs: number, help = 'how long to wait for responses') {
   const timeout: Flag = { value: 'TIME', help, default: durationText(limitMs) };
   const flags = { ...CLUSTER_FLAGS, timeout };
   return [{ title: 'The cluster', flags }, ...transportFlags()] as const;
 }
 
-/** Makes a client for the cluster on the command line. */
-export async function openClient({ given, env }: CommandCall): Promise<ClusterClient> {
-  const cluster = given.required('cluster');
-  const http = await readHttpFlags(given);
+/** Creates a client for the cluster named on the command line. */
+export async function openClient({ flags, env }: CommandCall): Promise<ClusterClient> {
+  const cluster = flags.required('cluster');
+  const http = await readHttpFlags(flags);
   const inquirer =
-    http === undefined ? new NatsInquirer(await natsSource(given, env, 'graft')) : new HttpInquirer(http);
-  return new ClusterClient({ cluster, voters: given.list('voters'), inquirer });
+    http === undefined ? new NatsInquirer(await natsSource(flags, env, 'graft')) : new HttpInquirer(http);
+  return new ClusterClient({ cluster, voters: flags.list('voters'), inquirer });
 }
 
-/** The options for HTTP in place of NATS. */
 export const HTTP_FLAGS = {
-  peers: { value: 'ID=URL,...', env: 'GRAFT_PEERS', help: 'the address of every node: HTTP instead of NATS' },
-  prefix: { value: 'PATH', help: 'path below which the routes are', default: '/cluster' },
+  peers: { value: 'ID=URL,...', env: 'GRAFT_PEERS', help: 'URLs of all nodes; selects HTTP instead of NATS' },
+  prefix: { value: 'PATH', help: 'path prefix of the routes', default: '/cluster' },
   'secret-file': { value: 'FILE', help: 'file with the secret that all nodes share' },
 } as const satisfies Flags;
 
-/** The values of the HTTP options. Files are named and not read, since they may be replaced while a command runs. */
+/** Holds paths rather than contents, because the files may be rotated while a command runs. */
 export interface HttpFlagValues {
   readonly peers: Readonly<Record<string, string>>;
   readonly prefix: string;
@@ -59,13 +56,9 @@ export interface HttpFlagValues {
   readonly tls: HttpTlsOptions | undefined;
 }
 
-/**
- * Reads the HTTP options.
- * @returns `undefined` without `--peers`.
- * @throws UsageError.
- */
-export async function readHttpFlags(given: FlagValues): Promise<HttpFlagValues | undefined> {
-  const peers = given.list('peers');
+/** Returns `undefined` without `--peers`. */
+export async function readHttpFlags(flags: FlagValues): Promise<HttpFlagValues | undefined> {
+  const peers = flags.list('peers');
   if (peers === undefined) return undefined;
   const pairs = peers.map((peer) => {
     const [, id, url] = /^([^=]+)=(.+)$/.exec(peer) ?? [];
@@ -74,32 +67,20 @@ export async function readHttpFlags(given: FlagValues): Promise<HttpFlagValues |
   });
   return {
     peers: Object.fromEntries(pairs),
-    prefix: given.text('prefix') ?? '/cluster',
-    secretFile: await readable('secret-file', given.text('secret-file')),
-    tls: await readTlsFlags(given),
+    prefix: flags.text('prefix') ?? '/cluster',
+    secretFile: await readableFile('secret-file', flags.text('secret-file')),
+    tls: await readTlsFlags(flags),
   };
 }
 
-/** Reads the TLS options. Environment variables are ignored: they may have been set for NATS. */
-async function readTlsFlags(given: FlagValues): Promise<HttpTlsOptions | undefined> {
+/** Ignores the environment variables, which may have been set for NATS. */
+async function readTlsFlags(flags: FlagValues): Promise<HttpTlsOptions | undefined> {
   const [certFile, keyFile, caFile] = await Promise.all(
-    ['tlscert', 'tlskey', 'tlsca'].map((flag) => readable(flag, given.typed(flag))),
+    ['tlscert', 'tlskey', 'tlsca'].map((flag) => readableFile(flag, flags.typed(flag))),
   );
   if (certFile === undefined && keyFile === undefined && caFile === undefined) return undefined;
   if (certFile === undefined || keyFile === undefined || caFile === undefined) {
     throw new UsageError('--tlscert, --tlskey and --tlsca belong together with --peers: give all three, or none');
   }
   return { certFile, keyFile, caFile };
-}
-
-/**
- * @returns `file`, if there is one.
- * @throws UsageError with the option's name when the file cannot be read.
- */
-async function readable(flag: string, file: string | undefined): Promise<string | undefined> {
-  if (file === undefined) return undefined;
-  await access(file, constants.R_OK).catch((cause: Error) => {
-    throw new UsageError(`--${flag} cannot be read: ${cause.message}`);
-  });
-  return file;
 }

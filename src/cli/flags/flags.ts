@@ -1,3 +1,4 @@
+import { access, constants } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { causeText } from '../../base/errors.js';
 import { UsageError } from '../exit.js';
@@ -10,7 +11,7 @@ export interface Flag {
   readonly short?: string;
   /** The placeholder for the value in `--help`. An option without it is a switch. */
   readonly value?: string;
-  /** The environment variable with the value, if the command line has none. */
+  /** The environment variable to use when the flag is not on the command line. */
   readonly env?: string;
   /** The default value, for `--help`. */
   readonly default?: string;
@@ -18,9 +19,7 @@ export interface Flag {
 
 export type Flags = Readonly<Record<string, Flag>>;
 
-/**
- * The value of an option. `isTyped` is true if it is from the command line, and false if it is from the environment.
- */
+/** `isTyped` is true for a value from the command line, and false for one from the environment. */
 interface FlagValue {
   readonly value: string | boolean;
   readonly isTyped: boolean;
@@ -30,7 +29,7 @@ interface FlagValue {
 export class FlagValues {
   readonly #values: ReadonlyMap<string, FlagValue>;
   readonly #flags: Flags;
-  /** The arguments that are no options. */
+  /** The positional arguments. */
   readonly words: readonly string[];
 
   constructor(flags: Flags, values: ReadonlyMap<string, FlagValue>, words: readonly string[]) {
@@ -61,17 +60,14 @@ export class FlagValues {
     return this.#values.get(name)?.value === true;
   }
 
-  /** Returns the parts of a value with commas between them. */
+  /** Splits a comma-separated value. */
   list(name: string): readonly string[] | undefined {
     return this.text(name)
       ?.split(',')
       .map((part) => part.trim());
   }
 
-  /**
-   * Returns a number.
-   * @throws UsageError when it is no whole number from `min` to `max`.
-   */
+  /** @throws UsageError unless the value is a whole number from `min` to `max`. */
   count(name: string, { min, max }: { readonly min: number; readonly max: number }): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
@@ -80,10 +76,7 @@ export class FlagValues {
     throw new UsageError(`--${name} is ${JSON.stringify(text)}: give a whole number from ${min} to ${max}`);
   }
 
-  /**
-   * Returns a duration in milliseconds.
-   * @throws UsageError when it is no duration such as 250ms, 1.5s or 2m.
-   */
+  /** @throws UsageError unless the value is a duration such as 250ms, 1.5s or 2m. */
   durationMs(name: string): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
@@ -102,10 +95,7 @@ const MILLISECONDS: ReadonlyMap<string, number> = new Map([
   ['h', 3_600_000],
 ]);
 
-/**
- * Reads the options.
- * @throws UsageError for an unknown option, and for a value that is missing or not expected.
- */
+/** @throws UsageError for an unknown flag, and for a missing or unexpected value. */
 export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.ProcessEnv): FlagValues {
   const options = Object.fromEntries(
     Object.entries(flags).map(([name, { short, value }]) => [
@@ -168,22 +158,30 @@ export function parseListenAddress(text: string, flag = 'listen'): ListenAddress
 }
 
 const DEFAULT_INTERVAL_MS = 250;
-/** The shortest interval. Nobody sees more changes than that, and each question is work for the nodes. */
+/** Faster polling shows an operator nothing more, and every poll is work for the nodes. */
 const MIN_INTERVAL_MS = 50;
 
-/** The option for the time between two rounds of questions. */
 export const INTERVAL_FLAG = {
   value: 'TIME',
-  help: `how often it asks, ${durationText(MIN_INTERVAL_MS)} at least`,
+  help: `polling interval, at least ${durationText(MIN_INTERVAL_MS)}`,
   default: durationText(DEFAULT_INTERVAL_MS),
 } as const satisfies Flag;
 
-/**
- * Returns the interval in milliseconds.
- * @throws UsageError when it is too short.
- */
-export function readIntervalFlag(given: FlagValues): number {
-  const intervalMs = given.durationMs('interval') ?? DEFAULT_INTERVAL_MS;
+/** @throws UsageError if the interval is too short. */
+export function readIntervalFlag(flags: FlagValues): number {
+  const intervalMs = flags.durationMs('interval') ?? DEFAULT_INTERVAL_MS;
   if (intervalMs >= MIN_INTERVAL_MS) return intervalMs;
-  throw new UsageError(`--interval is too short: give ${durationText(MIN_INTERVAL_MS)} at least`);
+  throw new UsageError(`--interval is too short: give at least ${durationText(MIN_INTERVAL_MS)}`);
+}
+
+/**
+ * @returns `file`, if there is one.
+ * @throws UsageError with the option's name when the file cannot be read.
+ */
+export async function readableFile(flag: string, file: string | undefined): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  await access(file, constants.R_OK).catch((cause: Error) => {
+    throw new UsageError(`--${flag} cannot be read: ${cause.message}`);
+  });
+  return file;
 }

@@ -17,19 +17,14 @@ const FIELDS = [
   'jetstream_api_prefix',
 ] as const;
 
-/**
- * The fields that are paths. Only in these are `~` and variables replaced: a password may contain such characters
- * itself.
- */
+/** The fields that are paths. Only these expand `~` and variables, since a password may contain such characters. */
 const FILES: ReadonlySet<string> = new Set(['creds', 'nkey', 'cert', 'key', 'ca']);
 
-/** The connection settings in a context of the `nats` command line. In paths, `~` and variables are replaced. */
+/** The connection settings of a `nats` CLI context, with paths expanded. */
 export type NatsContext = { readonly [Field in (typeof FIELDS)[number]]?: string | undefined };
 
-/** The settings that a context may have and that `graft` does not support. */
-const UNABLE = ['nsc', 'socks_proxy', 'user_jwt', 'windows_cert_store'] as const;
+const UNSUPPORTED = ['nsc', 'socks_proxy', 'user_jwt', 'windows_cert_store'] as const;
 
-/** The file of a context. */
 export interface ContextFile {
   readonly file: string;
   /** The home directory, for paths that begin with `~`. */
@@ -61,7 +56,7 @@ export async function readNatsContext({ file, home }: ContextFile, env: NodeJS.P
   const text = await readFile(file, 'utf8').catch((cause: Error) => {
     throw new UsageError(`the nats context in ${file} cannot be read: ${cause.message}`);
   });
-  return read(text, file, (value) => fillIn(value, home, env));
+  return read(text, file, (value) => expandPath(value, home, env));
 }
 
 async function selectedIn(folder: string): Promise<string | undefined> {
@@ -82,22 +77,22 @@ function read(text: string, file: string, fill: (value: string) => string): Nats
     throw new UsageError(`the nats context in ${file} is not JSON`);
   }
   const fields = new Map(Object.entries(Object(value)));
-  const unable = UNABLE.filter((field) => (fields.get(field) ?? '') !== '');
-  if (unable.length > 0) {
+  const unsupported = UNSUPPORTED.filter((field) => (fields.get(field) ?? '') !== '');
+  if (unsupported.length > 0) {
     throw new UsageError(
-      `the nats context in ${file} has ${unable.join(', ')}, which graft does not know: use --creds`,
+      `the nats context in ${file} has ${unsupported.join(', ')}, which graft does not support: use --creds`,
     );
   }
   return Object.fromEntries(
     FIELDS.flatMap((field) => {
-      const given = fields.get(field);
-      return typeof given === 'string' && given !== '' ? [[field, FILES.has(field) ? fill(given) : given]] : [];
+      const setting = fields.get(field);
+      return typeof setting === 'string' && setting !== '' ? [[field, FILES.has(field) ? fill(setting) : setting]] : [];
     }),
   );
 }
 
 /** Replaces `~` by the home directory, and `$NAME` and `${NAME}` by variables, as the `nats` command line does. */
-function fillIn(value: string, home: string, env: NodeJS.ProcessEnv): string {
+function expandPath(value: string, home: string, env: NodeJS.ProcessEnv): string {
   const expanded = value.replace(/\$(?:\{(\w+)\}|(\w+))/g, (_, braced, bare) => env[braced ?? bare] ?? '');
   return expanded.replace(/^~(?=\/|$)/, home);
 }

@@ -1,4 +1,3 @@
-import { access, constants } from 'node:fs/promises';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { warnIgnored, warnIgnoredOnce } from '../../runtime/warnings.js';
@@ -6,57 +5,52 @@ import type { NatsConnectOptions } from '../../transport/nats/index.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { checkSource, tolerantOptions } from '../../transport/nats/options.js';
 import { UsageError } from '../exit.js';
-import type { Flags, FlagValues } from './flags.js';
+import { type Flags, type FlagValues, readableFile } from './flags.js';
 import { type ContextFile, findNatsContext, type NatsContext, readNatsContext } from './nats-context.js';
 
-/**
- * The TLS options. They and their variables have the names that the `nats` command line uses. The variables count only
- * for NATS.
- */
+/** The flags and their variables are named as in the `nats` CLI. The variables apply only to NATS. */
 export const TLS_FLAGS = {
   tlscert: { value: 'FILE', env: 'NATS_CERT', help: 'certificate, PEM' },
-  tlskey: { value: 'FILE', env: 'NATS_KEY', help: 'its key, PEM' },
-  tlsca: { value: 'FILE', env: 'NATS_CA', help: 'authority that signed their certificates, PEM' },
+  tlskey: { value: 'FILE', env: 'NATS_KEY', help: 'private key, PEM' },
+  tlsca: { value: 'FILE', env: 'NATS_CA', help: 'CA certificate, PEM' },
 } as const satisfies Flags;
 
-/** The NATS options. They and their variables have the names that the `nats` command line uses. */
+/** The flags and their variables are named as in the `nats` CLI. */
 export const NATS_FLAGS = {
   server: {
     short: 's',
     value: 'URL',
     env: 'NATS_URL',
-    help: 'servers, with commas between',
+    help: 'comma-separated server URLs',
     default: '127.0.0.1:4222',
   },
-  user: { value: 'USER', env: 'NATS_USER', help: 'user, or token where there is no password' },
-  password: { value: 'PASSWORD', env: 'NATS_PASSWORD', help: 'password; safer in the variable' },
-  token: { value: 'TOKEN', env: 'NATS_TOKEN', help: 'token; safer in the variable' },
-  creds: { value: 'FILE', env: 'NATS_CREDS', help: "a user's credentials (JWT and seed)" },
-  nkey: { value: 'FILE', env: 'NATS_NKEY', help: "a user's nkey seed" },
-  context: { value: 'NAME', env: 'NATS_CONTEXT', help: 'a context of the nats command line' },
+  user: { value: 'USER', env: 'NATS_USER', help: 'user name; used as a token if there is no password' },
+  password: { value: 'PASSWORD', env: 'NATS_PASSWORD', help: 'password; prefer the variable' },
+  token: { value: 'TOKEN', env: 'NATS_TOKEN', help: 'token; prefer the variable' },
+  creds: { value: 'FILE', env: 'NATS_CREDS', help: 'user credentials (JWT and seed)' },
+  nkey: { value: 'FILE', env: 'NATS_NKEY', help: 'user nkey seed' },
+  context: { value: 'NAME', env: 'NATS_CONTEXT', help: 'nats CLI context' },
 } as const satisfies Flags;
 
 /**
- * Reads how to connect to NATS. The command line and the environment override the context. The context is the one in
- * `--context`; or, if neither a context nor a server is given, the one that was chosen with `nats context select`. With
- * a server it is not used, since its credentials are for other servers.
+ * Reads the NATS connection options. Flags and environment variables override the context. The context is the one in
+ * `--context` or, if no server is given either, the one chosen with `nats context select`. The selected context is
+ * ignored when a server is flags, since its credentials are for other servers.
  *
- * @param name the name of the connection on the server.
- * @returns a function that is called before every dial. It reads the context's file anew, and the files named there are
- *   read anew too, so that renewed credentials count. It always uses the same context.
- * @throws UsageError; GraftError `INVALID_OPTION` for options that contradict each other, so that nobody connects with
- *   them.
+ * @param name the connection name that the server shows.
+ * @returns a function to call before every dial. It rereads the same context, so that rotated credentials take effect.
+ * @throws UsageError; GraftError `INVALID_OPTION` for contradictory options, before any connection is made.
  */
 export async function natsSource(
-  given: FlagValues,
+  flags: FlagValues,
   env: NodeJS.ProcessEnv,
   name: string,
 ): Promise<() => Promise<NatsConnectOptions>> {
-  const file = await findContext(given, env);
+  const file = await findContext(flags, env);
   const warn = warnIgnoredOnce();
   const read = async (): Promise<NatsConnectOptions> => {
     const context = file === undefined ? {} : await readNatsContext(file, env);
-    return tolerantOptions({ ...optionsFrom(given, context), name }, warn);
+    return tolerantOptions({ ...optionsFrom(flags, context), name }, warn);
   };
   const options = await read();
   checkSource(options);
@@ -70,9 +64,9 @@ export async function natsSource(
  * would lead beside the members that are not upgraded yet.
  * @throws UsageError; GraftError `INVALID_OPTION`.
  */
-export async function jetstreamApiPrefix(given: FlagValues, env: NodeJS.ProcessEnv): Promise<string> {
-  const [domain, prefix] = [given.text('js-domain'), given.text('js-api-prefix')];
-  const file = (domain ?? prefix) === undefined ? await findContext(given, env) : undefined;
+export async function jetstreamApiPrefix(flags: FlagValues, env: NodeJS.ProcessEnv): Promise<string> {
+  const [domain, prefix] = [flags.text('js-domain'), flags.text('js-api-prefix')];
+  const file = (domain ?? prefix) === undefined ? await findContext(flags, env) : undefined;
   const context = file === undefined ? {} : await readNatsContext(file, env);
   for (const [field, flag] of CONTEXT_JETSTREAM_FLAGS) {
     if (context[field] === undefined) continue;
@@ -87,22 +81,22 @@ const CONTEXT_JETSTREAM_FLAGS = [
   ['jetstream_api_prefix', '--js-api-prefix'],
 ] as const;
 
-async function findContext(given: FlagValues, env: NodeJS.ProcessEnv): Promise<ContextFile | undefined> {
-  const named = given.text('context');
-  const mayUseSelected = given.text('server') === undefined;
+async function findContext(flags: FlagValues, env: NodeJS.ProcessEnv): Promise<ContextFile | undefined> {
+  const named = flags.text('context');
+  const mayUseSelected = flags.text('server') === undefined;
   return named !== undefined || mayUseSelected ? await findNatsContext(named, env) : undefined;
 }
 
-function optionsFrom(given: FlagValues, context: NatsContext): NatsConnectOptions {
+function optionsFrom(flags: FlagValues, context: NatsContext): NatsConnectOptions {
   const text = (flag: keyof typeof NATS_FLAGS | keyof typeof TLS_FLAGS, field: keyof NatsContext) =>
-    given.text(flag) ?? context[field];
+    flags.text(flag) ?? context[field];
   const servers = text('server', 'url') ?? 'nats://127.0.0.1:4222';
   const [user, password] = [text('user', 'user'), text('password', 'password')];
   const token = text('token', 'token') ?? (password === undefined ? user : undefined);
-  // Only one of them signs in. Those on the command line override those in the context.
-  const keys = given.text('creds') ?? given.text('nkey');
-  const credentialsFile = given.text('creds') ?? (keys === undefined ? context.creds : undefined);
-  const nkeyFile = given.text('nkey') ?? context.nkey;
+  // Only one of the two can authenticate. The command line overrides the context.
+  const keys = flags.text('creds') ?? flags.text('nkey');
+  const credentialsFile = flags.text('creds') ?? (keys === undefined ? context.creds : undefined);
+  const nkeyFile = flags.text('nkey') ?? context.nkey;
   const [certFile, keyFile, caFile] = [text('tlscert', 'cert'), text('tlskey', 'key'), text('tlsca', 'ca')];
   if ((certFile === undefined) !== (keyFile === undefined)) {
     throw new UsageError('--tlscert and --tlskey belong together: give both, or neither');
@@ -117,19 +111,11 @@ function optionsFrom(given: FlagValues, context: NatsContext): NatsConnectOption
   };
 }
 
-/**
- * Checks at the start that all files exist: one that is missing now has a misspelt name. Later, a file may be missing
- * for a moment while it is replaced.
- */
+/** A file that is missing at startup has a misspelt name. Later, a file may be missing briefly while it is rotated. */
 async function checkFiles({ credentialsFile, nkeyFile, tls }: NatsConnectOptions): Promise<void> {
   const { certFile, keyFile, caFile }: TlsFiles = Object(tls);
   const files = { creds: credentialsFile, nkey: nkeyFile, tlscert: certFile, tlskey: keyFile, tlsca: caFile };
-  for (const [flag, file] of Object.entries(files)) {
-    if (file === undefined) continue;
-    await access(file, constants.R_OK).catch((cause: Error) => {
-      throw new UsageError(`--${flag} cannot be read: ${cause.message}`);
-    });
-  }
+  for (const [flag, file] of Object.entries(files)) await readableFile(flag, file);
 }
 
 interface TlsFiles {

@@ -5,7 +5,7 @@ import { MapMachine, type VersionedValue } from '../../replica/map/map-machine.j
 export interface KvCommand {
   readonly key: string;
   readonly value?: string | undefined;
-  /** The change is made only if the key has this version, is there, or is not there. Undefined: in any case. */
+  /** The precondition: the key has this version, exists, or does not exist. */
   readonly only?: number | 'present' | 'absent' | undefined;
 }
 
@@ -21,9 +21,9 @@ export type KvChange =
 
 export type KvReplica = Pick<Replica<KvCommand, KvResult, KvMachine>, 'propose' | 'read' | 'election'>;
 
-/** The state of `graft kv`: a map of texts that tells its versions, since HTTP clients compare and set by them. */
+/** The state of `graft kv`: a map of strings that exposes versions, which HTTP clients use for compare-and-set. */
 export class KvMachine implements StateMachine<KvCommand, KvResult> {
-  /** Each hears of all changes, in order, and must not throw. */
+  /** Each listener receives all changes in order, and must not throw. */
   readonly listeners = new Set<(change: KvChange) => void>();
   readonly #map = new MapMachine<string>(({ key }) => this.#changed(key));
 

@@ -5,9 +5,9 @@ import { describe } from '../../base/names.js';
 import { readBody } from '../../transport/http/server.js';
 import type { KvCommand } from './kv-machine.js';
 
-const LONGEST_KEY_BYTES = 1_024;
-/** JSON makes up to six bytes of one. Even then a value fits into a message of 1 MiB. */
-const LONGEST_VALUE_BYTES = 128 * 1_024;
+const MAX_KEY_BYTES = 1_024;
+/** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
+const MAX_VALUE_BYTES = 128 * 1_024;
 
 /** A request for the keys that begin with `prefix`: for their values, or for those and their changes. */
 export interface KvStreamRequest {
@@ -22,11 +22,11 @@ export type KvRequest =
   | KvStreamRequest;
 
 /**
- * Reads a request, with its body.
- * @throws KvRefusal that says what is wrong with it.
+ * Parses a request, including its body.
+ * @throws KvError if it is invalid.
  */
 export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: number): Promise<KvRequest> {
-  // Not read as a URL, which would make the key `b` of `a/../b`.
+  // Not parsed as a URL, which would normalise the key `a/../b` to `b`.
   const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '') ?? [];
   if (path === '/kv' || path === '/changes') {
     checkMethod(request, ['GET']);
@@ -34,7 +34,7 @@ export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: num
     return { kind: 'changes', ...readQuery(search, ['prefix']) };
   }
   if (!path.startsWith('/kv/')) {
-    throw new KvRefusal('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv and /changes`);
+    throw new KvError('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv and /changes`);
   }
   checkMethod(request, ['GET', 'HEAD', 'PUT', 'DELETE']);
   const key = readKey(path.slice('/kv/'.length));
@@ -49,16 +49,20 @@ export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: num
 function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): void {
   const allow = allowed.join(', ');
   if (!allowed.includes(method))
-    throw new KvRefusal('WRONG_METHOD', `this path takes ${allow}, not ${method}`, { allow });
+    throw new KvError('WRONG_METHOD', `this path takes ${allow}, not ${method}`, { allow });
 }
 
-/** Refuses unknown names. A client that writes `?version=3` expects a condition, and must not overwrite a newer value. */
+/**
+ * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
+ * value.
+ */
 function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefix' | 'isStale'> {
   const query = new URLSearchParams(search);
   const unknown = [...query.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)
-    throw bad(`the query has ${describe(unknown)}: it takes ${known.join(', ') || 'nothing'} here`);
-  if (query.get('stale')) throw bad(`stale is ${describe(query.get('stale'))}: write ?stale alone, or leave it out`);
+    throw badRequest(`the query has ${describe(unknown)}: it takes ${known.join(', ') || 'nothing'} here`);
+  if (query.get('stale'))
+    throw badRequest(`stale is ${describe(query.get('stale'))}: write ?stale alone, or leave it out`);
   return { prefix: query.get('prefix') ?? '', isStale: query.has('stale') };
 }
 
@@ -67,10 +71,10 @@ function readKey(encoded: string): string {
   try {
     key = decodeURIComponent(encoded);
   } catch {
-    throw bad(`the key is ${describe(encoded)}: give UTF-8, and write % as %25`);
+    throw badRequest(`the key is ${describe(encoded)}: give UTF-8, and write % as %25`);
   }
   const bytes = Buffer.byteLength(key);
-  if (bytes === 0 || bytes > LONGEST_KEY_BYTES) throw bad(`the key has ${bytes} bytes: give 1 to ${LONGEST_KEY_BYTES}`);
+  if (bytes === 0 || bytes > MAX_KEY_BYTES) throw badRequest(`the key has ${bytes} bytes: give 1 to ${MAX_KEY_BYTES}`);
   return key;
 }
 
@@ -78,33 +82,33 @@ function readCondition({ headers }: IncomingMessage): KvCommand['only'] {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   if (noneMatch !== undefined) {
     if (noneMatch === '*' && match === undefined) return 'absent';
-    throw bad(`If-None-Match is ${describe(noneMatch)}: give *, and no If-Match beside it`);
+    throw badRequest(`If-None-Match is ${describe(noneMatch)}: give *, without If-Match`);
   }
   if (match === undefined) return undefined;
   if (match === '*') return 'present';
-  // The quotes may be missing, since a shell takes them away so easily.
+  // The quotes are optional, since a shell easily strips them.
   const version = /^("?)(\d{1,15})\1$/.exec(match)?.[2];
-  if (version === undefined) throw bad(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
+  if (version === undefined) throw badRequest(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
   return Number(version);
 }
 
 async function readValue(request: IncomingMessage, timeoutMs: number): Promise<string> {
-  const body = await readBody(request, { maxBytes: LONGEST_VALUE_BYTES, timeoutMs });
+  const body = await readBody(request, { maxBytes: MAX_VALUE_BYTES, timeoutMs });
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
-    throw bad('the value is no text in UTF-8: give other bytes as base64');
+    throw badRequest('the value is not valid UTF-8: encode binary data as base64');
   }
   if (body.rejection === 'bodyTooLarge') {
-    throw new KvRefusal('COMMAND_TOO_LARGE', `a value has ${LONGEST_VALUE_BYTES} bytes at most`);
+    throw new KvError('COMMAND_TOO_LARGE', `a value may have at most ${MAX_VALUE_BYTES} bytes`);
   }
-  throw new KvRefusal('SLOW_BODY', `the value did not come whole within ${timeoutMs} ms`);
+  throw new KvError('SLOW_BODY', `the value was not received completely within ${timeoutMs} ms`);
 }
 
-function bad(message: string): KvRefusal {
-  return new KvRefusal('BAD_REQUEST', message);
+function badRequest(message: string): KvError {
+  return new KvError('BAD_REQUEST', message);
 }
 
-/** The codes with which `graft kv` refuses a request, and the HTTP status of each (docs/guide/kv.md). */
+/** The error codes of `graft kv` and their HTTP statuses (docs/guide/kv.md). */
 export const KV_STATUS = {
   BAD_REQUEST: 400,
   WRONG_TOKEN: 401,
@@ -125,8 +129,8 @@ export const KV_STATUS = {
 
 type Code = keyof typeof KV_STATUS;
 
-/** The answer to a request that has not succeeded. */
-export class KvRefusal extends Error {
+/** An error response. */
+export class KvError extends Error {
   readonly code: Code;
   readonly headers: Readonly<Record<string, string>>;
 
@@ -136,10 +140,10 @@ export class KvRefusal extends Error {
     this.headers = headers;
   }
 
-  /** Makes an answer of any error. Those of a replica keep their codes. */
-  static of(error: unknown): KvRefusal {
-    if (error instanceof KvRefusal) return error;
-    return new KvRefusal(error instanceof GraftError && isCode(error.code) ? error.code : 'INTERNAL', causeText(error));
+  /** Converts any error. Errors of the replica keep their codes. */
+  static of(error: unknown): KvError {
+    if (error instanceof KvError) return error;
+    return new KvError(error instanceof GraftError && isCode(error.code) ? error.code : 'INTERNAL', causeText(error));
   }
 }
 

@@ -5,31 +5,31 @@ import { describe } from '../../base/names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/server.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
-import { KvRefusal, type KvRequest, type KvStreamRequest } from './kv-request.js';
+import { KvError, type KvRequest, type KvStreamRequest } from './kv-request.js';
 
-export interface KvRoutesStart {
+export interface KvRoutesOptions {
   readonly replica: KvReplica;
   /** The state machine of `replica`. */
   readonly machine: KvMachine;
-  /** The most lists and streams of changes at a time. */
-  readonly mostStreams: number;
-  /** The milliseconds after which a stream of changes makes sure again that it misses nothing. */
+  /** The maximum number of concurrent listings and change streams. */
+  readonly maxStreams: number;
+  /** How often a change stream confirms that it is up to date. */
   readonly confirmEveryMs: number;
 }
 
 /** Answers the requests of `graft kv` from a replica. */
 export class KvRoutes {
-  readonly #start: KvRoutesStart;
+  readonly #options: KvRoutesOptions;
   readonly #streams = new Set<KvStream>();
   #hasCaughtUp = false;
 
-  constructor(start: KvRoutesStart) {
-    this.#start = start;
+  constructor(options: KvRoutesOptions) {
+    this.#options = options;
   }
 
   /**
-   * @param signal aborts when the answer has ended, or the client has gone.
-   * @throws KvRefusal; the errors of the replica.
+   * @param signal aborts when the response has ended or the client has disconnected.
+   * @throws KvError, or an error of the replica.
    */
   async answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     if (request.kind === 'change') return await this.#change(request.command, response, signal);
@@ -41,37 +41,37 @@ export class KvRoutes {
     response.writeHead(200, { ...content, etag: `"${found.version}"` }).end(body);
   }
 
-  /** Ends all streams, since this replica closes. */
   close(): void {
     for (const stream of this.#streams)
-      stream.end({ code: 'NODE_CLOSED', message: 'this node closes: ask another one' });
+      stream.end({ code: 'NODE_CLOSED', message: 'this node is shutting down: use another one' });
   }
 
   async #change(command: KvCommand, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { key } = command;
-    // A proposal of a replica that is far behind counts as too old, and its outcome as unknown (rule 26, exactly once).
-    this.#hasCaughtUp ||= await this.#start.replica.read(() => true, { signal });
-    const { outcome, version } = await this.#start.replica.propose(command, { signal });
+    // A proposal from a replica that is far behind would count as too old, with an unknown outcome (rule 26, exactly
+    // once).
+    this.#hasCaughtUp ||= await this.#options.replica.read(() => true, { signal });
+    const { outcome, version } = await this.#options.replica.propose(command, { signal });
     if (version !== undefined) response.setHeader('etag', `"${version}"`);
     if (outcome === 'noSuchKey') throw noSuchKey(key);
     if (outcome === 'conditionFailed') {
-      const state = version === undefined ? 'is not there' : `has version ${version}`;
-      throw new KvRefusal('CONDITION_FAILED', `the key ${state}`);
+      const state = version === undefined ? 'does not exist' : `has version ${version}`;
+      throw new KvError('CONDITION_FAILED', `the key ${state}`);
     }
     answerJson(response, { key, version });
   }
 
   async #stream(request: KvStreamRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { machine, mostStreams } = this.#start;
-    if (this.#streams.size >= mostStreams)
-      throw new KvRefusal('BUSY', `${mostStreams} streams are open, which is the most`);
+    const { machine, maxStreams } = this.#options;
+    if (this.#streams.size >= maxStreams)
+      throw new KvError('BUSY', `${maxStreams} streams are open, which is the maximum`);
     const stream = new KvStream();
     const listener = (change: KvChange): void => {
       if (change.key.startsWith(request.prefix)) stream.push(change);
     };
     this.#streams.add(stream);
     try {
-      // Takes the values and begins to listen in one turn, so that no change falls between the two.
+      // Read the values and subscribe in the same tick, so that no change falls between the two.
       const present = await this.#read(request, signal, () => {
         if (request.kind === 'list') stream.end();
         else {
@@ -88,16 +88,16 @@ export class KvRoutes {
     }
   }
 
-  /** Ends the stream of a replica that is cut off. Its reader would take the silence for a map that does not change. */
+  /** Ends the stream if the replica is partitioned. Its reader would mistake the silence for an unchanged map. */
   async #keepConfirming(stream: KvStream, signal: AbortSignal): Promise<void> {
-    const { replica, confirmEveryMs } = this.#start;
+    const { replica, confirmEveryMs } = this.#options;
     try {
       while (!signal.aborted) {
         await pause(confirmEveryMs, signal);
         await replica.read(() => stream.push({ kind: 'current' }), { signal });
       }
     } catch (error) {
-      stream.end(KvRefusal.of(error));
+      stream.end(KvError.of(error));
     }
   }
 
@@ -106,7 +106,7 @@ export class KvRoutes {
     signal: AbortSignal,
     query: (machine: KvMachine) => Found,
   ): Promise<Found> {
-    return isStale ? query(this.#start.machine) : await this.#start.replica.read(query, { signal });
+    return isStale ? query(this.#options.machine) : await this.#options.replica.read(query, { signal });
   }
 }
 
@@ -118,43 +118,43 @@ function valuesWith(prefix: string, { values }: KvMachine): readonly KvChange[] 
   return found;
 }
 
-function noSuchKey(key: string): KvRefusal {
-  return new KvRefusal('NO_SUCH_KEY', `there is no key ${describe(key)}`);
+function noSuchKey(key: string): KvError {
+  return new KvError('NO_SUCH_KEY', `there is no key ${describe(key)}`);
 }
 
-/** The most characters of changes that wait for one reader. All readers share the texts themselves. */
-const MOST_WAITING = 16 * 1_048_576;
-/** A line counts as so many characters beside its key and value. That bounds the number of short ones. */
+/** The maximum number of characters buffered for one reader. All readers share the strings themselves. */
+const MAX_BUFFERED = 16 * 1_048_576;
+/** The overhead counted for each line, which bounds the number of short ones. */
 const LINE_WEIGHT = 128;
 
-/** A line of a stream. `current` says that the reader has everything up to a moment ago. `error` is the last one. */
+/** `current` means that the reader has all changes up to a moment ago. `error` is always the last line. */
 export type KvLine =
   | KvChange
   | { readonly kind: 'current' }
   | { readonly kind: 'error'; readonly error: string; readonly message: string };
 
-/** Writes lines of JSON as quickly as their reader takes them. A slow reader holds up nobody, and loses its stream. */
+/** Writes JSON lines with backpressure. A slow reader delays no other, and loses its stream when the buffer is full. */
 export class KvStream {
-  #waiting: KvLine[] = [];
+  #buffered: KvLine[] = [];
   #weight = 0;
   #isEnded = false;
   #wake: (() => void) | undefined;
 
   push(line: KvLine): void {
     if (this.#isEnded) return;
-    this.#waiting.push(line);
+    this.#buffered.push(line);
     this.#weight += weightOf(line);
     this.#wake?.();
-    if (this.#weight <= MOST_WAITING) return;
-    this.#waiting = [];
-    this.end({ code: 'CHANGES_MISSED', message: 'too many changes waited to be read: ask again, and begin anew' });
+    if (this.#weight <= MAX_BUFFERED) return;
+    this.#buffered = [];
+    this.end({ code: 'CHANGES_MISSED', message: 'too many changes were left unread: reconnect and options over' });
   }
 
-  /** Ends the stream after the lines that wait, with an error or without. */
+  /** Ends the stream after the buffered lines, optionally with an error. */
   end(error?: { readonly code: string; readonly message: string }): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    if (error !== undefined) this.#waiting.push({ kind: 'error', error: error.code, message: error.message });
+    if (error !== undefined) this.#buffered.push({ kind: 'error', error: error.code, message: error.message });
     this.#wake?.();
   }
 
@@ -166,9 +166,9 @@ export class KvStream {
     gone.throwIfAborted();
     gone.addEventListener('abort', () => this.end(), { once: true });
     for (const line of first) await write(out, line, gone);
-    while (!this.#isEnded || this.#waiting.length > 0) {
-      if (this.#waiting.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-      for (const line of this.#waiting.splice(0)) {
+    while (!this.#isEnded || this.#buffered.length > 0) {
+      if (this.#buffered.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+      for (const line of this.#buffered.splice(0)) {
         await write(out, line, gone);
         this.#weight -= weightOf(line);
       }
@@ -180,7 +180,7 @@ export class KvStream {
 async function write(out: Writable, line: KvLine, signal: AbortSignal): Promise<void> {
   if (out.write(`${JSON.stringify(line)}\n`)) return;
   await once(out, 'drain', { signal });
-  // A quick reader drains within the same turn of the event loop. A long list would then keep heartbeats waiting.
+  // A fast reader drains within the same turn of the event loop, so a long listing would delay heartbeats.
   await new Promise((resolve) => setImmediate(resolve));
 }
 

@@ -7,19 +7,19 @@ import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
 import type { KvMachine, KvReplica } from './kv-machine.js';
-import { KV_STATUS, KvRefusal, readKvRequest } from './kv-request.js';
+import { KV_STATUS, KvError, readKvRequest } from './kv-request.js';
 import { KvRoutes } from './kv-routes.js';
 
-/** The bounds on what clients can take of a node. Times are milliseconds. */
+/** Limits on the resources that clients can hold. */
 export const KV_LIMITS = {
   /** Each connection has one request at a time, so this bounds the bodies in memory too. */
-  mostConnections: 512,
-  mostStreams: 128,
+  maxConnections: 512,
+  maxStreams: 128,
   bodyTimeoutMs: 5_000,
   confirmEveryMs: 5_000,
-  /** A connection on which nothing moves for so long is closed. A request waits less for a leader. */
+  /** An idle connection is closed after this time, which is longer than a request waits for a leader. */
   stalledMs: 30_000,
-  /** The time that requests under way get when the server closes. */
+  /** How long requests in flight have to finish when the server closes. */
   closingMs: 2_000,
 };
 
@@ -31,8 +31,8 @@ export class KvServer implements AsyncDisposable {
   #routes: KvRoutes | undefined;
 
   /**
-   * Starts to listen. Requests are refused until {@link serve}.
-   * @throws UsageError when it cannot listen there.
+   * Starts listening. Requests are rejected until {@link serve} is called.
+   * @throws UsageError if the address cannot be used.
    */
   static async start(address: ListenAddress, access: KvAccess, limits = KV_LIMITS): Promise<KvServer> {
     const server = new KvServer(access, limits);
@@ -44,9 +44,9 @@ export class KvServer implements AsyncDisposable {
     this.#access = access;
     this.#limits = limits;
     this.#listener = new HttpListener(
-      { maxConnections: limits.mostConnections, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
+      { maxConnections: limits.maxConnections, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
       (request, response) =>
-        this.#answer(request, response).catch((error) => refuse(request, response, KvRefusal.of(error))),
+        this.#answer(request, response).catch((error) => sendError(request, response, KvError.of(error))),
     );
   }
 
@@ -58,7 +58,7 @@ export class KvServer implements AsyncDisposable {
     this.#routes = new KvRoutes({ ...this.#limits, replica, machine });
   }
 
-  /** Takes no more requests, ends the streams, and waits a moment for the answers under way. May be called twice. */
+  /** Stops accepting requests, ends the streams, and waits briefly for requests in flight. Idempotent. */
   async close(): Promise<void> {
     this.#routes?.close();
     this.#routes = undefined;
@@ -77,47 +77,48 @@ export class KvServer implements AsyncDisposable {
     });
     response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
     this.#access.check(request);
-    // An answer has no socket while an earlier one on its connection is still open.
-    if (response.socket === null) throw new KvRefusal('BUSY', 'a connection takes one request at a time');
-    const asked = await readKvRequest(request, this.#limits.bodyTimeoutMs);
-    // Discards a body that is not needed. Unread, it would hide that the reader of a stream has hung up.
+    // A pipelined response has no socket while an earlier one on its connection is still open.
+    if (response.socket === null) throw new KvError('BUSY', 'a connection takes one request at a time');
+    const parsed = await readKvRequest(request, this.#limits.bodyTimeoutMs);
+    // Discard an unneeded body. Left unread, it would hide that the reader of a stream has disconnected.
     request.resume();
-    if (this.#routes === undefined) throw new KvRefusal('NODE_CLOSED', 'this node starts or closes: ask another one');
-    await this.#routes.answer(asked, response, over.signal);
+    if (this.#routes === undefined)
+      throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
+    await this.#routes.answer(parsed, response, over.signal);
   }
 }
 
-function refuse(request: IncomingMessage, response: ServerResponse, { code, message, headers }: KvRefusal): void {
+function sendError(request: IncomingMessage, response: ServerResponse, { code, message, headers }: KvError): void {
   if (response.headersSent) {
     response.destroy();
     return;
   }
-  // Node.js discards the body only once the answer has left, and this one may wait behind a stream.
+  // Node.js discards the body only once the response is sent, and this one may be queued behind a stream.
   if (response.socket === null) request.resume();
-  // A stranger keeps no connection, and the rest of a body is not awaited.
+  // Close the connection if the client is unauthorized or its body is still unread.
   const hasBodyLeft = request.method === 'PUT' && !request.complete;
   if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
   answerJson(response, { error: code, message }, KV_STATUS[code]);
 }
 
-export interface KvAccessStart {
+export interface KvAccessOptions {
   /** The host at which the map is served. */
   readonly host: string;
-  /** The file with the tokens, one a line. It may be replaced at any time. */
+  /** The token file, one token per line. It may be rotated at any time. */
   readonly tokenFile: string | undefined;
-  /** Hears that the file can no longer be used. */
+  /** Called when the token file becomes unusable. */
   readonly warn: (text: string) => void;
 }
 
-/** Lets in the clients that show a token. Without tokens it lets in programs on this machine, and no web pages. */
+/** Admits clients with a valid token. Without a token file it admits local programs, but not browsers. */
 export class KvAccess implements Disposable {
   readonly #authentication: PeerAuthentication;
   readonly #watch: CredentialWatch;
 
-  /** @throws UsageError when other machines could come in without a token, or when the file cannot be used. */
-  static async open(start: KvAccessStart): Promise<KvAccess> {
-    const { host, tokenFile } = start;
+  /** @throws UsageError if other machines would have access without a token, or the token file is unusable. */
+  static async open(options: KvAccessOptions): Promise<KvAccess> {
+    const { host, tokenFile } = options;
     if (tokenFile === undefined && !isLoopback(host)) {
       throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
     }
@@ -125,10 +126,10 @@ export class KvAccess implements Disposable {
     await credentials.read().catch((error: Error) => {
       throw new UsageError(withFlagName(error));
     });
-    return new KvAccess(credentials, start);
+    return new KvAccess(credentials, options);
   }
 
-  private constructor(credentials: Credentials, { tokenFile, warn }: KvAccessStart) {
+  private constructor(credentials: Credentials, { tokenFile, warn }: KvAccessOptions) {
     const settings = { peers: new Map(), tls: undefined, hasSecret: tokenFile !== undefined };
     this.#authentication = new PeerAuthentication(settings, credentials);
     this.#watch = new CredentialWatch({
@@ -138,16 +139,16 @@ export class KvAccess implements Disposable {
     });
   }
 
-  /** @throws KvRefusal unless the request may come in. */
+  /** @throws KvError unless the request is authorized. */
   check(request: IncomingMessage): void {
     const rejection = this.#authentication.check(request);
     if (rejection === undefined) return;
     if (rejection === 'wrongSecret') {
-      throw new KvRefusal('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
+      throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
         'www-authenticate': 'Bearer',
       });
     }
-    throw new KvRefusal(
+    throw new KvError(
       'NOT_LOCAL',
       'without --token-file only programs on this machine are served: no browser, no proxy',
     );

@@ -3,8 +3,8 @@ import type { Writable } from 'node:stream';
 import { WriteStream } from 'node:tty';
 import { pause } from '../../runtime/timeouts.js';
 
-/** Milliseconds that a reader still has after this process was asked to end. */
-const LAST_MOMENT_MS = 1_000;
+/** How long a slow reader still has after the process is asked to exit. */
+const FLUSH_GRACE_MS = 1_000;
 
 /** The errors of a pipe, a socket and a terminal whose reader has gone. */
 const READER_GONE: ReadonlySet<string> = new Set(['EPIPE', 'ECONNRESET', 'EIO']);
@@ -12,8 +12,8 @@ const READER_GONE: ReadonlySet<string> = new Set(['EPIPE', 'ECONNRESET', 'EIO'])
 export type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
 
 /**
- * One of the two streams that `graft` writes to. If its reader is slow, stopped or gone, or its disk is full, the
- * output is lost and nothing else changes. `graft run` keeps leading, and hands over when it is asked to.
+ * The standard output or error. If the reader is slow, stopped or gone, or the disk is full, output is lost and nothing
+ * else changes: `graft run` keeps leading, and still hands over on request.
  */
 export class Output {
   readonly #stream: OutputStream;
@@ -21,8 +21,7 @@ export class Output {
 
   constructor(stream: OutputStream) {
     this.#stream = stream;
-    // Without a listener, the error would end the process. Other errors are ignored: a full disk may have room again
-    // later.
+    // Without a listener, the error would end the process. Other errors are ignored: a full disk may recover.
     stream.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
       if (READER_GONE.has(code)) this.#gone.abort();
     });
@@ -32,12 +31,11 @@ export class Output {
     return this.#stream.isTTY === true;
   }
 
-  /** The width of the terminal; `undefined` if this is no terminal. */
   get columns(): number | undefined {
     return this.#stream.columns;
   }
 
-  /** Aborts when the reader has gone, and nothing will be read any more. */
+  /** Aborts when the reader has closed its end. */
   get readerGone(): AbortSignal {
     return this.#gone.signal;
   }
@@ -59,16 +57,16 @@ export class Output {
     const read = new AbortController();
     this.#stream.write('', () => read.abort());
     await pause(Number.POSITIVE_INFINITY, AbortSignal.any([read.signal, asked]));
-    await pause(LAST_MOMENT_MS, read.signal);
+    await pause(FLUSH_GRACE_MS, read.signal);
   }
 }
 
 /**
- * Returns the standard error of this process, as a stream that never waits for its reader.
+ * Returns the standard error as a stream that never blocks.
  *
- * Node writes to a terminal in blocking mode. If somebody stops the terminal with Ctrl-S, or its ssh connection hangs,
- * that would stop the whole process, heartbeats included. The mode belongs to the open file. The program that `graft
- * run` starts shares this file, and would set the mode back. So the terminal is opened once more.
+ * Node writes to a terminal in blocking mode. Ctrl-S or a stalled ssh connection would then stop the whole process,
+ * heartbeats included. The mode belongs to the open file, which the child of `graft run` shares and would reset, so the
+ * terminal is opened a second time.
  */
 export function errorStream(): OutputStream {
   if (!process.stderr.isTTY) return process.stderr;
@@ -76,7 +74,7 @@ export function errorStream(): OutputStream {
     // O_NOCTTY keeps it from becoming the controlling terminal of a process that was started with setsid. Closing the
     // terminal would end such a process.
     const terminal = new WriteStream(openSync('/dev/fd/2', constants.O_WRONLY | constants.O_NOCTTY));
-    neverBlock(terminal);
+    setNonBlocking(terminal);
     return terminal;
   } catch {
     // The terminal may belong to another user, for example after `su`.
@@ -84,8 +82,8 @@ export function errorStream(): OutputStream {
   }
 }
 
-/** Switches blocking mode off. Node has no public function for that. */
-function neverBlock(terminal: WriteStream): void {
+/** Node has no public API for this. */
+function setNonBlocking(terminal: WriteStream): void {
   const handle: unknown = Reflect.get(terminal, '_handle');
   const setBlocking: unknown = handle instanceof Object ? Reflect.get(handle, 'setBlocking') : undefined;
   if (typeof setBlocking === 'function') Reflect.apply(setBlocking, handle, [false]);

@@ -2,10 +2,10 @@ import type { LoggerLike } from '../../index.js';
 import { clockTime } from '../text/time-text.js';
 import type { Terminal } from './terminal.js';
 
-/** Writes the log of a voter to the standard error: a line for each entry, or an object with `--json`. */
+/** Logs to the standard error: one line per entry, or one object with `--json`. */
 export function terminalLogger(terminal: Terminal): LoggerLike {
-  const writer = (level: string) => (said: unknown, fields: unknown) => {
-    const text = withBlockAdvice(String(said));
+  const writer = (level: string) => (message: unknown, fields: unknown) => {
+    const text = withBlockAdvice(String(message));
     const nowMs = Date.now();
     if (!terminal.json) {
       terminal.note(`${clockTime(nowMs)}  ${text}`);
@@ -17,7 +17,7 @@ export function terminalLogger(terminal: Terminal): LoggerLike {
   return { debug: () => undefined, info: writer('info'), warn: writer('warn'), error: writer('error') };
 }
 
-/** The advice at the end of `EVENT_LOOP_BLOCKED`. Only the number of reports that were left out may follow it. */
+/** The advice at the end of `EVENT_LOOP_BLOCKED`. Only the count of suppressed reports may follow it. */
 const ADVICE_FOR_CODE = /(?<=lease lasts \d+ ms: )break long work up.*?(?= \(and \d+ more|$)/;
 
 /**

@@ -1,12 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Output } from './output.js';
 
-/**
- * The most bytes of notes that may wait for a reader. Further notes are dropped, so that they cannot fill the memory.
- */
-const MOST_UNREAD_BYTES = 65_536;
+/** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */
+const MAX_UNREAD_BYTES = 65_536;
 
-export interface TerminalStart {
+export interface TerminalOptions {
   readonly out: Output;
   readonly error: Output;
   readonly env: NodeJS.ProcessEnv;
@@ -17,16 +15,16 @@ export interface TerminalStart {
 const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 export type Style = keyof typeof STYLES;
 
-/** Writes the output of a command: results to the standard output, and notes about its work to the standard error. */
+/** Writes a command's results to the standard output, and its log and warnings to the standard error. */
 export class Terminal {
   readonly json: boolean;
-  /** True if the screen can be painted again and again. */
+  /** Whether the output is an interactive screen that can be repainted. */
   readonly isLive: boolean;
   readonly #out: Output;
   readonly #error: Output;
   readonly #isColoured: boolean;
 
-  constructor({ out, error, env, json, noColor }: TerminalStart) {
+  constructor({ out, error, env, json, noColor }: TerminalOptions) {
     this.#out = out;
     this.#error = error;
     this.json = json;
@@ -45,23 +43,20 @@ export class Terminal {
     this.#out.write(`${text}\n`);
   }
 
-  /** Writes a result as JSON, on one line. */
-  value(value: object): void {
-    // JSON has no Infinity. A lease without an end becomes null, as on the wire.
-    this.#out.write(`${JSON.stringify(value)}\n`);
+  /** Writes a result: `value` on one line with `--json`, and `lines` otherwise. */
+  result(value: object, lines: readonly string[]): void {
+    // JSON has no Infinity. A lease that never expires becomes null, as on the wire.
+    for (const line of this.json ? [JSON.stringify(value)] : lines) this.line(line);
   }
 
-  /**
-   * Writes a line about the work, such as an error. It goes to the standard error, since the program of `graft run` has
-   * the standard output.
-   */
+  /** Writes a line to the standard error. The standard output of `graft run` belongs to its program. */
   note(text: string): void {
-    if (this.#error.unreadBytes < MOST_UNREAD_BYTES) this.#error.write(`${text}\n`);
+    if (this.#error.unreadBytes < MAX_UNREAD_BYTES) this.#error.write(`${text}\n`);
   }
 
   /**
-   * Resolves when all results so far have been read, or soon after `asked` aborts. A command with endless results waits
-   * for this, so that unread ones cannot pile up.
+   * Resolves when all results so far have been read, or soon after `asked` aborts. A command that streams results
+   * awaits this, so that they cannot pile up.
    */
   async resultsRead(asked: AbortSignal): Promise<void> {
     await this.#out.flushed(asked);

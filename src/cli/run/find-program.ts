@@ -9,24 +9,25 @@ export interface ProgramCall {
 
 /**
  * Reads the command line after `--`.
- * @throws UsageError when there is none, when it names no program that can be run, and on Windows.
+ * @throws UsageError if it is missing or does not name an executable, and on Windows.
  */
 export async function findProgram([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<ProgramCall> {
   if (process.platform === 'win32') {
-    // The program would start, but signals to its group would reach nothing. It would run on beside the next leader's.
+    // The program would start, but it could not be signalled as a group and would keep running beside the next
+    // leader's.
     throw new UsageError(
       'graft run does not work on Windows: without process groups it cannot stop the program when leadership ends. ' +
         'Run it in WSL 2 or a Linux container',
     );
   }
-  if (command === undefined) throw new UsageError('after -- comes the program that is to be run');
+  if (command === undefined) throw new UsageError('the program to run is missing: give it after --');
   if (await isProgram(command, env['PATH'] ?? '')) return { command, args };
-  throw new UsageError(`there is no program ${JSON.stringify(command)} that can be run`);
+  throw new UsageError(`there is no executable program ${JSON.stringify(command)}`);
 }
 
 /**
- * Tells whether `command` can be run. It is looked up as a shell does. This is checked before joining the cluster:
- * otherwise a node would notice only after its election that it cannot do its work.
+ * Whether `command` is executable, looked up as a shell would. This is checked before joining: otherwise a node would
+ * find out only after its election that it cannot do its work.
  */
 export async function isProgram(command: string, path: string): Promise<boolean> {
   const places = command.includes('/') ? [command] : path.split(delimiter).map((folder) => join(folder, command));

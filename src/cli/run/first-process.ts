@@ -3,8 +3,8 @@ import { accessSync, constants } from 'node:fs';
 const SHELL = '/bin/sh';
 
 /**
- * Starts its arguments as a child, passes signals on to it, and ends with its exit code. A terminal sends its own
- * signals to all processes. While the shell waits, it also reaps every other process that ends.
+ * A minimal init: starts its arguments as a child, forwards signals to it, and exits with its code. A terminal already
+ * sends its signals to all processes. While the shell waits, it also reaps orphans.
  */
 export const INIT_SCRIPT = `
 "$@" &
@@ -18,21 +18,20 @@ exit $code
 
 /** The advice for a container whose first process cannot be replaced. */
 export const FIRST_PROCESS_ADVICE =
-  'this is the first process of its container, where processes that the program leaves behind stay as dead entries: start ' +
+  'this is the first process of its container (PID 1), so orphans of the program remain as zombies: start ' +
   'the container with --init';
 
-/** The properties of this process that starting it again needs. */
+/** What is needed to start this process again. */
 type Started = Pick<NodeJS.Process, 'pid' | 'execPath' | 'execArgv' | 'argv' | 'env'>;
 
 /**
- * Replaces this process by a shell that starts it again as a child, if it is the first process of a container.
+ * If this is PID 1 of a container, replaces it with a shell that starts it again as a child.
  *
- * The first process becomes the parent of all processes whose own parent has ended. Each of them stays in the process
- * table until its parent reaps it. Node.js does this only for its own children. A program that fails once a minute, and
- * leaves a helper behind each time, would fill the table within weeks.
+ * PID 1 adopts all orphans, and each stays in the process table until it is reaped. Node.js reaps only its own
+ * children. A program that fails once a minute and leaves a helper behind each time would fill the table within weeks.
  *
- * @returns true if this is the first process and has to remain it. Replacing it needs `process.execve`, from Node.js
- *   22.15 on, and a shell, which not every image has.
+ * @returns true if this process has to remain PID 1. Replacing it needs `process.execve` (Node.js 22.15 or newer) and a
+ *   shell, which not every image has.
  */
 export function staysFirstProcess(self: Started = process): boolean {
   if (self.pid !== 1) return false;

@@ -9,12 +9,12 @@ import {
   type OnExit,
   type Participant,
   type ProgramLeadership,
-  RETRY_PAUSES,
+  RETRY_BACKOFF,
   Supervisor,
-  type SupervisorStart,
+  type SupervisorOptions,
 } from './supervisor.js';
 
-/** Milliseconds that a node waits for its work in addition to `--grace`, since killing a program takes a moment. */
+/** Added to `--grace` for the drain timeout, since killing a program takes a moment. */
 const KILLING_MS = 2_000;
 
 export interface JoinOptions {
@@ -31,29 +31,28 @@ export class ProgramRun {
   readonly #onExit: OnExit;
   readonly #graceMs: number;
   readonly #starting = new AbortController();
-  #timesAsked = 0;
+  #exitRequests = 0;
   #participant: Participant | undefined;
   #programs: Programs | undefined;
   #exitCode: number = EXIT.done;
 
   /**
-   * Checks the options for the program here, before the node joins: a node that fails later would be elected and run
-   * nothing.
+   * Validates the program's flags before the node joins: otherwise it could be elected and then run nothing.
    * @throws UsageError.
    */
   constructor(call: CommandCall, program: ProgramCall, log: RunLog) {
     this.#call = call;
     this.#program = program;
     this.#log = log;
-    this.#onExit = readOnExitFlag(call.given);
-    this.#graceMs = readGraceFlag(call.given);
+    this.#onExit = readOnExitFlag(call.flags);
+    this.#graceMs = readGraceFlag(call.flags);
   }
 
   /** Joins the cluster or pool with `join`, runs the program whenever it leads, and returns the exit code. */
   async toEnd(join: (options: JoinOptions) => Promise<Participant>): Promise<number> {
     const log = this.#log;
     if (staysFirstProcess()) log.note({ what: 'advice', message: FIRST_PROCESS_ADVICE });
-    const stopListening = this.#call.onEndAsked(() => this.#askedToEnd());
+    const stopListening = this.#call.onExitRequest(() => this.#onExitRequest());
     try {
       this.#participant = await join({ signal: this.#starting.signal, drainTimeoutMs: this.#graceMs + KILLING_MS });
       log.note({ what: 'joined' });
@@ -84,7 +83,7 @@ export class ProgramRun {
     try {
       await programs.open();
       // A signal may have closed the node in the meantime.
-      if (this.#timesAsked === 0) await participant.lead(programs.work, { retry: RETRY_PAUSES });
+      if (this.#exitRequests === 0) await participant.lead(programs.work, { retry: RETRY_BACKOFF });
     } catch (error) {
       this.#exitCode = EXIT.internal;
       log.note({ what: 'error', ...failureText(error) });
@@ -95,9 +94,9 @@ export class ProgramRun {
     }
   }
 
-  #askedToEnd(): void {
-    this.#timesAsked += 1;
-    if (this.#timesAsked > 1) {
+  #onExitRequest(): void {
+    this.#exitRequests += 1;
+    if (this.#exitRequests > 1) {
       // Joining may wait for a disk that never answers.
       if (this.#participant === undefined) endAtOnce();
       this.#programs?.killNow();
@@ -110,22 +109,22 @@ export class ProgramRun {
   }
 }
 
-/** With more programs than this on one machine, people should know. */
+/** Above this many programs on one machine, the operator gets a warning. */
 const MANY_PROGRAMS = 100;
 
-export interface ProgramsStart extends Omit<SupervisorStart, 'guard' | 'election'> {
+export interface ProgramsOptions extends Omit<SupervisorOptions, 'guard' | 'election'> {
   readonly participant: Participant;
 }
 
-/** The programs of one `graft run`: a single one, or one for each shard that this copy leads. One guard keeps them all. */
+/** The programs of one `graft run`: a single one, or one per shard that this instance leads. They share one guard. */
 export class Programs {
-  readonly #start: ProgramsStart;
+  readonly #options: ProgramsOptions;
   readonly #supervisors = new Map<number | undefined, Supervisor>();
   #guard: GuardProcess | undefined;
-  #saidMany = false;
+  #hasWarned = false;
 
-  constructor(start: ProgramsStart) {
-    this.#start = start;
+  constructor(options: ProgramsOptions) {
+    this.#options = options;
   }
 
   /** Starts the guard. Call it before the node leads. */
@@ -137,7 +136,7 @@ export class Programs {
     this.#guard?.release();
   }
 
-  /** Kills all programs at once, after a second request to end. */
+  /** Kills all programs immediately, after a second request to exit. */
   killNow(): void {
     for (const supervisor of this.#supervisors.values()) supervisor.killNow();
   }
@@ -146,15 +145,15 @@ export class Programs {
   readonly work = (leadership: ProgramLeadership): Promise<void> => {
     const { shard } = leadership;
     const supervisor = this.#supervisors.get(shard) ?? this.#supervise(shard);
-    this.#adviseIfMany();
+    this.#warnIfMany();
     return supervisor.work(leadership);
   };
 
   #supervise(shard: number | undefined): Supervisor {
     if (this.#guard === undefined) throw new Error('the guard was not started');
-    const { participant, log } = this.#start;
+    const { participant, log } = this.#options;
     const supervisor = new Supervisor({
-      ...this.#start,
+      ...this.#options,
       guard: this.#guard,
       election: participant.electionOf(shard),
       log: log.of(shard),
@@ -163,22 +162,19 @@ export class Programs {
     return supervisor;
   }
 
-  #adviseIfMany(): void {
+  #warnIfMany(): void {
     const running = [...this.#supervisors.values()].filter(({ isRunning }) => isRunning).length + 1;
-    if (this.#saidMany || running <= MANY_PROGRAMS) return;
-    this.#saidMany = true;
+    if (this.#hasWarned || running <= MANY_PROGRAMS) return;
+    this.#hasWarned = true;
     const message =
-      `this copy runs more than ${MANY_PROGRAMS} programs, one for each shard that it leads: start more copies, take fewer ` +
+      `this instance runs more than ${MANY_PROGRAMS} programs, one per shard that it leads: start more instances, use fewer ` +
       'shards, or lead them all in one process with pool.lead()';
-    this.#start.log.note({ what: 'advice', message });
+    this.#options.log.note({ what: 'advice', message });
   }
 
-  /**
-   * Ends `graft run`. Without its guard this node must not lead again: nobody would start the program, or kill it in
-   * time.
-   */
+  /** Without its guard this node must not lead again: nothing would start the program, or kill it in time. */
   #guardLost(): void {
-    const { log, finish } = this.#start;
+    const { log, finish } = this.#options;
     for (const supervisor of this.#supervisors.values()) supervisor.guardLost();
     log.note({ what: 'error', code: 'INTERNAL', message: 'the guard process was killed' });
     finish(EXIT.internal);

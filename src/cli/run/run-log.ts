@@ -2,9 +2,7 @@ import type { Terminal } from '../output/terminal.js';
 import { withBlockAdvice } from '../output/terminal-logger.js';
 import { clockTime } from '../text/time-text.js';
 
-/**
- * The messages of `graft run`. They go to the standard error, since the program's results go to the standard output.
- */
+/** The log entries of `graft run`. They go to the standard error, since the program owns the standard output. */
 export type RunLogEntry =
   | { readonly what: 'leader'; readonly leader: string | undefined; readonly term: number }
   | { readonly what: 'lost'; readonly reason: string }
@@ -21,7 +19,7 @@ export class RunLog {
   readonly #id: string;
   readonly #shard: number | undefined;
 
-  /** @param shard the number of the shard that all entries are about; `undefined` for none. */
+  /** @param shard the shard that all entries are about, if any. */
   constructor(terminal: Terminal, id: string, shard?: number) {
     this.#terminal = terminal;
     this.#id = id;
@@ -33,41 +31,41 @@ export class RunLog {
     return shard === undefined ? this : new RunLog(this.#terminal, this.#id, shard);
   }
 
-  note(given: RunLogEntry): void {
-    const entry = given.what === 'error' ? { ...given, message: withBlockAdvice(given.message) } : given;
+  note(original: RunLogEntry): void {
+    const entry = original.what === 'error' ? { ...original, message: withBlockAdvice(original.message) } : original;
     const nowMs = Date.now();
     if (this.#terminal.json) {
       const at = new Date(nowMs).toISOString();
       this.#terminal.note(JSON.stringify({ at, node: this.#id, shard: this.#shard, ...entry }));
     } else {
       const about = this.#shard === undefined ? '' : `shard ${this.#shard}: `;
-      this.#terminal.note(`graft ${this.#id} ${clockTime(nowMs)}  ${about}${inWords(entry)}`);
+      this.#terminal.note(`graft ${this.#id} ${clockTime(nowMs)}  ${about}${entryText(entry)}`);
     }
   }
 }
 
-function inWords(entry: RunLogEntry): string {
+function entryText(entry: RunLogEntry): string {
   switch (entry.what) {
     case 'joined':
       return 'has joined';
     case 'leader':
       return entry.leader === undefined ? 'nobody leads' : `${entry.leader} leads term ${entry.term}`;
     case 'lost':
-      return `leads no more: ${entry.reason}`;
+      return `lost leadership: ${entry.reason}`;
     case 'started':
       return `this node leads term ${entry.term}: the program is started, pid ${entry.pid}`;
     case 'terminated':
-      return 'the program is told to end (SIGTERM)';
+      return 'stopping the program (SIGTERM)';
     case 'killed':
-      return 'the program is killed (SIGKILL)';
+      return 'killing the program (SIGKILL)';
     case 'ended':
       return `the program has ended: ${entry.how}, after ${Math.round(entry.ranMs)} ms`;
     case 'waiting':
       return `${entry.before} in ${entry.ms} ms`;
     case 'done':
-      return 'the program is done for this term: this node leads on';
+      return 'the program is done for this term: this node stays leader';
     case 'closing':
-      return 'asked to end: lets the program end, then hands over';
+      return 'shutting down: stopping the program, then handing over';
     case 'closed':
       return 'has left';
     case 'advice':

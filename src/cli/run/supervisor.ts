@@ -9,10 +9,10 @@ import { GuardedProgram, type GuardProcess } from './guard/guard-process.js';
 import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.js';
 import type { RunLog } from './run-log.js';
 
-/** A run that lasted this many milliseconds counts as a success, however it ended. */
-export const WELL_MS = 10_000;
+/** A run that lasted this long counts as a success, however it ended. */
+export const HEALTHY_RUN_MS = 10_000;
 /** After this many failures in a row, another node should try. */
-const MOST_IN_A_ROW = 5;
+const MAX_IN_A_ROW = 5;
 /** After this many failures in a row, the program counts as failing. A single failure can happen to any program. */
 const FAILING_FROM = 2;
 
@@ -24,19 +24,19 @@ export class FailedRuns {
     return this.#inARow;
   }
 
-  /** Notes the end of a run that nobody asked to end. */
+  /** Records a run that ended by itself. */
   note(ending: ProgramEnd, ranMs: number): void {
-    this.#inARow = isFailure(ending) && ranMs < WELL_MS ? this.#inARow + 1 : 0;
+    this.#inARow = isFailure(ending) && ranMs < HEALTHY_RUN_MS ? this.#inARow + 1 : 0;
   }
 
-  /** True if people should know that the program does not run. */
+  /** Whether operators should be told that the program keeps failing. */
   get isFailing(): boolean {
     return this.#inARow >= FAILING_FROM;
   }
 
-  /** True if this node has tried often enough. */
+  /** Whether this node should let another one try. */
   get areTooMany(): boolean {
-    return this.#inARow >= MOST_IN_A_ROW;
+    return this.#inARow >= MAX_IN_A_ROW;
   }
 
   reset(): void {
@@ -60,48 +60,41 @@ export interface ProgramElection {
   readonly env: Readonly<Record<string, string>>;
   /** Returns how long before the end of the lease the program has to end. Called at each start of the program. */
   readonly margins: () => Margins;
-  /** Returns the rest of the lease, in milliseconds; 0 if this one does not lead. */
+  /** The time left on the lease; 0 unless this participant leads. */
   readonly leaseLeftMs: () => number;
-  /** Calls `callback` when leadership is over, before anybody else can know. */
+  /** Calls `callback` when leadership ends, before any other process can find out. */
   readonly onDeposed: (callback: () => void) => void;
-  /** Waits until the work has ended, and lets another one lead. */
+  /** Waits for the work to end, then hands over. */
   readonly stepDown: () => Promise<unknown>;
 }
 
 /** The node, or the member of a pool, that `graft run` runs programs for. */
 export interface Participant {
-  /**
-   * Returns the election in which a program works.
-   * @param shard the number of the shard; `undefined` if there are no shards.
-   */
+  /** Returns the election of one shard, or the only election if `shard` is undefined. */
   readonly electionOf: (shard: number | undefined) => ProgramElection;
   readonly lead: (work: (leadership: ProgramLeadership) => Promise<void>, options: LeadOptions) => Promise<void>;
-  /** Hands over, and leaves. Never rejects; safe to call twice. */
+  /** Hands over and leaves. Idempotent, and never rejects. */
   readonly close: () => Promise<void>;
 }
 
-/**
- * Milliseconds between two messages to the guard about the lease. By default, the answers to heartbeats prolong it
- * every 100 ms.
- */
+/** How often the guard is sent the end of the lease. By default, heartbeat responses renew it every 100 ms. */
 const FEED_EVERY_MS = 20;
-/** Milliseconds until the next try when the lease was too short to start the program. */
+/** The delay before a retry when too little of the lease was left to start the program. */
 const LATE_MS = 50;
 
-/** The pauses before a program that has ended by itself is started again. */
-export const RESTART_PAUSES: BackOffOptions = { firstMs: 100, longestMs: 30_000, wellMs: WELL_MS };
+/** The backoff before restarting a program that exited by itself. */
+export const RESTART_BACKOFF: BackOffOptions = { firstMs: 100, longestMs: 30_000, wellMs: HEALTHY_RUN_MS };
 /**
- * The pauses after which a node stands for election again when its program has failed too often. They grow, so that
- * leadership does not keep moving around when the program fails on every node. They do not grow far, since the cause
- * may end on all nodes at once.
+ * The backoff before a node whose program failed too often campaigns again. It grows, so that leadership does not keep
+ * moving when the program fails on every node. The cap is low, since the cause may clear on all nodes at once.
  */
-export const RETRY_PAUSES: RetryOptions = { firstPauseMs: 5_000, longestPauseMs: 30_000 };
+export const RETRY_BACKOFF: RetryOptions = { firstPauseMs: 5_000, longestPauseMs: 30_000 };
 
 /** The reactions to a program that ends by itself (`--on-exit`). */
 export const ON_EXIT = ['restart', 'stay', 'step-down', 'exit'] as const;
 export type OnExit = (typeof ON_EXIT)[number];
 
-export interface SupervisorStart extends ProgramCall {
+export interface SupervisorOptions extends ProgramCall {
   readonly guard: GuardProcess;
   readonly election: ProgramElection;
   readonly onExit: OnExit;
@@ -113,58 +106,54 @@ export interface SupervisorStart extends ProgramCall {
 
 /** Runs the program while this node leads. {@link work} is what `lead()` runs. */
 export class Supervisor {
-  readonly #start: SupervisorStart;
+  readonly #options: SupervisorOptions;
   readonly #failedRuns = new FailedRuns();
-  #backOff = new BackOff(RESTART_PAUSES);
+  #backOff = new BackOff(RESTART_BACKOFF);
   readonly #wallTime = new SteplessWallTime(machineClocks);
   #program: GuardedProgram | undefined;
 
-  constructor(start: SupervisorStart) {
-    this.#start = start;
-    // This is called before the node sends anything else, so the program is dead before another node can be elected.
-    // When the cause is not the lease, the lease may still have some time left. Nobody may use it.
-    start.election.onDeposed(() => this.#program?.kill());
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+    // This runs before the node sends anything else, so the program is dead before another node can be elected. If
+    // leadership ended for another reason than the lease, some of the lease may be left, but it must not be used.
+    options.election.onDeposed(() => this.#program?.kill());
   }
 
-  /** Kills the program at once, after a second request to end. */
+  /** Kills the program immediately, after a second request to exit. */
   killNow(): void {
     this.#program?.kill();
   }
 
-  /** True while the program runs. */
   get isRunning(): boolean {
     return this.#program !== undefined;
   }
 
-  /** Kills the program, since nobody looks after it any more. */
+  /** Kills the program, which is unguarded from here on. */
   guardLost(): void {
     this.#program?.guardLost();
   }
 
-  /**
-   * Runs the program again and again while this node leads. Throws when it has failed too often here, so that another
-   * node leads.
-   */
+  /** Keeps the program running while this node leads. Throws if it fails too often, so that another node takes over. */
   readonly work = async (leadership: Leadership): Promise<void> => {
-    const { log, onExit, finish, election } = this.#start;
+    const { log, onExit, finish, election } = this.#options;
     const { signal } = leadership;
     leadership.setFailing(this.#failedRuns.isFailing);
     while (!signal.aborted && leadership.isLeader()) {
       const begunMs = performance.now();
-      const { ending, wasAsked } = await this.#runOnce(leadership);
+      const { ending, wasStopped } = await this.#runOnce(leadership);
       const ranMs = performance.now() - begunMs;
       if (ending.how === 'late') {
         await pause(LATE_MS, signal);
         continue;
       }
       log.note({ what: 'ended', how: endingText(ending), ranMs });
-      // The program was asked to end, because the lease ran out or because this node hands over. That is no failure.
-      if (wasAsked || signal.aborted) continue;
+      // The program was stopped because the lease ran out or this node is handing over. That is not a failure.
+      if (wasStopped || signal.aborted) continue;
       if (onExit === 'exit') {
         finish(exitCodeOf(ending));
         return;
       }
-      this.#judge(ending, ranMs, leadership);
+      this.#recordRun(ending, ranMs, leadership);
       if (onExit === 'stay' && !isFailure(ending)) {
         log.note({ what: 'done' });
         return;
@@ -181,16 +170,16 @@ export class Supervisor {
   };
 
   /**
-   * Counts the run, and shows whether the program fails.
-   * @throws when another node should try.
+   * Counts the run, and reports whether the program is failing.
+   * @throws if another node should try.
    */
-  #judge(ending: ProgramEnd, ranMs: number, { setFailing }: Leadership): void {
+  #recordRun(ending: ProgramEnd, ranMs: number, { setFailing }: Leadership): void {
     this.#failedRuns.note(ending, ranMs);
     setFailing(this.#failedRuns.isFailing);
     if (!this.#failedRuns.areTooMany) return;
     const { inARow } = this.#failedRuns;
     this.#failedRuns.reset();
-    this.#backOff = new BackOff(RESTART_PAUSES);
+    this.#backOff = new BackOff(RESTART_BACKOFF);
     throw new Error(`the program has failed ${inARow} times in a row, the last time with ${endingText(ending)}`);
   }
 
@@ -199,39 +188,40 @@ export class Supervisor {
     signal,
     isLeader,
     setFailing,
-  }: Leadership): Promise<{ ending: ProgramEnd; wasAsked: boolean }> {
-    const { guard, election, command, args, graceMs, log } = this.#start;
+  }: Leadership): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
+    const { guard, election, command, args, graceMs, log } = this.#options;
     const leaseEnd = () => leaseEndFrom(this.#wallTime, election.leaseLeftMs);
-    let wasAsked = false;
+    let wasStopped = false;
     const env = { ...election.env, GRAFT_TERM: String(term) };
     const order = { command, args, env, margins: election.margins(), graceMs, leaseEnd: leaseEnd() };
     const program = new GuardedProgram(guard, order, {
       started: (pid) => log.note({ what: 'started', term, pid }),
       terminated: () => {
-        wasAsked = true;
+        wasStopped = true;
         log.note({ what: 'terminated' });
       },
       killed: () => {
-        wasAsked = true;
+        wasStopped = true;
         log.note({ what: 'killed' });
       },
     });
     this.#program = program;
-    const wellAtMs = performance.now() + WELL_MS;
+    const healthyAtMs = performance.now() + HEALTHY_RUN_MS;
     const feed = new Ticker(FEED_EVERY_MS, () => {
       if (!isLeader()) return;
-      program.prolong(leaseEnd());
-      if (performance.now() >= wellAtMs) this.#failedRuns.reset();
+      program.renew(leaseEnd());
+      if (performance.now() >= healthyAtMs) this.#failedRuns.reset();
       setFailing(this.#failedRuns.isFailing || program.isGuardSilent);
     });
     const onAbort = (): void => {
-      // The program has time to end during a handover, when this node still leads. After a lost leadership it has none.
+      // During a handover this node still leads, so the program gets its grace period. After losing leadership it gets
+      // none.
       if (isLeader()) program.terminate();
       else program.kill();
     };
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      return { ending: await program.ended, wasAsked };
+      return { ending: await program.ended, wasStopped };
     } finally {
       feed.stop();
       signal.removeEventListener('abort', onAbort);

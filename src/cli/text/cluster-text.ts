@@ -19,7 +19,7 @@ const HEADINGS: readonly string[] = [
 
 const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied'];
 
-/** The status of a cluster, in lines for people. */
+/** Renders the status of a cluster for the terminal. */
 export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
   const { cluster, leader, term, nodes, missing, missingCount, troubles } = status;
   const head =
@@ -79,7 +79,7 @@ export function changeText(change: ClusterChange, now: ClusterStatus, terminal: 
     case 'silent':
       return terminal.paint('red', `${change.id} does not answer`);
     case 'restarted':
-      return `${change.id} was started anew`;
+      return `${change.id} was restarted`;
     case 'trouble':
       return terminal.paint('yellow', `! ${change.text}`);
     case 'troubleOver':
@@ -87,11 +87,11 @@ export function changeText(change: ClusterChange, now: ClusterStatus, terminal: 
   }
 }
 
-/** Says what holds after a warning has ended. */
+/** Describes the state after a warning has cleared. */
 function endingText(warning: string, { nodes }: ClusterStatus): string {
   const [, id, verb] = /^(\S+) does not (count|stand) /.exec(warning) ?? [];
   if (id === undefined) return `the warning "${warning.split(': ')[0]}" has ended`;
   const news = verb === 'count' ? `${id} counts now` : `${id} stands for election again`;
-  // A warning also ends when its node dies. Good news would then invite the restart of the next node.
+  // A warning also clears when its node dies. Good news would then invite the operator to restart the next node.
   return nodes.some((node) => node.id === id) ? news : `it is unknown whether ${news}`;
 }

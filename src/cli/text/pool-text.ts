@@ -2,23 +2,23 @@ import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/cl
 import { type Terminal, table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';
 
-const MOST_LEADERLESS = 10;
+const MAX_LEADERLESS = 10;
 
-/** Texts for voters that do not vote. */
+/** Why a voter does not vote. */
 const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
   meeting: 'not yet',
-  joining: 'takes its seat',
+  joining: 'joining',
   listed: 'not yet',
   replaced: 'was replaced',
 };
 
-/** The state of a pool, in lines for people. */
+/** Renders the status of a pool for the terminal. */
 export function overviewLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
   const { pool, memberCount, electionCount, elections, spreads, voters, servers } = overview;
-  // Shards are counted, not listed. The first few without a leader are named, to begin a search with.
+  // Shards are counted, not listed. The first few without a leader are named, as a starting point for debugging.
   const named = elections.filter(({ election }) => !isShardOf(spreads, election));
   const leaderless = elections.filter(({ election, leader }) => leader === undefined && isShardOf(spreads, election));
-  const listed = [...named, ...leaderless.slice(0, MOST_LEADERLESS)];
+  const listed = [...named, ...leaderless.slice(0, MAX_LEADERLESS)];
   const counted = spreads.reduce((sum, { shards }) => sum + shards, 0);
   const unnamed = Math.max(0, electionCount - named.length - counted);
   return [
@@ -41,13 +41,12 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
               : `${standingBy} of ${voters.length + overview.missing.length}`,
           ]),
         ])),
-    ...(unnamed > 0 ? [`and ${count(unnamed, 'election')} more`] : []),
+    ...(unnamed > 0 ? [`and ${count(unnamed, 'more election')}`] : []),
     ...(listed.length + unnamed > 0 ? [''] : []),
     ...(servers === undefined ? voterLines(overview, terminal) : serverLines({ ...overview, servers }, terminal)),
   ];
 }
 
-/** The voters and their problems, in lines for people. */
 export function voterLines(
   { voters, notInStep, missing, troubles }: Pick<PoolOverview, 'voters' | 'notInStep' | 'missing' | 'troubles'>,
   terminal: Terminal,
@@ -65,14 +64,14 @@ export function voterLines(
       ]),
       ...missing.map((voter) => ['✗', voter, terminal.paint('red', 'no answer')]),
     ]),
-    ...troubleLines(
+    ...warningLines(
       [...troubles, ...notInStep.map(({ voter, reason }) => `${voter} is not in step: it ${reason}`)],
       terminal,
     ),
   ];
 }
 
-/** The servers that keep the bucket of a pool on JetStream, and the problems, in lines for people. */
+/** Renders the JetStream servers that replicate the bucket. */
 function serverLines(
   { servers, troubles }: Required<Pick<PoolOverview, 'servers' | 'troubles'>>,
   terminal: Terminal,
@@ -83,10 +82,10 @@ function serverLines(
     answers ? (leads ? 'takes the writes' : 'follows') : terminal.paint('red', 'no answer'),
   ]);
   const headings = ['', 'server', 'bucket'].map((heading) => terminal.paint('dim', heading));
-  return [...(rows.length > 0 ? table([headings, ...rows]) : []), ...troubleLines(troubles, terminal)];
+  return [...(rows.length > 0 ? table([headings, ...rows]) : []), ...warningLines(troubles, terminal)];
 }
 
-function troubleLines(troubles: readonly string[], terminal: Terminal): readonly string[] {
+function warningLines(troubles: readonly string[], terminal: Terminal): readonly string[] {
   return troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : [];
 }
 
@@ -96,25 +95,21 @@ function count(number: number, what: string): string {
 
 /** The length of the bar of a member that leads its fair share. */
 const SHARE_LENGTH = 24;
-/** The greatest length of a bar, in shares. */
-const MOST_SHARES = 2;
-/** The most members with a bar of their own. */
-const MOST_BARS = 40;
+/** The maximum length of a bar, in fair shares. */
+const MAX_SHARES = 2;
+const MAX_BARS = 40;
 
-/**
- * Shows the shards of a group over its members: a bar for each, and a line where the fair share ends. So a look is enough
- * to see whether the spread is even.
- */
+/** Draws a bar for each member's shards, with a line at the fair share, so that an uneven spread shows at a glance. */
 export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonly string[] {
   const { group, shards, holders } = spread;
   const share = shards / Math.max(1, holders.length);
-  const shown = holders.slice(0, MOST_BARS);
+  const shown = holders.slice(0, MAX_BARS);
   const rows = shown.map(({ member, led }) => [`  ${member}`, String(led).padStart(6), bar(led / share, terminal)]);
   const more = holders.length - shown.length;
   return [
     `${terminal.paint('bold', group)}: ${grouped(shards)} shards over ${grouped(holders.length)} members, ${state(spread, terminal)}`,
     ...table(rows),
-    ...(more > 0 ? [`  and ${grouped(more)} members more`] : []),
+    ...(more > 0 ? [`  and ${grouped(more)} more members`] : []),
   ];
 }
 
@@ -123,7 +118,7 @@ function state(spread: SpreadOverview, terminal: Terminal): string {
   return terminal.paint(colour, spreadText(spread));
 }
 
-/** Says in a few words how far the spread is from an even one. */
+/** Summarises how far the spread is from even. */
 export function spreadText({ shards, holders, leaderless, toMove }: SpreadOverview): string {
   const open = [
     ...(leaderless > 0 ? [`${grouped(leaderless)} without a leader`] : []),
@@ -137,7 +132,7 @@ export function spreadText({ shards, holders, leaderless, toMove }: SpreadOvervi
 
 /** @param shares the number of fair shares that a member leads. */
 function bar(shares: number, terminal: Terminal): string {
-  const length = Math.round(Math.min(shares, MOST_SHARES) * SHARE_LENGTH);
+  const length = Math.round(Math.min(shares, MAX_SHARES) * SHARE_LENGTH);
   const within = Math.min(length, SHARE_LENGTH);
   const missing = '·'.repeat(SHARE_LENGTH - within);
   const surplus = '█'.repeat(length - within);

@@ -5,7 +5,7 @@ const UNITS = [
   { name: 's', ms: 1_000 },
 ] as const;
 
-/** Writes a duration in its two greatest units: `3d 4h`, `12m 5s`, `7s`. */
+/** Writes a duration in its two largest units: `3d 4h`, `12m 5s`, `7s`. */
 export function elapsed(ms: number): string {
   const first = UNITS.findIndex((unit) => ms >= unit.ms);
   if (first < 0) return '0s';

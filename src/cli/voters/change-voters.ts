@@ -13,35 +13,36 @@ import { createQueryDriver, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG 
 import type { Terminal } from '../output/terminal.js';
 import { durationText } from '../text/time-text.js';
 
-const DEFAULT_LIMIT_MS = 30_000;
-/** Milliseconds that voters have to say how they are. */
-const ANSWER_LIMIT_MS = 1_000;
+const DEFAULT_TIMEOUT_MS = 30_000;
+const QUERY_TIMEOUT_MS = 1_000;
 
-const LIMIT_FLAG = {
-  timeout: { value: 'TIME', help: 'how long it may take', default: durationText(DEFAULT_LIMIT_MS) },
+const CHANGE_TIMEOUT_FLAG = {
+  timeout: { value: 'TIME', help: 'how long to wait for the change', default: durationText(DEFAULT_TIMEOUT_MS) },
 } as const;
 
 export const removeVoterCommand: Command = {
-  summary: 'removes one of the voters, for good',
+  summary: 'removes a voter permanently',
   usage: '--id ID [options]',
-  details:
-    'Leaders go on. A majority of the voters has to agree, and the others must be enough without this one. Then it ends, with\n' +
-    'code 7, and its directory may be deleted. Go from five voters to three with two such commands.',
+  details: [
+    'Leaders are not interrupted. A majority of the voters must agree, and the others must form a quorum without this',
+    'one. The removed voter exits with code 7, and its directory can be deleted. To go from five voters to three, run',
+    'this twice.',
+  ],
   examples: ['graft voters remove --id v5'],
   flags: [
-    { title: 'What is changed', flags: { id: { value: 'ID', help: 'id of the voter' }, ...LIMIT_FLAG } },
+    { title: 'The change', flags: { id: { value: 'ID', help: 'id of the voter' }, ...CHANGE_TIMEOUT_FLAG } },
     ...POOL_TRANSPORT_FLAGS,
   ],
   exits: ['refused', 'unreachable', 'unanswered'],
   async run(call) {
-    const voter = parseNodeId(call.given.required('id'));
-    const reports = await ask(call, ANSWER_LIMIT_MS);
+    const voter = parseNodeId(call.flags.required('id'));
+    const reports = await queryVoters(call, QUERY_TIMEOUT_MS);
     const voters = votersOf(reports);
     if (!voters.includes(voter)) throw new UsageError(`${voter} is not one of the voters (${voters.join(', ')})`);
     if (voters.length === 1) throw new UsageError(`${voter} is the only voter, and cannot be removed`);
-    const limitMs = call.given.durationMs('timeout') ?? DEFAULT_LIMIT_MS;
+    const limitMs = call.flags.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
     const change = { kind: 'remove', voter } as const;
-    sayVoters(
+    printVoters(
       await changeVoters(
         await createQueryDriver(call),
         { change, promiseMs: longestPromise(reports), within: listOf(reports) },
@@ -54,29 +55,29 @@ export const removeVoterCommand: Command = {
 };
 
 export const beginAnewCommand: Command = {
-  summary: 'lets the voters that are left go on, after most were lost for good',
+  summary: 'lets the remaining voters continue after a majority is permanently lost',
   usage: '[--yes] [options]',
   details: [
-    'While a majority of the voters is missing, no service has a leader. If they come back, everything goes on, and this',
-    'command is not needed. If their disks are lost for good, only a person can know that.',
+    'While a majority of the voters is down, no service has a leader. If they come back, everything resumes and this',
+    'command is not needed. Only an operator can know that their disks are lost for good.',
     '',
-    'It shows which voters answer, and what it costs. With --yes it does it: those that answer go on without the others.',
+    'It shows which voters respond, and the consequences. With --yes, those voters continue without the others.',
     'Afterwards, start new voters with --add.',
-  ].join('\n'),
-  examples: ['graft voters begin-anew          # shows what it would do', 'graft voters begin-anew --yes'],
+  ],
+  examples: ['graft voters begin-anew          # dry run', 'graft voters begin-anew --yes'],
   flags: [
-    { title: 'What is changed', flags: { yes: { help: 'does it' } } },
-    { title: 'How it asks', flags: TIMEOUT_FLAG },
+    { title: 'The change', flags: { yes: { help: 'apply the change; without this it is a dry run' } } },
+    { title: 'The query', flags: TIMEOUT_FLAG },
     ...POOL_TRANSPORT_FLAGS,
   ],
   exits: ['refused', 'unreachable', 'unanswered'],
   async run(call) {
-    const { given, terminal, signal } = call;
-    const limitMs = readTimeoutFlag(given);
-    const before = await ask(call, limitMs);
-    // A promise of a voter that has just died may last for so long.
+    const { flags, terminal, signal } = call;
+    const limitMs = readTimeoutFlag(flags);
+    const before = await queryVoters(call, limitMs);
+    // Wait out any lease grant of a voter that has only just died.
     await pause(longestPromise(before), signal);
-    const reports = await ask(call, limitMs);
+    const reports = await queryVoters(call, limitMs);
     const voters = votersOf(reports);
     const left = reports.filter(({ membership, voter }) => membership === 'listed' && voters.includes(voter));
     const lost = voters
@@ -85,7 +86,7 @@ export const beginAnewCommand: Command = {
     const names = left.map(({ voter }) => voter).join(', ');
     if (left.length === 0) {
       terminal.line(
-        'no voter has votes left: stop all voters, empty all directories, and start all again. They meet anew',
+        'no voter has its data left: stop all voters, empty their directories, and start them again as a new set',
       );
       return EXIT.refused;
     }
@@ -95,16 +96,16 @@ export const beginAnewCommand: Command = {
       );
       return EXIT.refused;
     }
-    for (const line of costOf(names, lost)) terminal.line(line);
-    if (!given.switch('yes')) {
-      terminal.line('Nothing was changed. Do it with --yes');
+    for (const line of consequencesOf(names, lost)) terminal.line(line);
+    if (!flags.switch('yes')) {
+      terminal.line('Nothing was changed. Apply it with --yes');
       return EXIT.refused;
     }
     const change = { kind: 'forceRemove', voters: lost } as const;
     const promiseMs = longestPromise(reports);
-    const limits = { timeoutMs: DEFAULT_LIMIT_MS + 2 * promiseMs, signal };
-    // Tokens go on to rise, also if those that are lost had a newer list.
-    sayVoters(
+    const limits = { timeoutMs: DEFAULT_TIMEOUT_MS + 2 * promiseMs, signal };
+    // `leastNumber` keeps fencing tokens increasing even if the lost voters had a newer configuration.
+    printVoters(
       await changeVoters(
         await createQueryDriver(call),
         { change, promiseMs, minNumber: Date.now(), within: listOf(reports) },
@@ -116,19 +117,19 @@ export const beginAnewCommand: Command = {
   },
 };
 
-function costOf(left: string, lost: readonly NodeId[]): readonly string[] {
+function consequencesOf(left: string, lost: readonly NodeId[]): readonly string[] {
   const gone = lost.join(', ');
   return [
-    `${left} would go on without ${gone}. What that costs:`,
-    `- The directories of ${gone} never count again.`,
-    `- If one of ${gone} still runs, and is only cut off, two members may lead at once. Stop them all first.`,
+    `${left} would continue without ${gone}. Consequences:`,
+    `- The directories of ${gone} can never be used again.`,
+    `- If one of ${gone} is still running and only partitioned, two members may lead at once. Stop them all first.`,
     `- Until new voters have joined, the loss of ${left} leaves every service without a leader.`,
-    'Fencing tokens go on to rise.',
+    'Fencing tokens keep increasing.',
   ];
 }
 
 /** @throws GraftError `FOREIGN_VOTER` while two voter sets answer: a change cannot be undone, so it must not guess the set. */
-async function ask(call: CommandCall, limitMs: number): Promise<readonly Report[]> {
+async function queryVoters(call: CommandCall, limitMs: number): Promise<readonly Report[]> {
   await using poolClient = await VoterClient.open(await createQueryDriver(call), undefined, call.signal);
   const reports = await poolClient.reports({ timeoutMs: limitMs, signal: call.signal });
   const foreign = foreignVotersOf(reports);
@@ -148,8 +149,7 @@ function longestPromise(reports: readonly Report[]): number {
   return Math.max(...reports.map(({ promiseMs }) => promiseMs));
 }
 
-function sayVoters({ seats }: VoterList, { terminal }: { readonly terminal: Terminal }): void {
+function printVoters({ seats }: VoterList, { terminal }: { readonly terminal: Terminal }): void {
   const voters = seats.map(({ voter }) => voter);
-  if (terminal.json) terminal.value({ voters });
-  else terminal.line(`the voters are ${voters.join(', ')} now`);
+  terminal.result({ voters }, [`the voters are ${voters.join(', ')} now`]);
 }

@@ -12,69 +12,68 @@ import { terminalLogger } from '../output/terminal-logger.js';
 import { durationText } from '../text/time-text.js';
 
 /**
- * Milliseconds between two looks at a first start that waits for other voters. The first message comes after this time,
- * since the others may just be starting.
+ * The polling interval during a first start. The first message waits this long, since the others may be starting too.
  */
-const LOOK_EVERY_MS = 1_000;
+const POLL_MS = 1_000;
 
 const VOTER_FLAGS = {
   id: { value: 'ID', help: 'id of this voter, one of the voters' },
   voters: {
     value: 'IDS',
     env: 'GRAFT_VOTERS',
-    help: 'ids of all voters, with commas between; the same for each. Read at the first start only',
+    help: 'comma-separated ids of all voters, the same on each; read at the first start only',
   },
-  dir: { value: 'DIR', help: 'directory for its votes: its own, on a local disk, and kept over restarts' },
-  replace: { help: 'takes its seat again with an empty directory: the old one is lost for good, or moves here' },
-  add: { help: 'joins voters that have begun without it, as a further one' },
+  dir: { value: 'DIR', help: 'data directory: not shared, on a local disk, and kept across restarts' },
+  replace: { help: 'rejoin with an empty directory, after losing the old one or moving to a new machine' },
+  add: { help: 'join an existing set of voters as an additional one' },
   promise: {
     value: 'TIME',
-    help: 'time until a dead leader is replaced; the same for each voter',
+    help: 'length of a lease grant, and so the failover time; the same on each voter',
     default: durationText(DEFAULT_VOTER_OPTIONS.promiseMs),
   },
   http: {
     value: 'HOST:PORT',
-    help: 'serves /ready (it votes, and is in step), /alive, and /metrics where prom-client is installed',
+    help: 'serve /ready (voting and in step), /alive and, if prom-client is installed, /metrics',
   },
 } as const satisfies Flags;
 
 export const votersCommand: Command = {
-  summary: 'runs one of the few voters that elect in all pools',
+  summary: 'runs one of the voters that elect the leaders of all pools',
   usage: '--id ID --voters IDS --dir DIR [options]',
   details: [
-    'Run three of them, or five, on different machines, once for all services. The copies of the services lead, and need',
-    'neither a disk nor a name: see graft run --pool --help.',
+    'Run three or five voters on different machines, shared by all services. The instances of the services are the',
+    'ones that lead, and need neither a disk nor a stable name: see graft run --pool --help.',
     '',
-    'At the first start all voters have to be there, each with an empty directory. They write down the list of voters, and',
-    'begin together. Afterwards a majority is enough. A voter that has lost its directory is refused by the others, and ends',
-    'with code 7. With --replace it takes its seat again, if a majority of the voters is there without it.',
+    'At the first start all voters must be running, each with an empty directory, so that they can record the set of',
+    'voters together. After that a majority is enough. A voter that has lost its directory is rejected by the others',
+    'and exits with code 7. With --replace it rejoins, provided that a majority of the voters is running without it.',
     '',
-    'SIGTERM ends it, with code 0. Restart one at a time: it votes again after --promise.',
-  ].join('\n'),
+    'SIGTERM stops it with code 0. Restart one voter at a time: it votes again after --promise.',
+  ],
   examples: [
     'graft voters --id v1 --voters v1,v2,v3 --dir /var/lib/graft',
     'graft voters --id v2 --voters v1,v2,v3 --dir ./v2 --server nats://n1:4222 --creds voters.creds',
     'graft voters --id v3 --voters v1,v2,v3 --dir /new --replace    # v3 has lost its disk, or its machine',
-    'graft voters --id v4 --voters v1,v2,v3,v4 --dir ./v4 --add     # a fourth one',
+    'graft voters --id v4 --voters v1,v2,v3,v4 --dir ./v4 --add     # a fourth voter',
   ],
   flags: [{ title: 'The voter', flags: VOTER_FLAGS }, ...POOL_TRANSPORT_FLAGS],
   exits: ['unreachable', 'log'],
   async run(call) {
-    const { given, terminal, signal } = call;
-    const id = given.required('id');
+    const { flags, terminal, signal } = call;
+    const id = flags.required('id');
     const over = new AbortController();
     let exitCode: number = EXIT.done;
     const options = {
       id,
-      voters: given.list('voters') ?? [given.required('voters')],
-      directory: given.required('dir'),
-      replace: given.switch('replace'),
-      add: given.switch('add'),
-      promiseMs: given.durationMs('promise'),
+      voters: flags.list('voters') ?? [flags.required('voters')],
+      directory: flags.required('dir'),
+      replace: flags.switch('replace'),
+      add: flags.switch('add'),
+      promiseMs: flags.durationMs('promise'),
     };
     const promiseMs = options.promiseMs ?? DEFAULT_VOTER_OPTIONS.promiseMs;
     let started: Voter | undefined;
-    await using health = await serveHealth(given, () => readinessOf(started, promiseMs));
+    await using health = await serveHealth(flags, () => readinessOf(started, promiseMs));
     await using voter = await Voter.start({
       ...options,
       rpc: await createPoolDriver(call, `graft voter ${id}`),
@@ -97,24 +96,24 @@ export const votersCommand: Command = {
   },
 };
 
-/** The errors that end a voter: after these, nothing that it does would count. */
+/** After these errors the voter can no longer contribute to a quorum, so the command exits. */
 const FATAL: ReadonlySet<GraftError['code']> = new Set(['VOTER_DISK_LOST', 'VOTER_REPLACED', 'DRIVER_CLOSED']);
 
-/** Tells which voters a first start waits for, each time that they change. Resolves when it waits no longer. */
-async function reportWaiting(voter: Voter, ended: AbortSignal, say: (text: string) => void): Promise<void> {
+/** Logs which voters a first start is waiting for, whenever they change. Resolves when the wait is over. */
+async function reportWaiting(voter: Voter, ended: AbortSignal, log: (text: string) => void): Promise<void> {
   let reported = '';
   while (!ended.aborted && voter.status().list === undefined) {
-    await pause(LOOK_EVERY_MS, ended);
+    await pause(POLL_MS, ended);
     const { list, waitsFor, membership } = voter.status();
     const names = waitsFor.join(', ');
     if (ended.aborted || list !== undefined || names === reported) continue;
     reported = names;
     if (names === '') continue;
-    say(
+    log(
       membership === 'joining'
-        ? `takes its seat, and waits for ${names}: a majority of the voters has to be there. If they are lost for good, see ` +
+        ? `is joining, and waits for ${names}: a majority of the voters must be running. If they are lost for good, see ` +
             'graft voters begin-anew --help'
-        : `the first start waits for ${names}: every voter has to be there once, and afterwards a majority is enough`,
+        : `the first start waits for ${names}: all voters must be running once; after that a majority is enough`,
     );
   }
 }

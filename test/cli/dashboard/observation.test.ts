@@ -1,7 +1,7 @@
 // The history that graft dashboard collects: leaders, changes, missing nodes.
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { Observation, RoundLimit } from '../../../src/cli/dashboard/observation.js';
+import { Observation, PollTimeout } from '../../../src/cli/dashboard/observation.js';
 import { following, leading, statusOf } from './reports.js';
 
 const ALL = statusOf(1_000, leading('a', 1, { heir: 'b' }), following('b', 'a', 1), following('c', 'a', 1));
@@ -78,8 +78,8 @@ describe('while the cluster cannot be asked', () => {
   test('there is a period for it, the last known state stays, and the reason is listed once', () => {
     const observation = new Observation(0);
     observation.take(ALL);
-    observation.lose('the server is away', 2_000);
-    observation.lose('the server is away', 2_250);
+    observation.recordOutage('the server is away', 2_000);
+    observation.recordOutage('the server is away', 2_250);
     const lost = observation.snapshot(2_250, 1_250);
     expect(lost).toMatchObject({ obstacle: 'the server is away', leader: 'a', ageMs: 1_250 });
     expect(lost.periods.at(-1)).toEqual({ kind: 'unseen', leader: null, term: 1, sinceMs: 2_000, untilMs: null });
@@ -158,7 +158,7 @@ test('in interop mode there is no lease, and none is shown', () => {
 
 describe('the limit of a round is', () => {
   test('the full one at first, and then as long as the answering nodes need; less if one is silent anyway', () => {
-    const limit = new RoundLimit(1_000);
+    const limit = new PollTimeout(1_000);
     expect(limit.ms).toBe(1_000);
     limit.learn(ALL);
     expect(limit.ms).toBe(300);
@@ -169,7 +169,7 @@ describe('the limit of a round is', () => {
   });
 
   test('the full one again if nobody answers, and every fortieth time', () => {
-    const limit = new RoundLimit(1_000);
+    const limit = new PollTimeout(1_000);
     limit.learn(statusOf(1));
     expect(limit.ms).toBe(1_000);
     for (let round = 1; round < 40; round++) limit.learn(ALL);

@@ -34,11 +34,11 @@ class Page extends ServerResponse {
 describe('a page that joins', () => {
   test('gets a greeting, the newest snapshot at once, and then each new one', () => {
     const audience = new OpenPages(GREETING);
-    audience.tell(snapshot(1));
-    audience.tell(snapshot(2));
+    audience.publish(snapshot(1));
+    audience.publish(snapshot(2));
     const page = new Page();
     audience.join(page);
-    audience.tell(snapshot(3));
+    audience.publish(snapshot(3));
     expect(page.heard.join('')).toContain(`event: greeting\ndata: ${JSON.stringify(GREETING)}\n\n`);
     expect(page.snapshots).toEqual([2, 3]);
   });
@@ -48,7 +48,7 @@ describe('a page that joins', () => {
     const page = new Page();
     audience.join(page);
     page.emit('close');
-    audience.tell(snapshot(1));
+    audience.publish(snapshot(1));
     expect([audience.size, page.snapshots]).toEqual([0, []]);
   });
 });
@@ -59,9 +59,9 @@ describe('a page that reads too slowly', () => {
     const page = new Page();
     audience.join(page);
     page.isFull = true;
-    for (let atMs = 1; atMs <= 50; atMs++) audience.tell(snapshot(atMs));
+    for (let atMs = 1; atMs <= 50; atMs++) audience.publish(snapshot(atMs));
     page.isFull = false;
-    audience.tell(snapshot(51));
+    audience.publish(snapshot(51));
     expect(page.snapshots).toEqual([51]);
   });
 
@@ -70,9 +70,9 @@ describe('a page that reads too slowly', () => {
     const page = new Page();
     audience.join(page);
     page.isFull = true;
-    for (let atMs = 1; atMs <= 100; atMs++) audience.tell(snapshot(atMs));
+    for (let atMs = 1; atMs <= 100; atMs++) audience.publish(snapshot(atMs));
     expect(page.destroyed).toBe(false);
-    audience.tell(snapshot(101));
+    audience.publish(snapshot(101));
     expect(page.destroyed).toBe(true);
   });
 });

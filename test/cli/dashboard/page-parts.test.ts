@@ -85,11 +85,11 @@ describe('a link', () => {
     expect(linksOf(leading('a', 3), following('b', 'a', 3), { id: 'c', term: 3 })).toEqual({
       a: ['none', ''],
       b: ['heard', ''],
-      c: ['silent', 'does not hear a'],
+      c: ['silent', 'no heartbeats from a'],
     });
     expect(linksOf(leading('a', 3), following('b', 'c', 2))).toEqual({
       a: ['none', ''],
-      b: ['silent', 'hears c'],
+      b: ['silent', 'follows c'],
       c: ['silent', ''],
     });
   });
@@ -105,7 +105,7 @@ test('every role has its words', () => {
     words(leading('a', 1, { heir: 'b' }), following('b', 'a', 1), following('c', 'a', 1, { priority: 0 })),
   ).toEqual(['leads', 'follows, heir', 'witness']);
   expect(words({ id: 'a', state: 'PRE_CANDIDATE' }, { id: 'b', state: 'CANDIDATE' })).toEqual([
-    'asks around',
+    'pre-candidate',
     'campaigns',
     'no answer',
   ]);

@@ -53,10 +53,10 @@ test('shards between two leaders are an alarm only after a second', () => {
 
 test('while nobody can be asked, the page does not say that all is well', () => {
   const seen = new PoolObservation(look([90]), 0);
-  for (const atMs of [1, 2]) seen.lose('no voter has answered', atMs);
-  expect(seen.snapshot.headline).toEqual({ tone: 'unseen', text: 'Out of sight' });
+  for (const atMs of [1, 2]) seen.recordOutage('no voter has answered', atMs);
+  expect(seen.snapshot.headline).toEqual({ tone: 'unseen', text: 'Unreachable' });
   seen.take(look([90]), 3);
-  expect([seen.snapshot.headline.tone, ...texts(seen)]).toEqual(['good', 'out of sight', 'in sight again']);
+  expect([seen.snapshot.headline.tone, ...texts(seen)]).toEqual(['good', 'unreachable', 'reachable again']);
 });
 
 test('only the last 100 changes are kept', () => {

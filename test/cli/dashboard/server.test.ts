@@ -152,7 +152,7 @@ describe('events', () => {
       for await (const chunk of page.setEncoding('utf8')) if (String(chunk).includes('event: snapshot')) return true;
       return false;
     });
-    dashboard.tell(new Observation(0).snapshot(1, 0));
+    dashboard.publish(new Observation(0).snapshot(1, 0));
     expect(await Promise.all(heard)).toEqual([true, true]);
   });
 

@@ -58,7 +58,7 @@ function state(nodes, { before = [a, b, c], asked = 'jobs', isNatsDown = false }
       observation.take(ask(before));
       stalls.take(ask(nodes), 0);
       const status = stalls.take(ask(nodes), STALL_MS);
-      if (isNatsDown) observation.lose('NATS is down', 1);
+      if (isNatsDown) observation.recordOutage('NATS is down', 1);
       else observation.take(status);
       const snapshot = observation.snapshot(1, 0);
       const code = isNatsDown ? exitCodeOf(new GraftError('DRIVER_DISCONNECTED', 'down')) : exitCodeFor(status);

@@ -50,7 +50,7 @@ function lookAt(before, now, isConnected = true) {
   const observation = new PoolObservation(before, 0);
   // Shards without a leader are an alarm only once that has lasted.
   for (const atMs of [1, 5_000]) {
-    if (now === undefined) observation.lose('no voter has answered', atMs);
+    if (now === undefined) observation.recordOutage('no voter has answered', atMs);
     else observation.take(now, atMs);
   }
   const { tone } = observation.snapshot.headline;

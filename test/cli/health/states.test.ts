@@ -24,7 +24,7 @@ test('the page of a cluster is live only while somebody answers', () => {
   const observation = new Observation(0);
   observation.take(statusOf(1, following('b', 'a', 1)));
   expect(hasAnswers(observation.snapshot(1, 0))).toBe(true);
-  observation.lose('NATS is down', 2);
+  observation.recordOutage('NATS is down', 2);
   expect(hasAnswers(observation.snapshot(2, 0))).toBe(false);
   observation.take(statusOf(3));
   expect(hasAnswers(observation.snapshot(3, 0))).toBe(false);

@@ -201,7 +201,7 @@ describe('a stream', () => {
   });
 
   test('is refused beyond the bound; twin: a reader that has gone makes room', async () => {
-    const { ask, open, machine } = await serve({ mostStreams: 1 });
+    const { ask, open, machine } = await serve({ maxStreams: 1 });
     const first = await open('GET /changes');
     expect(await ask('GET /kv')).toBe('429 BUSY');
     first.destroy();
@@ -240,7 +240,7 @@ test('the first change waits until the replica has caught up; twin: later ones d
 });
 
 test('a connection beyond the bound is closed; twin: the one before it is served', async () => {
-  const { open } = await serve({ mostConnections: 1 });
+  const { open } = await serve({ maxConnections: 1 });
   expect((await open('GET /changes')).statusCode).toBe(200);
   await expect(open('GET /kv')).rejects.toThrow();
 });

@@ -77,12 +77,12 @@ describe('graft', () => {
     [['status'], /--cluster NAME is missing; see graft status --help/],
     [['status', '-c', 'a b'], /cluster is "a b"/],
     [['status', '-c', 'jobs', '--frob'], /--frob/],
-    [['status', '-c', 'jobs', 'extra'], /"extra" is no option/],
+    [['status', '-c', 'jobs', 'extra'], /"extra" is not an option/],
     [['status', '-c', 'jobs', '--peers', 'a'], /give ID=URL/],
     [['watch', '-c', 'jobs', '--interval', '0ms'], /--interval is too short: give 50ms at least/],
     [['dashboard', '-c', 'jobs', '--interval', '49ms'], /--interval is too short: give 50ms at least/],
     [['log'], /takes one FILE or DIRECTORY/],
-    [['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x'], /after -- comes the program/],
+    [['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x'], /the program to run is missing/],
     [
       ['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x', '--metrics', 'x', '--', 'true'],
       /--metrics is "x"/,
@@ -157,7 +157,7 @@ describe('graft tune', () => {
   test('reports that there are too few measurements, code 9, or that the timings fit, code 0, with the measurements and reasons', async () => {
     const early = await graftHere(ask('mails', 'tune'));
     expect(early).toMatchObject({ code: 9, stderr: '' });
-    expect(early.stdout).toMatch(/not enough was measured yet[\s\S]*no answer from c[\s\S]*, and it takes 200/);
+    expect(early.stdout).toMatch(/not enough measurements yet[\s\S]*no answer from c[\s\S]*, and it takes 200/);
 
     const { code, stdout, stderr } = await graftHere(ask('jobs', 'tune'));
     expect([code, stderr]).toEqual([0, '']);
@@ -165,15 +165,15 @@ describe('graft tune', () => {
     expect(head).toBe('jobs: a leads, term 4; the timings fit');
     const milliseconds = expect.stringMatching(/^\d+$/);
     expect(rest.slice(0, 4).map((row) => row.trim().split(/ {2,}/))).toEqual([
-      ['present', 'recommended', 'graft run'],
+      ['current', 'recommended', 'graft run'],
       ['electionTimeoutMinMs', '500', milliseconds, '--election-timeout-min'],
       ['electionTimeoutMaxMs', '1000', milliseconds, '--election-timeout-max'],
       ['heartbeatIntervalMs', '100', milliseconds, '--heartbeat-interval'],
     ]);
     expect(stdout).toMatch(/^round trip +a +1000 +[\d.]+ ms +[\d.]+ ms/m);
-    expect(stdout.match(/^(?:event loop late by|write) +a +\d+/gm)).toHaveLength(2);
+    expect(stdout.match(/^(?:event loop delay|write) +a +\d+/gm)).toHaveLength(2);
     expect(stdout).toMatch(/^lease +2 heartbeat intervals of 100 ms \+ .* within the lease of 452 ms: .*\(rule 8\)$/m);
-    expect(stdout).not.toContain('to be set');
+    expect(stdout).not.toContain('set on all nodes');
   });
 
   test('as JSON is one object with everything', async () => {
@@ -289,7 +289,7 @@ describe('graft log', () => {
     const { code, stdout } = await graftHere(['log', fixture('log-later-term'), '--json']);
     expect(code).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ term: expect.any(Number), isNew: false });
-    expect((await graftHere(['log', fixture('log-legacy-digest')])).stdout).toMatch(/^checked +the digest is right$/m);
+    expect((await graftHere(['log', fixture('log-legacy-digest')])).stdout).toMatch(/^checked +the digest matches$/m);
   });
 
   test.each(['log-flipped-byte', 'log-truncated', 'log-max-term', 'not-there'])(

@@ -216,7 +216,7 @@ describe('a page of graft dashboard', () => {
     await page.getByRole('button', { name: `Step down: ${former}` }).click();
     await page.getByText('Hand over?').waitFor();
     expect((await graft(['step-down', ...asked()])).code).toBe(0);
-    await shows(page, '#outcome', new RegExp(`^Nothing was asked: ${former} leads no longer, and \\w does$`));
+    await shows(page, '#outcome', new RegExp(`^No request was sent: the leader has changed from ${former} to \\w$`));
     await page.getByText('Hand over?').waitFor({ state: 'hidden' });
     await expectSound(visit);
   });
@@ -225,7 +225,7 @@ describe('a page of graft dashboard', () => {
     await using visit = await browser.visit(urlOf(watching));
     await leaderShown(visit.page);
     expect(await visit.page.getByRole('button').count()).toBe(0);
-    await visit.page.getByText('This page only watches').waitFor();
+    await visit.page.getByText('This page is read-only').waitFor();
     await expectSound(visit);
   });
 
@@ -281,7 +281,7 @@ describe('a page of another site', () => {
 
   test('whose host name points to this machine (DNS rebinding) gets nothing', async () => {
     await using visit = await browser.visit(urlOf(dashboard).replace('127.0.0.1', REBOUND));
-    expect(await visit.page.textContent('body')).toContain(`this is not`);
+    expect(await visit.page.textContent('body')).toContain('is not allowed: start graft dashboard with --allow-host');
   });
 
   test('twin: if the host name is allowed, it shows the page', async () => {
@@ -313,12 +313,12 @@ test('the lease shrinks from frame to frame; for readers who want no motion, fro
 });
 
 describe('a page never shows old information as new', () => {
-  test('if the dashboard stands still, the page says that there is no news', async () => {
+  test('if the dashboard is paused, the page says that there is no update', async () => {
     await using visit = await browser.visit(urlOf(dashboard));
     await shows(visit.page, '#sight', /^live$/);
     dashboard.signal('SIGSTOP');
     try {
-      await shows(visit.page, '#sight', /^no news for \d+s$/);
+      await shows(visit.page, '#sight', /^no update for \d+s$/);
       expect(await visit.page.title()).toMatch(/^\(\w leads\?\) · graft$/);
     } finally {
       dashboard.signal('SIGCONT');
@@ -331,13 +331,13 @@ describe('a page never shows old information as new', () => {
     await using visit = await browser.visit(urlOf(dashboard));
     await leaderShown(visit.page);
     await server.kill();
-    await shows(visit.page, '#headline', /^Out of sight$/);
-    await shows(visit.page, '#troubles', /^Nobody can be asked, so this is what was known last: /);
+    await shows(visit.page, '#headline', /^Unreachable$/);
+    await shows(visit.page, '#troubles', /^Unreachable, so this is the last known state: /);
     expect(await visit.page.getByRole('button').count()).toBe(0);
     await expectSound(visit);
     await server.restart();
     await leaderShown(visit.page);
-    await shows(visit.page, '#periods', /out of sight, for /);
+    await shows(visit.page, '#periods', /not reachable, for /);
     await expectSound(visit);
   });
 

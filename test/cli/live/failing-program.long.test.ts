@@ -102,7 +102,7 @@ test('with --on-exit stay, a successful program runs once in a term and its node
   const program = ['sh', '-c', script];
   await using a = await start('a', 'stays', program, ['--on-exit', 'stay']);
   await using b = await start('b', 'stays', program, ['--on-exit', 'stay']);
-  const isDone = /done for this term: this node leads on/;
+  const isDone = /done for this term: this node stays leader/;
   await vi.waitUntil(() => isDone.test(a.stderr + b.stderr), LIMIT);
   const [first, second, id] = isDone.test(a.stderr) ? ([a, b, 'a'] as const) : ([b, a, 'b'] as const);
   const ran = first.stdout;

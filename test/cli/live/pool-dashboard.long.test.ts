@@ -122,7 +122,7 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
   await shows(visit, '#counts', /^10 members · 1,001 elections · 3 of 3 voters in step$/);
 
   await Promise.all(voters.map((voter) => voter.close()));
-  await shows(visit, '#headline', /^Out of sight$/);
+  await shows(visit, '#headline', /^Unreachable$/);
   expect(visit.complaints).toEqual([]);
   expect(await dashboard.end('SIGINT')).toBe(0);
   await shows(visit, '#sight', /no connection/);

@@ -41,7 +41,7 @@ const LEADS = /this node leads/;
 describe('graft voters', () => {
   test('names the voters that the first start waits for, begins when all are there, and ends with code 0 on SIGTERM', async () => {
     for (const id of ['v1', 'v2']) voters.set(id, await startVoter(id));
-    await voters.get('v1')?.says(/the first start waits for v3: every voter has to be there once/);
+    await voters.get('v1')?.says(/the first start waits for v3: all voters must be running once/);
     voters.set('v3', await startVoter('v3'));
     for (const voter of voters.values()) await voter.says(/all voters have met/);
     expect(await voters.get('v1')?.end('SIGTERM')).toBe(0);
@@ -110,7 +110,7 @@ describe('replaced voters, while a copy leads', () => {
       graftHere(['voters', 'begin-anew', ...yes, '--server', server.url, '--timeout', '1s']);
     expect(await beginAnew('--yes')).toMatchObject({ code: 5, stdout: expect.stringMatching(/^not needed/) });
     for (const id of ['v3', 'v4']) await voters.get(id)?.end('SIGKILL');
-    const cost = expect.stringMatching(/^v2 would go on without v3, v4\. What that costs:/);
+    const cost = expect.stringMatching(/^v2 would continue without v3, v4\. Consequences:/);
     expect(await beginAnew()).toMatchObject({ code: 5, stdout: cost });
     expect((await status()).stdout).toMatch(/nobody can be elected, in any pool/);
     expect(await beginAnew('--yes')).toMatchObject({

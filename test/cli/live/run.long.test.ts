@@ -28,7 +28,7 @@ describe('graft run', () => {
     await using patient = await GraftProcess.start(stage.run(script, { cluster: 'hurried', args: ['--grace', '10m'] }));
     await patient.says(/^up$/m);
     patient.signal('SIGTERM');
-    await patient.says(/told to end \(SIGTERM\)/);
+    await patient.says(/stopping the program \(SIGTERM\)/);
     expect(await patient.end('SIGTERM')).toBe(0);
   });
 

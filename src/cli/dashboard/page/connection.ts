@@ -2,77 +2,63 @@ import { elapsed } from '../../text/time-text.js';
 import type { Greeting } from '../page-protocol.js';
 import { byId, setText } from './elements.js';
 
-export interface StreamListener<Shown> {
+export interface SnapshotListener<Shown> {
   greet(greeting: Greeting): void;
-  show(snapshot: Shown): void;
-  /** The connection is lost. `isRetried` tells whether the browser will open another one. */
-  lose(isRetried: boolean): void;
+  /** Renders a snapshot, and returns whether the poll behind it got any response. */
+  show(snapshot: Shown): boolean;
 }
 
-/** Receives snapshots until the page is closed. */
-export function connect<Shown>(listener: StreamListener<Shown>): void {
-  const source = new EventSource('/events');
-  // The data is not checked: it comes from the server that also served this script, so it has exactly these types.
-  source.addEventListener('greeting', ({ data }) => listener.greet(JSON.parse(data)));
-  source.addEventListener('snapshot', ({ data }) => listener.show(JSON.parse(data)));
-  source.addEventListener('error', () => listener.lose(source.readyState !== EventSource.CLOSED));
-}
-
-/**
- * Tells whether the page shows the present. If it does not, the reader has to know: taking old information for new is
- * worse than having none.
- */
-export class Freshness {
+/** Receives snapshots until the page is closed, and shows whether they are current: stale data is worse than none. */
+export class Connection {
+  isLive = false;
   readonly #chip = byId('sight');
   readonly #headline = byId('headline');
-  patienceMs = 5_000;
-  isLive = false;
-  #loss: string | undefined = 'connecting …';
+  #version: string | undefined;
+  #staleAfterMs = 5_000;
+  #receivedMs = 0;
+  #failure: string | undefined = 'connecting …';
+  /** Snapshots keep coming while NATS is down, so their arrival alone does not mean "live". */
   #hasAnswers = false;
 
-  /** Notes that a snapshot came. Snapshots keep coming while NATS is down, so their arrival alone is not "live". */
-  gain({ hasAnswers }: { readonly hasAnswers: boolean }): void {
-    this.#hasAnswers = hasAnswers;
-    this.#loss = undefined;
+  /** The time since the last snapshot. */
+  get ageMs(): number {
+    return performance.now() - this.#receivedMs;
   }
 
-  lose(isRetried: boolean): void {
-    this.#loss = isRetried
-      ? 'no connection to graft dashboard; trying again'
-      : 'graft dashboard turns this page away: load it again, or close another one';
+  open<Shown>(listener: SnapshotListener<Shown>): void {
+    const source = new EventSource('/events');
+    // The data is not validated: it comes from the server that also served this script, so it has exactly these types.
+    source.addEventListener('greeting', ({ data }) => {
+      const greeting: Greeting = JSON.parse(data);
+      // Another version is serving the page, and its snapshots may have another format.
+      if (this.#version !== undefined && this.#version !== greeting.version) location.reload();
+      this.#version = greeting.version;
+      this.#staleAfterMs = greeting.patienceMs;
+      listener.greet(greeting);
+    });
+    source.addEventListener('snapshot', ({ data }) => {
+      this.#receivedMs = performance.now();
+      this.#failure = undefined;
+      this.#hasAnswers = listener.show(JSON.parse(data));
+      this.showState();
+    });
+    source.addEventListener('error', () => {
+      this.#failure =
+        source.readyState === EventSource.CLOSED
+          ? 'graft dashboard rejected this page: reload it, or close another one'
+          : 'no connection to graft dashboard; trying again';
+    });
   }
 
-  /** @param sinceMs milliseconds since the last snapshot. */
-  show(sinceMs: number): void {
-    const isLate = sinceMs > this.patienceMs;
-    const late = isLate ? `no news for ${elapsed(sinceMs)}` : undefined;
-    this.isLive = (this.#loss ?? late) === undefined;
-    setText(this.#chip, this.#loss ?? late ?? (this.#hasAnswers ? 'live' : 'no answers'));
+  /** Updates the indicator and the title. Call it regularly, so that missing snapshots are noticed. */
+  showState(): void {
+    const { ageMs } = this;
+    const problem = this.#failure ?? (ageMs > this.#staleAfterMs ? `no update for ${elapsed(ageMs)}` : undefined);
+    this.isLive = problem === undefined;
+    setText(this.#chip, problem ?? (this.#hasAnswers ? 'live' : 'no answers'));
     const sight = this.#hasAnswers ? 'live' : 'unanswered';
     document.documentElement.dataset['sight'] = this.isLive ? sight : 'lost';
     const headline = this.#headline.textContent;
     document.title = this.isLive ? `${headline} · graft` : `(${headline}?) · graft`;
-  }
-}
-
-/**
- * The wall clock of the machine that serves the page, as its snapshots tell it. The clock of this machine may be wrong.
- */
-export class ServerClock {
-  #toldMs = 0;
-  #heardMs = 0;
-
-  take(atMs: number): void {
-    this.#toldMs = atMs;
-    this.#heardMs = performance.now();
-  }
-
-  /** Milliseconds since the last snapshot. */
-  get sinceToldMs(): number {
-    return performance.now() - this.#heardMs;
-  }
-
-  get nowMs(): number {
-    return this.#toldMs + this.sinceToldMs;
   }
 }

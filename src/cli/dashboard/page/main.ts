@@ -1,6 +1,6 @@
 // The page of graft dashboard. Each snapshot contains everything, so the page is complete even if it missed some.
 import type { Snapshot } from '../page-protocol.js';
-import { connect, Freshness, ServerClock } from './connection.js';
+import { Connection } from './connection.js';
 import { byId, setText } from './elements.js';
 import { type HandOverChoice, NodeTable, StepDown } from './node-table.js';
 import { Ring } from './ring.js';
@@ -14,47 +14,40 @@ import { Timeline } from './timeline.js';
 const FRAME_MS = 50;
 
 class Page {
-  readonly #clock = new ServerClock();
-  readonly #freshness = new Freshness();
+  readonly #connection = new Connection();
   readonly #summary = new Summary();
   readonly #ring = new Ring(byId('ring'));
   readonly #stepDown = new StepDown();
-  readonly #nodes = new NodeTable((heir) => this.#askToHandOver(heir));
+  readonly #nodes = new NodeTable((choice) => this.#askToHandOver(choice));
   readonly #timeline = new Timeline();
   readonly #changes = new ChangeList();
-  readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
-  #version: string | undefined;
-  #newest: Snapshot | undefined;
+  readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
+  #latest: Snapshot | undefined;
   #drawnMs = 0;
 
   open(): void {
-    connect<Snapshot>({
-      greet: ({ cluster, version, patienceMs, stepDownToken }) => {
-        // A different version serves the page now, and its snapshots may have another form.
-        if (this.#version !== undefined && this.#version !== version) location.reload();
-        this.#version = version;
-        this.#freshness.patienceMs = patienceMs;
+    this.#connection.open<Snapshot>({
+      greet: ({ cluster, stepDownToken }) => {
         this.#stepDown.token = stepDownToken;
         setText(byId('cluster'), cluster);
         byId('watches-only').hidden = stepDownToken !== null;
       },
       show: (snapshot) => this.#show(snapshot),
-      lose: (isRetried) => this.#freshness.lose(isRetried),
     });
     requestAnimationFrame((atMs) => this.#draw(atMs));
   }
 
-  #show(snapshot: Snapshot): void {
-    this.#newest = snapshot;
-    this.#clock.take(snapshot.atMs);
-    this.#freshness.gain({ hasAnswers: hasAnswers(snapshot) });
+  #show(snapshot: Snapshot): boolean {
+    this.#latest = snapshot;
     this.#summary.show(snapshot);
     this.#ring.show(snapshot);
     this.#stepDown.noticeLeader(snapshot.leader);
     this.#nodes.show(snapshot, this.#stepDown.token !== null);
-    this.#timeline.show(snapshot, this.#clock.nowMs);
+    // The server's clock, since the browser's may be wrong.
+    this.#timeline.show(snapshot, snapshot.atMs);
     this.#changes.show(snapshot);
     this.#ring.lease.draw(0);
+    return hasAnswers(snapshot);
   }
 
   /** Draws the parts that move between two snapshots. */
@@ -62,15 +55,14 @@ class Page {
     requestAnimationFrame((nextMs) => this.#draw(nextMs));
     if (atMs - this.#drawnMs < FRAME_MS) return;
     this.#drawnMs = atMs;
-    const sinceMs = this.#clock.sinceToldMs;
-    this.#freshness.show(sinceMs);
+    this.#connection.showState();
     // The lease always runs out when no snapshots come, even if the reader prefers no movement.
-    if (!this.#still.matches || !this.#freshness.isLive) this.#ring.lease.draw(sinceMs);
+    if (!this.#reducedMotion.matches || !this.#connection.isLive) this.#ring.lease.draw(this.#connection.ageMs);
   }
 
-  #askToHandOver(heir: HandOverChoice): void {
-    const leader = this.#newest?.leader;
-    if (leader !== undefined && leader !== null) this.#stepDown.ask(heir, leader);
+  #askToHandOver(choice: HandOverChoice): void {
+    const leader = this.#latest?.leader;
+    if (leader !== undefined && leader !== null) this.#stepDown.ask(choice, leader);
   }
 }
 

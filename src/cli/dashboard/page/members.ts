@@ -14,7 +14,7 @@ export interface ClusterMember {
   /** The link from the leader to this member. */
   readonly link: LinkState;
   readonly isHeir: boolean;
-  /** The answer of the member; `undefined` if there was none. */
+  /** The member's report, if it responded. */
   readonly node: NodeView | undefined;
 }
 
@@ -79,7 +79,7 @@ export function roleText({ role, isHeir, node }: ClusterMember): string {
       if (isHeir) return 'follows, heir';
       return node?.priority === 0 ? 'witness' : 'follows';
     case 'candidate':
-      return node?.state === 'PRE_CANDIDATE' ? 'asks around' : 'campaigns';
+      return node?.state === 'PRE_CANDIDATE' ? 'pre-candidate' : 'campaigns';
     case 'observer':
       return 'observes';
     case 'closed':
@@ -98,7 +98,7 @@ export function workText({ node }: ClusterMember): string {
 /** Describes a problem between the leader and a member, or returns nothing if all is well. */
 export function linkText({ link, node }: ClusterMember, leader: string | null): string {
   if (link !== 'silent' || node === undefined || leader === null) return '';
-  return node.leader === null || node.leader === leader ? `does not hear ${leader}` : `hears ${node.leader}`;
+  return node.leader === null || node.leader === leader ? `no heartbeats from ${leader}` : `follows ${node.leader}`;
 }
 
 export function listed(words: readonly string[]): string {

@@ -8,15 +8,15 @@ const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied'] as const;
 const COLUMNS = ['Node', 'Role', 'Term', 'Lease left', 'Round trip', 'Up', 'Version', ...REPLICA_COLUMNS] as const;
 type Column = (typeof COLUMNS)[number];
 
-/** The choice of the reader: the node that should lead next, or `undefined` to let the leader choose. */
+/** The node that should lead next, or `undefined` to let the leader choose. */
 export type HandOverChoice = { readonly to: string | undefined };
 
 /** The table of all nodes. If it is allowed, each node that could lead next has a button for a handover. */
 export class NodeTable {
   readonly #rows: KeyedRows<NodeRow>;
-  readonly #onHandOver: (heir: HandOverChoice) => void;
+  readonly #onHandOver: (choice: HandOverChoice) => void;
 
-  constructor(onHandOver: (heir: HandOverChoice) => void) {
+  constructor(onHandOver: (choice: HandOverChoice) => void) {
     this.#onHandOver = onHandOver;
     const table = byId('nodes');
     const body = html('tbody', { role: 'rowgroup' });
@@ -35,8 +35,8 @@ export class NodeTable {
       members.map(({ key }) => key),
       () => new NodeRow(this.#onHandOver),
     );
-    const isAskable = canStepDown && snapshot.leader !== null && snapshot.obstacle === null;
-    for (const [index, member] of members.entries()) rows[index]?.show(member, snapshot.leader, isAskable);
+    const canHandOver = canStepDown && snapshot.leader !== null && snapshot.obstacle === null;
+    for (const [index, member] of members.entries()) rows[index]?.show(member, snapshot.leader, canHandOver);
   }
 }
 
@@ -54,9 +54,9 @@ class NodeRow {
   readonly element = html('tr', { role: 'row' });
   readonly #cells: ReadonlyMap<Column, HTMLElement>;
   readonly #button = html('button', { type: 'button' });
-  #heir: HandOverChoice = { to: undefined };
+  #choice: HandOverChoice = { to: undefined };
 
-  constructor(onHandOver: (heir: HandOverChoice) => void) {
+  constructor(onHandOver: (choice: HandOverChoice) => void) {
     this.#cells = new Map(
       COLUMNS.map((column) => {
         const isName = column === 'Node';
@@ -64,23 +64,23 @@ class NodeRow {
         return [column, html(isName ? 'th' : 'td', { role, 'data-label': column, class: classOf(column) })];
       }),
     );
-    this.#button.addEventListener('click', () => onHandOver(this.#heir));
+    this.#button.addEventListener('click', () => onHandOver(this.#choice));
     this.element.append(...this.#cells.values(), html('td', { role: 'cell', class: 'action' }, this.#button));
   }
 
-  show(member: ClusterMember, leader: string | null, isAskable: boolean): void {
+  show(member: ClusterMember, leader: string | null, canHandOver: boolean): void {
     const { id, role, node, link } = member;
     this.element.className = `row-${role} heard-${link}`;
     this.#set('Node', id);
-    const said = [roleText(member), workText(member), linkText(member, leader)];
-    this.#set('Role', said.filter((text) => text !== '').join(', '));
+    const parts = [roleText(member), workText(member), linkText(member, leader)];
+    this.#set('Role', parts.filter((text) => text !== '').join(', '));
     this.#set('Term', node === undefined ? '' : String(node.term));
     this.#set('Lease left', role === 'leader' ? brief(node?.leaseLeftMs ?? Number.POSITIVE_INFINITY) : '');
     this.#set('Round trip', node === undefined ? '' : brief(node.roundTripMs));
     this.#set('Up', node === undefined ? '' : elapsed(node.uptimeMs));
     this.#set('Version', node?.version ?? '');
     this.#showReplica(node?.replica ?? null);
-    this.#offer(member, isAskable);
+    this.#offer(member, canHandOver);
   }
 
   #showReplica(replica: NodeView['replica']): void {
@@ -95,10 +95,10 @@ class NodeRow {
     if (cell !== undefined) setText(cell, text);
   }
 
-  #offer({ id, role, node }: ClusterMember, isAskable: boolean): void {
+  #offer({ id, role, node }: ClusterMember, canHandOver: boolean): void {
     const isLeader = role === 'leader';
-    this.#heir = { to: isLeader ? undefined : id };
-    this.#button.hidden = !isAskable || !(isLeader || (role === 'follower' && node?.priority !== 0));
+    this.#choice = { to: isLeader ? undefined : id };
+    this.#button.hidden = !canHandOver || !(isLeader || (role === 'follower' && node?.priority !== 0));
     setText(this.#button, isLeader ? 'Step down' : 'Make leader');
     this.#button.setAttribute('aria-label', isLeader ? `Step down: ${id}` : `Make leader: ${id}`);
   }
@@ -109,9 +109,9 @@ export class StepDown {
   readonly #dialog = dialogOf('step-down');
   readonly #question = byId('step-down-question');
   readonly #outcome = byId('outcome');
-  /** The token to send with the request; null if this page only watches. */
+  /** The token to send with the request; null if the page is read-only. */
   token: string | null = null;
-  #heir: HandOverChoice = { to: undefined };
+  #choice: HandOverChoice = { to: undefined };
   #leader = '';
 
   constructor() {
@@ -126,10 +126,10 @@ export class StepDown {
    * Asks the reader to confirm.
    * @param leader the leader that the reader sees.
    */
-  ask(heir: HandOverChoice, leader: string): void {
-    this.#heir = heir;
+  ask(choice: HandOverChoice, leader: string): void {
+    this.#choice = choice;
     this.#leader = leader;
-    const next = heir.to ?? 'the best of the others';
+    const next = choice.to ?? 'its designated successor';
     setText(this.#question, `${leader} ends its work first; then ${next} takes over.`);
     // While the dialog is open, the browser keeps the focus inside. It closes the dialog on Escape, and then restores
     // the focus.
@@ -143,27 +143,27 @@ export class StepDown {
   noticeLeader(leader: string | null): void {
     if (!this.#dialog.open || leader === null || leader === this.#leader) return;
     this.#dialog.close();
-    this.#say('failed', `Nothing was asked: ${this.#leader} leads no longer, and ${leader} does`);
+    this.#showOutcome('failed', `No request was sent: the leader has changed from ${this.#leader} to ${leader}`);
   }
 
   async #send(): Promise<void> {
-    this.#say('asking', 'Asking the leader to hand over …');
+    this.#showOutcome('asking', 'Asking the leader to hand over …');
     try {
       const response = await fetch('/step-down', {
         method: 'POST',
         headers: { 'content-type': 'application/json', [TOKEN_HEADER]: this.token ?? '' },
-        body: JSON.stringify(this.#heir),
+        body: JSON.stringify(this.#choice),
       });
       const { from, to, term, message } = await response.json();
-      if (!response.ok) this.#say('failed', `Nothing was handed over: ${message}`);
-      else if (to === null) this.#say('failed', `${from} has stepped down; nobody was heard to lead yet`);
-      else this.#say('done', `${from} has handed over to ${to}, which leads term ${term}`);
+      if (!response.ok) this.#showOutcome('failed', `Nothing was handed over: ${message}`);
+      else if (to === null) this.#showOutcome('failed', `${from} has stepped down; no new leader is known yet`);
+      else this.#showOutcome('done', `${from} has handed over to ${to}, which leads term ${term}`);
     } catch {
-      this.#say('failed', 'graft dashboard did not answer: whether the leader steps down is not known');
+      this.#showOutcome('failed', 'graft dashboard did not answer: whether the leader steps down is not known');
     }
   }
 
-  #say(state: 'asking' | 'done' | 'failed', text: string): void {
+  #showOutcome(state: 'asking' | 'done' | 'failed', text: string): void {
     this.#outcome.dataset['state'] = state;
     setText(this.#outcome, text);
   }
@@ -171,6 +171,6 @@ export class StepDown {
 
 function dialogOf(id: string): HTMLDialogElement {
   const element = byId(id);
-  if (!(element instanceof HTMLDialogElement)) throw new Error(`#${id} is no dialog`);
+  if (!(element instanceof HTMLDialogElement)) throw new Error(`#${id} is not a dialog`);
   return element;
 }

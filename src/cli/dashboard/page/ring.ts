@@ -82,12 +82,12 @@ function nodeAt(at: Point, radius: number, member: ClusterMember, isNamed: boole
 
 /** Describes the drawing, for people who cannot see it. */
 function summaryOf(members: readonly ClusterMember[]): string {
-  const said = new Map<string, string[]>();
-  for (const member of members) said.set(roleText(member), [...(said.get(roleText(member)) ?? []), member.id]);
-  return [...said].map(([text, ids]) => `${listed(ids)}: ${text}`).join('; ');
+  const byRole = new Map<string, string[]>();
+  for (const member of members) byRole.set(roleText(member), [...(byRole.get(roleText(member)) ?? []), member.id]);
+  return [...byRole].map(([text, ids]) => `${listed(ids)}: ${text}`).join('; ');
 }
 
-/** The lease of the leader: a ring around it that shrinks until the lease is prolonged. */
+/** The lease of the leader: a ring around it that shrinks until the lease is renewed. */
 export class LeaseArc {
   readonly element = svg('g', { class: 'lease' });
   readonly #arc = svg('circle', { class: 'lease-arc', pathLength: 100, transform: 'rotate(-90)' });
@@ -111,7 +111,7 @@ export class LeaseArc {
   take(snapshot: Snapshot): void {
     const { ageMs, longestLeaseMs } = snapshot;
     const leaseLeftMs = leadingNode(snapshot)?.leaseLeftMs ?? 0;
-    // The age counts from the question, and the node answered later. So the result is never longer than the real lease.
+    // The age counts from the request, and the node responded later, so this never exceeds the real lease.
     this.#leftMs = Math.max(0, leaseLeftMs - ageMs);
     this.#longestMs = longestLeaseMs;
   }
@@ -139,7 +139,7 @@ const RING_RADIUS = 128;
 const LARGEST_NODE = 34;
 const SMALLEST_NODE = 3;
 const ROOM_FOR_NAMES = 56;
-/** The greatest number of nodes whose names fit beside each other on the ring. */
+/** The maximum number of nodes whose names fit on the ring. */
 const MAX_NAMED = 12;
 
 /** Returns evenly spread points: the first at the top, the others clockwise. */
@@ -151,8 +151,8 @@ export function placesOnRing(count: number): readonly Point[] {
 }
 
 /**
- * Tells whether a name stands above its node. It does in the upper half of the ring, and below in the lower half, so
- * that names are never on the links.
+ * Names go above their node in the upper half of the ring and below it in the lower half, so that they never cover a
+ * link.
  */
 export function isNamedAbove({ y }: Point): boolean {
   return y < -RING_RADIUS / 4;

@@ -25,7 +25,7 @@ export class Summary {
     ];
     setText(this.#counts, obstacle === null ? parts.join(' · ') : '');
     this.#list([
-      ...(obstacle === null ? [] : [`Nobody can be asked, so this is what was known last: ${obstacle}`]),
+      ...(obstacle === null ? [] : [`Unreachable, so this is the last known state: ${obstacle}`]),
       ...troubles,
     ]);
   }
@@ -42,7 +42,7 @@ export class Summary {
  * Returns the headline. Screen readers read it aloud at every change, so it contains no duration that keeps growing.
  */
 export function headlineOf({ leader, nodes, obstacle }: Snapshot): string {
-  if (obstacle !== null) return 'Out of sight';
+  if (obstacle !== null) return 'Unreachable';
   if (leader !== null) return `${leader} leads`;
   return nodes.length === 0 ? 'Nobody answers' : 'Nobody leads';
 }
@@ -56,7 +56,7 @@ export function toneOf(snapshot: Snapshot): StateView['tone'] {
   return answering < all || all === 1 || troubles.length > 0 ? 'warn' : 'good';
 }
 
-/** Tells whether the last round brought any answer. If not, the page must not call itself live. */
+/** Whether the last poll got any response. If not, the page must not call itself live. */
 export function hasAnswers({ nodes, obstacle }: Snapshot): boolean {
   return obstacle === null && nodes.length > 0;
 }
@@ -85,7 +85,7 @@ const ANNOUNCED: ReadonlySet<PastChange['kind']> = new Set([
 export class ChangeList {
   readonly #rows = new KeyedRows<{ readonly element: Element }>(scrollingList('changes'));
   readonly #announcer = byId('announcer');
-  #heardMs: number | undefined;
+  #announcedMs: number | undefined;
 
   show({ changes, sinceMs }: Pick<Snapshot, 'changes' | 'sinceMs'>): void {
     // Several changes may have the same millisecond. Two with the same text count as one.
@@ -95,10 +95,10 @@ export class ChangeList {
   }
 
   #announce(changes: readonly PastChange[], sinceMs: number): void {
-    const heardMs = this.#heardMs ?? changes.at(-1)?.atMs ?? sinceMs;
-    const news = changes.filter(({ kind, atMs }) => atMs > heardMs && ANNOUNCED.has(kind));
-    this.#heardMs = changes.at(-1)?.atMs ?? heardMs;
-    if (news.length > 0) setText(this.#announcer, news.map(({ text }) => text).join('. '));
+    const announcedMs = this.#announcedMs ?? changes.at(-1)?.atMs ?? sinceMs;
+    const recent = changes.filter(({ kind, atMs }) => atMs > announcedMs && ANNOUNCED.has(kind));
+    this.#announcedMs = changes.at(-1)?.atMs ?? announcedMs;
+    if (recent.length > 0) setText(this.#announcer, recent.map(({ text }) => text).join('. '));
   }
 }
 

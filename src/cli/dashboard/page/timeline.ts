@@ -3,7 +3,7 @@ import type { LeaderPeriod, Snapshot } from '../page-protocol.js';
 import { byId, html, KeyedRows, scrollingList, setText, svg } from './elements.js';
 
 const LANE_PX = 30;
-/** The least width of a bar, so that a leadership of a millisecond can be seen. */
+/** The minimum width of a bar, so that a leadership of a millisecond can be seen. */
 const MIN_BAR_PX = 3;
 /** The width of a letter on a bar, and of the space on each side of the text. */
 const LETTER_PX = 8;
@@ -146,4 +146,4 @@ export function laneOf({ kind, leader }: LeaderPeriod): string {
 }
 
 /** The names of the lanes without a leader. They contain spaces, and ids do not. */
-const LANE_OF = { nobody: 'nobody leads', unseen: 'out of sight' } as const;
+const LANE_OF = { nobody: 'nobody leads', unseen: 'not reachable' } as const;

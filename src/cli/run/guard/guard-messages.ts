@@ -1,7 +1,7 @@
 import type { Margins, ProgramLeaseEnd } from './watchdog.js';
 
-/** The program to run, and the limits for its time. */
-export interface RunOrder {
+/** The program to run, and its deadlines. */
+export interface RunSpec {
   readonly command: string;
   readonly args: readonly string[];
   /** Environment variables to add to those of the guard. */
@@ -11,33 +11,31 @@ export interface RunOrder {
   readonly leaseEnd: ProgramLeaseEnd;
 }
 
-/** Names one run of a program, so that one guard can look after many. */
+/** Identifies one run of a program, so that one guard can manage many. */
 export type RunNumber = number;
 
-/** A run whose lease was prolonged. */
-export interface ProlongedRun {
+export interface RenewedRun {
   readonly run: RunNumber;
   readonly leaseEnd: ProgramLeaseEnd;
 }
 
 /** The messages from a supervisor to the guard. */
 export type ToGuard =
-  | { readonly kind: 'start'; readonly run: RunNumber; readonly order: RunOrder }
-  | { readonly kind: 'leases'; readonly runs: readonly ProlongedRun[] }
+  | { readonly kind: 'start'; readonly run: RunNumber; readonly spec: RunSpec }
+  | { readonly kind: 'leases'; readonly runs: readonly RenewedRun[] }
   | { readonly kind: 'terminate'; readonly run: RunNumber; readonly graceMs: number }
   | { readonly kind: 'kill'; readonly run: RunNumber };
 
 /** The messages from the guard: about itself, or about one run. */
 export type FromGuard =
   | { readonly kind: 'ready' }
-  /** The guard works. It says so when it is told of a lease, once a second at most. */
+  /** A liveness signal, sent in response to a lease update, at most once a second. */
   | { readonly kind: 'alive' }
-  | { readonly kind: 'run'; readonly run: RunNumber; readonly news: RunNews };
+  | { readonly kind: 'run'; readonly run: RunNumber; readonly event: RunEvent };
 
-/** The news of one run. */
-export type RunNews =
+export type RunEvent =
   | { readonly kind: 'started'; readonly pid: number }
-  /** The program got SIGTERM, because the supervisor asked for it or because the lease was not prolonged. */
+  /** The program got SIGTERM, at the supervisor's request or because the lease was not renewed. */
   | { readonly kind: 'terminated' }
   /** The program was killed, because it took too long to end or because the lease was about to end. */
   | { readonly kind: 'killed' }
@@ -48,5 +46,5 @@ export type ProgramEnd =
   | { readonly how: 'signal'; readonly signal: string }
   /** The program was not started, since the lease was about to end. */
   | { readonly how: 'late' }
-  /** The program could not be started: it does not exist, or may not be run. */
+  /** The program could not be started: it does not exist or is not executable. */
   | { readonly how: 'unable'; readonly errno: string; readonly message: string };

@@ -2,41 +2,40 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
-import type { FromGuard, ProgramEnd, RunNews, RunNumber, RunOrder, ToGuard } from './guard-messages.js';
+import type { FromGuard, ProgramEnd, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
 import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
 /** The guard process, as the supervisors of its programs see it. */
 export class GuardProcess {
   readonly #child: ChildProcess;
-  readonly #runs = new Map<RunNumber, (news: RunNews) => void>();
-  /** The leases that the guard does not know yet. */
-  readonly #prolonged = new Map<RunNumber, ProgramLeaseEnd>();
-  #newestRun: RunNumber = 0;
-  #isBusy = false;
-  #heardMs = performance.now();
+  readonly #runs = new Map<RunNumber, (event: RunEvent) => void>();
+  /** Lease renewals that have not been sent yet. */
+  readonly #renewed = new Map<RunNumber, ProgramLeaseEnd>();
+  #lastRun: RunNumber = 0;
+  #isSending = false;
+  #lastMessageMs = performance.now();
 
   private constructor(child: ChildProcess) {
     this.#child = child;
     child.on('message', (message: FromGuard) => {
-      this.#heardMs = performance.now();
-      if (message.kind === 'run') this.#hear(message.run, message.news);
+      this.#lastMessageMs = performance.now();
+      if (message.kind === 'run') this.#onEvent(message.run, message.event);
     });
   }
 
-  /** Milliseconds since the guard was last heard. */
+  /** The time since the last message from the guard. */
   get silentMs(): number {
-    return performance.now() - this.#heardMs;
+    return performance.now() - this.#lastMessageMs;
   }
 
   /**
-   * Starts the guard, and resolves when it is ready. The guard ends by itself when both this process and all programs
-   * have ended.
-   * @param lost hears that the guard died before it was released.
+   * Starts the guard and resolves when it is ready. The guard exits by itself once this process and all programs have.
+   * @param lost called if the guard dies before it is released.
    */
   static async start(lost: () => void): Promise<GuardProcess> {
     const program = fileURLToPath(new URL('./guard.js', import.meta.url));
-    // The guard gets its own session, so that Ctrl-C in a terminal does not reach it. This process gets it, and ends
-    // the program in good order.
+    // The guard gets its own session, so that Ctrl-C in a terminal reaches only this process, which stops the program
+    // gracefully.
     const stdio = ['ignore', 'inherit', 'inherit', 'ipc'] as const;
     const child = spawn(process.execPath, [program], { detached: true, stdio: [...stdio] });
     const guard = new GuardProcess(child);
@@ -48,15 +47,12 @@ export class GuardProcess {
     return guard;
   }
 
-  /**
-   * Has the guard start a program.
-   * @param hear is called with all news of this run.
-   */
-  run(order: RunOrder, hear: (news: RunNews) => void): RunNumber {
-    this.#newestRun += 1;
-    const run = this.#newestRun;
-    this.#runs.set(run, hear);
-    this.#send({ kind: 'start', run, order });
+  /** Has the guard start a program, and passes all events of this run to `listener`. */
+  run(spec: RunSpec, listener: (event: RunEvent) => void): RunNumber {
+    this.#lastRun += 1;
+    const run = this.#lastRun;
+    this.#runs.set(run, listener);
+    this.#send({ kind: 'start', run, spec });
     return run;
   }
 
@@ -69,32 +65,32 @@ export class GuardProcess {
   }
 
   /**
-   * Tells the guard of a prolonged lease. While the last such message is on its way, the newest end of each lease waits.
-   * Otherwise a guard that is stopped would make the queue grow.
+   * Sends a renewed lease to the guard. While a message is in flight only the newest end of each lease is kept:
+   * otherwise a stopped guard would make the queue grow.
    */
-  prolong(run: RunNumber, leaseEnd: ProgramLeaseEnd): void {
-    this.#prolonged.set(run, leaseEnd);
+  renew(run: RunNumber, leaseEnd: ProgramLeaseEnd): void {
+    this.#renewed.set(run, leaseEnd);
     this.#sendLeases();
   }
 
   #sendLeases(): void {
-    if (this.#isBusy || this.#prolonged.size === 0) return;
-    this.#isBusy = true;
-    const runs = [...this.#prolonged].map(([run, leaseEnd]) => ({ run, leaseEnd }));
-    this.#prolonged.clear();
+    if (this.#isSending || this.#renewed.size === 0) return;
+    this.#isSending = true;
+    const runs = [...this.#renewed].map(([run, leaseEnd]) => ({ run, leaseEnd }));
+    this.#renewed.clear();
     this.#child.send({ kind: 'leases', runs } satisfies ToGuard, () => {
-      this.#isBusy = false;
+      this.#isSending = false;
       this.#sendLeases();
     });
   }
 
-  #hear(run: RunNumber, news: RunNews): void {
-    const hear = this.#runs.get(run);
-    if (news.kind === 'ended') {
+  #onEvent(run: RunNumber, event: RunEvent): void {
+    const listener = this.#runs.get(run);
+    if (event.kind === 'ended') {
       this.#runs.delete(run);
-      this.#prolonged.delete(run);
+      this.#renewed.delete(run);
     }
-    hear?.(news);
+    listener?.(event);
   }
 
   #send(message: ToGuard): void {
@@ -109,7 +105,7 @@ export class GuardProcess {
   }
 }
 
-/** The guard says once a second that it works. A busy machine may delay that for some time. */
+/** The guard sends a liveness signal once a second. A busy machine may delay it. */
 const SILENCE_MS = 5_000;
 
 interface Settle {
@@ -126,8 +122,8 @@ export interface ProgramEvents {
 }
 
 /**
- * One run of the program, as the supervisor sees it. The guard asks the program to end, and kills it. If the guard
- * itself is stopped, the supervisor's own watchdog kills the program.
+ * One run of the program, as the supervisor sees it. The guard terminates and kills the program. If the guard itself is
+ * stopped, the supervisor's own watchdog kills it.
  */
 export class GuardedProgram {
   /** Resolves with the end of the program. Rejects when the guard is lost; the program has been killed then. */
@@ -142,34 +138,34 @@ export class GuardedProgram {
   #wasKilled = false;
   #settle: Settle | undefined;
 
-  constructor(guard: GuardProcess, order: RunOrder, events: ProgramEvents) {
+  constructor(guard: GuardProcess, spec: RunSpec, events: ProgramEvents) {
     this.#guard = guard;
     this.#events = events;
-    this.#graceMs = order.graceMs;
+    this.#graceMs = spec.graceMs;
     this.#watchdog = new Watchdog({
-      margins: { ...order.margins, warnMs: 0 },
-      graceMs: order.graceMs,
-      leaseEnd: order.leaseEnd,
+      margins: { ...spec.margins, warnMs: 0 },
+      graceMs: spec.graceMs,
+      leaseEnd: spec.leaseEnd,
       terminate: () => undefined,
       kill: () => this.#killGroup(),
     });
     this.ended = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
-    this.#run = guard.run(order, (news) => this.#hear(news));
+    this.#run = guard.run(spec, (event) => this.#onEvent(event));
   }
 
   /**
-   * True when nothing was heard of the guard for a while, as when it is stopped. It may not have started the program then,
-   * or may not have reported its end.
+   * Whether the guard has been silent for a while, as when it is stopped. It may then have failed to start the program,
+   * or to report its exit.
    */
   get isGuardSilent(): boolean {
     return Math.min(this.#guard.silentMs, performance.now() - this.#begunMs) > SILENCE_MS;
   }
 
-  prolong(leaseEnd: ProgramLeaseEnd): void {
-    this.#watchdog.prolong(leaseEnd);
-    this.#guard.prolong(this.#run, leaseEnd);
+  renew(leaseEnd: ProgramLeaseEnd): void {
+    this.#watchdog.renew(leaseEnd);
+    this.#guard.renew(this.#run, leaseEnd);
   }
 
   /** Asks the program to end within its grace period. */
@@ -186,17 +182,19 @@ export class GuardedProgram {
 
   guardLost(): void {
     this.#killGroup();
-    this.#end((settle) => settle.reject(new GraftError('INTERNAL', 'the guard process was killed; so is the program')));
+    this.#end((settle) =>
+      settle.reject(new GraftError('INTERNAL', 'the guard process was killed, so the program is killed too')),
+    );
   }
 
-  #hear(news: RunNews): void {
-    if (news.kind === 'started') {
-      this.#pid = news.pid;
-      this.#events.started(news.pid);
+  #onEvent(event: RunEvent): void {
+    if (event.kind === 'started') {
+      this.#pid = event.pid;
+      this.#events.started(event.pid);
     }
-    if (news.kind === 'terminated') this.#events.terminated();
-    if (news.kind === 'killed') this.#noteKilled();
-    if (news.kind === 'ended') this.#end((settle) => settle.resolve(news.ending));
+    if (event.kind === 'terminated') this.#events.terminated();
+    if (event.kind === 'killed') this.#noteKilled();
+    if (event.kind === 'ended') this.#end((settle) => settle.resolve(event.ending));
   }
 
   #end(settle: (how: Settle) => void): void {
@@ -206,8 +204,8 @@ export class GuardedProgram {
   }
 
   /**
-   * Kills all processes of the program. The process id still belongs to the program: the guard reports its end at once,
-   * and a system does not reuse the id within that moment.
+   * Kills the program's process group. The pid still belongs to the program: the guard reports an exit at once, and the
+   * system does not reuse a pid that quickly.
    */
   #killGroup(): void {
     if (this.#pid !== undefined && signalGroup(this.#pid, 'SIGKILL')) this.#noteKilled();

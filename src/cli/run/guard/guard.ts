@@ -1,22 +1,22 @@
 import { spawn } from 'node:child_process';
-import type { FromGuard, ProgramEnd, RunNews, RunNumber, RunOrder, ToGuard } from './guard-messages.js';
+import type { FromGuard, ProgramEnd, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
 import { type ProgramLeaseEnd, signalGroup, Watchdog } from './watchdog.js';
 
 const ALIVE_EVERY_MS = 1_000;
 
 /** One run of a program, in a process group of its own. That group is killed before the lease can end. */
 class GuardedRun {
-  readonly #tell: (news: RunNews) => void;
+  readonly #send: (event: RunEvent) => void;
   readonly #watchdog: Watchdog;
   #pid: number | undefined;
   #wasKilled = false;
 
-  constructor({ command, args, env, margins, graceMs, leaseEnd }: RunOrder, tell: (news: RunNews) => void) {
-    this.#tell = tell;
+  constructor({ command, args, env, margins, graceMs, leaseEnd }: RunSpec, send: (event: RunEvent) => void) {
+    this.#send = send;
     const [terminate, kill] = [() => this.#terminate(), () => this.#kill()];
     this.#watchdog = new Watchdog({ margins, graceMs, leaseEnd, terminate, kill });
     // The message may have been delayed so long that the lease is about to end. Then it is too late to start.
-    if (this.#watchdog.look() !== 'live') {
+    if (this.#watchdog.check() !== 'live') {
       this.#end({ how: 'late' });
       return;
     }
@@ -26,7 +26,7 @@ class GuardedRun {
       env: { ...process.env, ...env },
     });
     this.#pid = child.pid;
-    if (child.pid !== undefined) tell({ kind: 'started', pid: child.pid });
+    if (child.pid !== undefined) send({ kind: 'started', pid: child.pid });
     child.once('error', (error: NodeJS.ErrnoException) => {
       if (child.pid === undefined) this.#end({ how: 'unable', errno: error.code ?? '', message: error.message });
     });
@@ -37,8 +37,8 @@ class GuardedRun {
     });
   }
 
-  prolong(leaseEnd: ProgramLeaseEnd): void {
-    this.#watchdog.prolong(leaseEnd);
+  renew(leaseEnd: ProgramLeaseEnd): void {
+    this.#watchdog.renew(leaseEnd);
   }
 
   terminate(graceMs: number): void {
@@ -48,25 +48,25 @@ class GuardedRun {
   kill(): void {
     // An end in the past: the program has no time left.
     this.#watchdog.terminate(Number.NEGATIVE_INFINITY);
-    this.#watchdog.look();
+    this.#watchdog.check();
   }
 
   #terminate(): void {
     if (this.#pid === undefined) return;
     signalGroup(this.#pid, 'SIGTERM');
-    this.#tell({ kind: 'terminated' });
+    this.#send({ kind: 'terminated' });
   }
 
   #kill(): void {
     if (this.#pid === undefined) return;
     signalGroup(this.#pid, 'SIGKILL');
-    if (!this.#wasKilled) this.#tell({ kind: 'killed' });
+    if (!this.#wasKilled) this.#send({ kind: 'killed' });
     this.#wasKilled = true;
   }
 
   #end(ending: ProgramEnd): void {
     this.#watchdog.stop();
-    this.#tell({ kind: 'ended', ending });
+    this.#send({ kind: 'ended', ending });
   }
 }
 
@@ -75,23 +75,23 @@ class GuardedRun {
  * it keeps working when the supervisor is blocked, stopped or killed.
  */
 class Guard {
-  readonly #tell: (message: FromGuard) => void;
+  readonly #send: (message: FromGuard) => void;
   readonly #runs = new Map<RunNumber, GuardedRun>();
-  #saidAliveMs = Number.NEGATIVE_INFINITY;
+  #aliveSentMs = Number.NEGATIVE_INFINITY;
   #isOrphan = false;
 
-  constructor(tell: (message: FromGuard) => void) {
-    this.#tell = tell;
+  constructor(send: (message: FromGuard) => void) {
+    this.#send = send;
   }
 
-  hear(message: ToGuard): void {
+  receive(message: ToGuard): void {
     switch (message.kind) {
       case 'start':
-        this.#start(message.run, message.order);
+        this.#start(message.run, message.spec);
         return;
       case 'leases':
-        for (const { run, leaseEnd } of message.runs) this.#runs.get(run)?.prolong(leaseEnd);
-        this.#sayAlive();
+        for (const { run, leaseEnd } of message.runs) this.#runs.get(run)?.renew(leaseEnd);
+        this.#sendAlive();
         return;
       case 'terminate':
         this.#runs.get(message.run)?.terminate(message.graceMs);
@@ -102,8 +102,8 @@ class Guard {
   }
 
   /**
-   * Handles the death of the supervisor. The programs have to end within the rest of their leases, and then this process
-   * ends too.
+   * Handles the death of the supervisor. The programs must exit within what is left of their leases, then the guard
+   * exits.
    */
   orphan(): void {
     this.#isOrphan = true;
@@ -115,18 +115,18 @@ class Guard {
     if (this.#isOrphan && this.#runs.size === 0) process.exit(0);
   }
 
-  #sayAlive(): void {
+  #sendAlive(): void {
     const nowMs = performance.now();
-    if (nowMs - this.#saidAliveMs < ALIVE_EVERY_MS) return;
-    this.#saidAliveMs = nowMs;
-    this.#tell({ kind: 'alive' });
+    if (nowMs - this.#aliveSentMs < ALIVE_EVERY_MS) return;
+    this.#aliveSentMs = nowMs;
+    this.#send({ kind: 'alive' });
   }
 
-  #start(run: RunNumber, order: RunOrder): void {
+  #start(run: RunNumber, spec: RunSpec): void {
     let hasEnded = false;
-    const guarded = new GuardedRun(order, (news) => {
-      this.#tell({ kind: 'run', run, news });
-      if (news.kind !== 'ended') return;
+    const guarded = new GuardedRun(spec, (event) => {
+      this.#send({ kind: 'run', run, event });
+      if (event.kind !== 'ended') return;
       hasEnded = true;
       this.#runs.delete(run);
       this.#endIfIdle();
@@ -138,9 +138,9 @@ class Guard {
 const guard = new Guard((message) => {
   if (process.connected) process.send?.(message, undefined, undefined, () => undefined);
 });
-process.on('message', (message: ToGuard) => guard.hear(message));
+process.on('message', (message: ToGuard) => guard.receive(message));
 process.on('disconnect', () => guard.orphan());
-// Signals are ignored. systemd and terminals send them to all processes of a service, and the supervisor then tells
-// this process what to do.
+// Ignore signals. systemd and terminals send them to every process of a service, and the supervisor decides what
+// follows.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined);
 process.send?.({ kind: 'ready' });

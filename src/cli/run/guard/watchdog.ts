@@ -5,19 +5,19 @@ import {
   steplessWallMs,
 } from '../../../runtime/machine-clocks.js';
 
-/** Milliseconds between two looks at the clocks. The margins are many times as long. */
-const LOOK_EVERY_MS = 10;
+/** How often the deadlines are checked. The margins are many times as long. */
+const CHECK_EVERY_MS = 10;
 
-export interface WatchdogStart {
+export interface WatchdogOptions {
   readonly margins: Margins;
-  /** Milliseconds that a program has after it was asked to end, if the lease lasts that long. */
+  /** How long a program has after SIGTERM, if the lease lasts that long. */
   readonly graceMs: number;
   readonly leaseEnd: ProgramLeaseEnd;
   /** Asks the program to end. Called once. */
   readonly terminate: () => void;
-  /** Kills the program. Called at every look from then on, until {@link Watchdog.stop}. */
+  /** Kills the program. Called at every check from then on, until {@link Watchdog.stop}. */
   readonly kill: () => void;
-  /** Reads the clocks. Tests bring their own. */
+  /** Reads the clocks. Tests pass their own. */
   readonly now?: typeof readClocks;
 }
 
@@ -26,18 +26,18 @@ export interface WatchdogStart {
  * is enough: if one process is stopped, blocked or dead, the other still acts.
  */
 export class Watchdog {
-  readonly #start: WatchdogStart;
+  readonly #options: WatchdogOptions;
   readonly #now: typeof readClocks;
   readonly #ticker: Ticker;
   #leaseEnd: ProgramLeaseEnd;
   #endByMs = Number.POSITIVE_INFINITY;
   #isTerminating = false;
 
-  constructor(start: WatchdogStart) {
-    this.#start = start;
-    this.#leaseEnd = start.leaseEnd;
-    this.#now = start.now ?? readClocks;
-    this.#ticker = new Ticker(LOOK_EVERY_MS, () => this.look());
+  constructor(options: WatchdogOptions) {
+    this.#options = options;
+    this.#leaseEnd = options.leaseEnd;
+    this.#now = options.now ?? readClocks;
+    this.#ticker = new Ticker(CHECK_EVERY_MS, () => this.check());
   }
 
   /** True if the program was asked to end. */
@@ -45,24 +45,24 @@ export class Watchdog {
     return this.#isTerminating;
   }
 
-  /** Takes a new end of the lease. An earlier one is ignored: it is an old message. */
-  prolong(leaseEnd: ProgramLeaseEnd): void {
+  /** Extends the lease. An earlier end comes from a stale message, and is ignored. */
+  renew(leaseEnd: ProgramLeaseEnd): void {
     if (leaseEnd.monotonicMs > this.#leaseEnd.monotonicMs) this.#leaseEnd = leaseEnd;
   }
 
   /** Asks the program to end within `graceMs` and within the lease. This happens once, and cannot be taken back. */
-  terminate(graceMs = this.#start.graceMs): void {
+  terminate(graceMs = this.#options.graceMs): void {
     this.#endByMs = Math.min(this.#endByMs, this.#read().monotonicMs + graceMs);
     if (this.#isTerminating) return;
     this.#isTerminating = true;
-    this.#start.terminate();
+    this.#options.terminate();
   }
 
   /** Does what is due at this instant. */
-  look(): DueAction {
-    const { margins } = this.#start;
+  check(): DueAction {
+    const { margins } = this.#options;
     const action = dueActionOf({ leaseEnd: this.#leaseEnd, margins, endByMs: this.#endByMs }, this.#read());
-    if (action === 'kill') this.#start.kill();
+    if (action === 'kill') this.#options.kill();
     else if (action === 'terminate' && !this.#isTerminating) this.terminate();
     return action;
   }
@@ -95,8 +95,8 @@ export interface ProgramDeadline {
 }
 
 /**
- * Finds the action that is due. The clock that is ahead counts: after a suspension of the machine the lease is over,
- * and only wall time shows it.
+ * Finds the action that is due. The clock that is further ahead decides: after a suspend the lease is over, and only
+ * wall time shows it.
  */
 export function dueActionOf({ leaseEnd, margins, endByMs }: ProgramDeadline, now: BothClocks): DueAction {
   const leftMs = Math.min(leaseEnd.monotonicMs - now.monotonicMs, leaseEnd.wallMs - now.wallMs);
@@ -105,9 +105,8 @@ export function dueActionOf({ leaseEnd, margins, endByMs }: ProgramDeadline, now
 }
 
 /**
- * An instant by both clocks (rule 8, lease). The monotonic clock counts from the start of the machine, and is the same
- * for all processes on it, so that one process can tell another when to act. Wall time goes on while the machine is
- * suspended.
+ * An instant on both clocks (rule 8, lease). The monotonic clock counts from boot and is shared by all processes on the
+ * machine, so one process can send another a deadline. Wall time keeps running while the machine is suspended.
  */
 export interface BothClocks {
   readonly monotonicMs: number;
@@ -127,8 +126,8 @@ export function readClocks(comparison: ClockComparison): BothClocks {
 }
 
 /**
- * Returns the end of a lease of which `leftMs()` milliseconds are left. The clocks are read first: if this process
- * stands still in between, the result is too early, and never too late.
+ * Returns the end of a lease that has `leftMs()` left. The clocks are read first: if this process is paused in between,
+ * the result is too early, never too late.
  */
 export function leaseEndFrom(wallTime: SteplessWallTime, leftMs: () => number): ProgramLeaseEnd {
   const monotonicMs = machineClocks.nowMs();

@@ -77,13 +77,13 @@ function number(count: number): string {
 
 /** The number of squares in a row of a stack. */
 export const SQUARES_PER_ROW = 10;
-/** The most squares in a stack. More of them would be too small to see. */
-const MOST_SQUARES = 250;
+/** More squares in a stack would be too small to see. */
+const MAX_SQUARES = 250;
 
 /** Returns the number of shards for which one square stands: 1, 2, 5, 10, 20 and so on. */
-export function shardsPerSquare(mostShards: number): number {
+export function shardsPerSquare(maxShards: number): number {
   for (let power = 1; ; power *= 10) {
-    const fitting = [power, 2 * power, 5 * power].find((each) => mostShards <= each * MOST_SQUARES);
+    const fitting = [power, 2 * power, 5 * power].find((each) => maxShards <= each * MAX_SQUARES);
     if (fitting !== undefined) return fitting;
   }
 }

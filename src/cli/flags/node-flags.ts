@@ -1,0 +1,77 @@
+import { MAX_TIMER_MS } from '../../base/instants.js';
+import { isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.js';
+import { HttpRpcDriver } from '../../transport/http/index.js';
+import { NatsRpcDriver } from '../../transport/nats/index.js';
+import type { CommandCall } from '../command.js';
+import { UsageError } from '../exit.js';
+import { readHttpFlags } from './cluster-flags.js';
+import { type Flags, type FlagValues, parseListenAddress } from './flags.js';
+import { natsSource } from './nats-flags.js';
+
+export const NODE_FLAGS = {
+  cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
+  voters: { value: 'IDS', env: 'GRAFT_VOTERS', help: 'comma-separated ids of all voters, the same on every node' },
+  size: { value: 'N', help: 'number of voters, instead of --voters' },
+  id: { value: 'ID', help: 'id of this node, one of the voters' },
+  log: { value: 'FILE', help: 'file for its term and vote; must survive restarts' },
+  priority: { value: 'N', help: 'a node with a higher priority takes over first; 0 never leads', default: '1' },
+  'first-term': { value: 'N', help: 'lowest term in which a new log votes', default: 'the time in ms' },
+  'allow-step-down': { help: 'let graft step-down make this node hand over' },
+  metrics: { value: 'HOST:PORT', help: 'serve /metrics for Prometheus; needs prom-client' },
+} as const satisfies Flags;
+
+export const TIMING_FLAGS = {
+  timings: {
+    value: 'NAME',
+    help: 'default; or relaxed, for programs that can wait some seconds for a new leader',
+    default: 'default',
+  },
+  'election-timeout-min': {
+    value: 'TIME',
+    help: 'minimum election timeout, and the length of a lease grant',
+    default: '500ms; relaxed: 3s',
+  },
+  'election-timeout-max': { value: 'TIME', help: 'maximum election timeout', default: 'twice the minimum' },
+  'heartbeat-interval': {
+    value: 'TIME',
+    help: "interval of the leader's heartbeats",
+    default: '100ms; relaxed: 300ms',
+  },
+} as const satisfies Flags;
+
+export const SERVING_FLAGS = {
+  listen: { value: 'HOST:PORT', help: 'listen address, if different from its own URL in --peers' },
+} as const satisfies Flags;
+
+/** @throws UsageError for an unknown preset. */
+export function readTimingFlags(flags: FlagValues): Partial<Timings> {
+  const name = flags.text('timings') ?? 'default';
+  if (!isTimingsName(name)) throw new UsageError(`--timings is ${JSON.stringify(name)}: give default or relaxed`);
+  const [min, max] = [flags.durationMs('election-timeout-min'), flags.durationMs('election-timeout-max')];
+  const heartbeatIntervalMs = flags.durationMs('heartbeat-interval');
+  return {
+    ...(name === 'relaxed' && RELAXED_TIMINGS),
+    ...(min !== undefined && { electionTimeoutMinMs: min }),
+    // A user who raises the minimum wants the maximum to rise with it.
+    ...((max ?? min) !== undefined && { electionTimeoutMaxMs: max ?? (min ?? 0) * 2 }),
+    ...(heartbeatIntervalMs !== undefined && { heartbeatIntervalMs }),
+  };
+}
+
+/** Creates the driver of a node or a replica. A NATS server shows `command` in the connection name. */
+export async function createDriver(
+  { flags, env }: CommandCall,
+  command: string,
+): Promise<HttpRpcDriver | NatsRpcDriver> {
+  const http = await readHttpFlags(flags);
+  const allowStepDown = flags.switch('allow-step-down');
+  const listenText = flags.text('listen');
+  if (http !== undefined) {
+    const listen = listenText === undefined ? {} : parseListenAddress(listenText);
+    return new HttpRpcDriver({ ...http, listen, allowStepDown });
+  }
+  if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP: give --peers too');
+  const source = await natsSource(flags, env, `graft ${command} ${flags.required('id')}`);
+  // Wait indefinitely for the first connection, as after losing one.
+  return new NatsRpcDriver(source, { allowStepDown, initTimeoutMs: MAX_TIMER_MS });
+}
