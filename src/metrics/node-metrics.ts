@@ -2,12 +2,11 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { VoteRefusal } from '../base/messages.js';
 import type { NodeStatus } from '../node/status.js';
 import type { TraceEvents, TraceMessage } from '../node/tracer.js';
-import { ALTERNATIVES, errorsOf, READINGS } from './readings.js';
+import { labelsOf, NODE_READINGS } from './readings.js';
 import {
   type CounterLike,
   type HistogramLike,
   type Labels,
-  type MetricMaker,
   type RegistryLike,
   RegistryMetrics,
   type RegistryOptions,
@@ -37,9 +36,8 @@ export class NodeMetrics<Registry extends RegistryLike> {
   constructor(options: NodeMetricsOptions<Registry>) {
     this.#registered = new RegistryMetrics(options, ['cluster', 'id']);
     try {
-      this.#instruments = new Instruments(this.#registered, () =>
-        [...this.#tallies.keys()].map((node) => node.status()),
-      );
+      this.#registered.readAtScrape(NODE_READINGS, () => [...this.#tallies.keys()].map((node) => node.status()));
+      this.#instruments = new Instruments(this.#registered);
     } catch (error) {
       this.#registered.clear();
       throw error;
@@ -47,9 +45,8 @@ export class NodeMetrics<Registry extends RegistryLike> {
   }
 
   /**
-   * Counts the events of `node` from now on, and shows them at every scrape until it closes. Watch a node as soon as
-   * `Node.start` has resolved: no election can be over before. Nothing happens for a node that is watched already, or
-   * has closed.
+   * Counts the events of `node` from now on, and exports its metrics until it closes. Call it as soon as `Node.start`
+   * has resolved, which is before any election can finish. Does nothing for a node that is already watched or closed.
    */
   watch(node: Watched): this {
     const status = node.status();
@@ -72,20 +69,13 @@ export class NodeMetrics<Registry extends RegistryLike> {
 
 /** Buckets in seconds: from half a millisecond, a round trip in one data centre, to several leases. */
 const ROUND_TRIP_BUCKETS: readonly number[] = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
-/** Buckets in seconds: from a write on a good disk to one that hangs. */
+/** Buckets in seconds: from a write on a good disk to a stalled one. */
 const PERSIST_BUCKETS: readonly number[] = [
   0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5,
 ];
 
-/** The labels that name the node of a value. */
-export type NodeLabels = Readonly<Record<'cluster' | 'id', string>>;
-
-export function labelsOf({ cluster, id }: NodeLabels): NodeLabels {
-  return { cluster, id };
-}
-
-/** All metrics. Each watched node has its own labels in them. */
-export class Instruments {
+/** The metrics that count events. Each watched node has its own series in them. */
+class Instruments {
   readonly leaderChanges: CounterLike;
   readonly electionsStarted: CounterLike;
   readonly electionsWon: CounterLike;
@@ -97,65 +87,35 @@ export class Instruments {
   readonly persist: HistogramLike;
   readonly roundTrip: HistogramLike;
 
-  /** @param statuses the status of all watched nodes, at this instant. */
-  constructor(maker: MetricMaker, statuses: () => readonly NodeStatus[]) {
-    readAtScrape(maker, statuses);
+  constructor(registered: Pick<RegistryMetrics<RegistryLike>, 'counter' | 'histogram'>) {
     const counter = (name: string, help: string, ...labels: string[]): CounterLike =>
-      maker.counter({ name, help, labels });
-    this.leaderChanges = counter('graft_leader_changes_total', 'Leaders that this node has come to know of.');
-    this.electionsStarted = counter('graft_elections_started_total', 'Votes that this node has asked for.');
-    this.electionsWon = counter('graft_elections_won_total', 'Votes that this node has won.');
-    this.electionsLost = counter('graft_elections_lost_total', 'Votes that this node has lost, or given up.');
+      registered.counter({ name, help, labels });
+    this.leaderChanges = counter('graft_leader_changes_total', 'Leader changes seen by this node.');
+    this.electionsStarted = counter('graft_elections_started_total', 'Elections that this node has started.');
+    this.electionsWon = counter('graft_elections_won_total', 'Elections that this node has won.');
+    this.electionsLost = counter('graft_elections_lost_total', 'Elections that this node has lost or abandoned.');
     this.votesGranted = counter(
       'graft_votes_granted_total',
-      'Votes and pre-votes that this node has given.',
+      'Votes and pre-votes that this node has granted.',
       'request',
     );
     this.votesRefused = counter(
       'graft_votes_refused_total',
-      'Votes and pre-votes that this node has refused.',
+      'Votes and pre-votes that this node has rejected.',
       'request',
       'reason',
     );
-    this.leaseRenewals = counter('graft_lease_renewals_total', 'How often the lease was gained or prolonged.');
+    this.leaseRenewals = counter('graft_lease_renewals_total', 'Times that the lease was acquired or renewed.');
     this.persistFailures = counter('graft_persist_failures_total', 'Writes of term and vote that failed.');
-    this.persist = maker.histogram(
-      { name: 'graft_persist_seconds', help: 'How long term and vote took to become durable, or to fail to.' },
+    this.persist = registered.histogram(
+      { name: 'graft_persist_seconds', help: 'Latency of persisting term and vote, including failed writes.' },
       PERSIST_BUCKETS,
     );
-    this.roundTrip = maker.histogram(
-      { name: 'graft_heartbeat_round_trip_seconds', help: "From a heartbeat's leaving to each voter's answer." },
+    this.roundTrip = registered.histogram(
+      { name: 'graft_heartbeat_round_trip_seconds', help: "Time from sending a heartbeat to each voter's response." },
       ROUND_TRIP_BUCKETS,
     );
   }
-}
-
-/** Values that a node itself knows are read at each scrape. They disappear when the node closes. */
-function readAtScrape(maker: MetricMaker, statuses: () => readonly NodeStatus[]): void {
-  for (const { name, help, read } of READINGS) {
-    maker.gauge({ name, help }, (gauge) => {
-      gauge.reset();
-      for (const status of statuses()) {
-        const value = read(status);
-        if (value !== undefined) gauge.set(labelsOf(status), value);
-      }
-    });
-  }
-  for (const { name, help, label, values, read } of ALTERNATIVES) {
-    maker.gauge({ name, help, labels: [label] }, (gauge) => {
-      gauge.reset();
-      for (const status of statuses()) {
-        for (const value of values) gauge.set({ ...labelsOf(status), [label]: value }, Number(value === read(status)));
-      }
-    });
-  }
-  const errors = { name: 'graft_errors_total', help: 'Errors that came up, reported or not.' };
-  maker.counter({ ...errors, labels: ['code'] }, (counter) => {
-    counter.reset();
-    for (const status of statuses()) {
-      for (const [code, count] of errorsOf(status)) counter.inc({ ...labelsOf(status), code }, count);
-    }
-  });
 }
 
 const REQUESTS = ['vote', 'preVote'] as const;
@@ -170,9 +130,9 @@ const REFUSALS: readonly VoteRefusal[] = [
 ];
 
 /** Counts the events that one node publishes on its channels. */
-export class NodeTally {
+class NodeTally {
   readonly #instruments: Instruments;
-  readonly #labels: NodeLabels;
+  readonly #labels: Labels;
   readonly #incarnation: number;
   readonly #counted: readonly (readonly [metric: CounterLike | HistogramLike, labels: Labels])[];
   readonly #subscriptions: (() => void)[] = [];
@@ -235,7 +195,7 @@ export class NodeTally {
     });
   }
 
-  /** A leader that was silent for a while, and is heard again in its term, is no new leader. */
+  /** A leader that reappears in the same term after a silence is not a leader change. */
   #countLeader({ leader, term }: TraceEvents['graft-election:leader-change']): void {
     if (leader === undefined || (leader === this.#leader && term === this.#leaderTerm)) return;
     this.#leader = leader;

@@ -1,19 +1,17 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import { type State, WORK_STATES } from '../base/states.js';
 import type { NodeStatus } from '../node/status.js';
+import { errorSamples, type Labels, type Reading } from './registry-metrics.js';
 
-/** A value that is read from a node at every scrape, by the clock of that instant. */
-export interface MetricReading {
+/** A gauge with at most one sample per node. */
+interface MetricReading {
   readonly name: string;
   readonly help: string;
   /** Returns undefined for a node that has no such value. */
   readonly read: (status: NodeStatus) => number | undefined;
 }
 
-/**
- * The errors that a running node can report. They are shown from the first scrape on, since Prometheus sees no increase
- * in a series that begins with its first event.
- */
+/** The errors that a running node can report. */
 const REPORTED: readonly GraftErrorCode[] = [
   'LOG_WRITE_FAILED',
   'DRIVER_FAILED',
@@ -40,100 +38,103 @@ const REPORTED: readonly GraftErrorCode[] = [
 const STATES: readonly Exclude<State, 'CLOSED'>[] = ['FOLLOWER', 'PRE_CANDIDATE', 'CANDIDATE', 'LEADER'];
 
 const VERDICTS: readonly NodeStatus['tuning']['verdict'][] = [
-  ...(['tooTight', 'fits', 'needlesslySlack', 'notEnoughSamples'] as const),
+  'tooTight',
+  'fits',
+  'needlesslySlack',
+  'notEnoughSamples',
 ];
 
-export const READINGS: readonly MetricReading[] = [
+const VALUES: readonly MetricReading[] = [
   {
     name: 'graft_is_leader',
-    help: '1 while this node leads, by the clock at the scrape; 0 otherwise.',
+    help: '1 if this node is the leader and its lease is valid at the time of the scrape, else 0.',
     read: ({ isLeader }) => Number(isLeader),
   },
-  { name: 'graft_term', help: 'The newest term that this node has heard of.', read: ({ term }) => term },
+  { name: 'graft_term', help: 'The highest term that this node has seen.', read: ({ term }) => term },
   {
     name: 'graft_knows_leader',
-    help: '1 while this node knows who leads, be it itself; 0 otherwise.',
+    help: '1 if this node knows a leader, which may be itself, else 0.',
     read: ({ leader }) => Number(leader !== undefined),
   },
   {
     name: 'graft_lease_left_seconds',
-    help: 'How long the lease of this leader holds unless it is prolonged; 0 on a node that does not lead.',
+    help: 'Time until the lease expires unless it is renewed; 0 on a node that is not the leader.',
     read: ({ leaseLeftMs }) => leaseLeftMs / 1000,
   },
   {
     name: 'graft_voters',
-    help: 'How many voters the cluster has, by the options of this node.',
+    help: 'The number of voters in the configuration of this node.',
     read: ({ size }) => size,
   },
   {
     name: 'graft_is_voter',
-    help: '1 on a node that votes, 0 on an observer.',
+    help: '1 on a voter, 0 on an observer.',
     read: ({ observer }) => Number(!observer),
   },
   {
     name: 'graft_event_loop_delay_seconds',
-    help: "How late the event loop was, the last time that the node's timer came due or a tick came late.",
+    help: "Event loop delay, measured when the node's timer last fired or a tick was late.",
     read: ({ eventLoopDelayMs }) => eventLoopDelayMs / 1000,
   },
   {
     name: 'graft_event_loop_delay_max_seconds',
-    help: 'The longest such delay since the node was started.',
+    help: 'Maximum event loop delay since the node started.',
     read: ({ longestEventLoopDelayMs }) => longestEventLoopDelayMs / 1000,
   },
   {
     name: 'graft_event_loop_delay_p99_seconds',
-    help: 'The delay that 99 of 100 did not exceed in the past hour.',
+    help: '99th percentile of the event loop delay over the past hour.',
     read: ({ measured }) => measured.eventLoopDelay.p99Ms / 1000,
   },
   {
     name: 'graft_heartbeat_round_trip_p50_seconds',
-    help: 'The round trip of heartbeats that half did not exceed in the past hour; 0 where this node did not lead.',
+    help: 'Median heartbeat round trip over the past hour; 0 if this node did not lead.',
     read: ({ measured }) => measured.roundTrip.p50Ms / 1000,
   },
   {
     name: 'graft_heartbeat_round_trip_p99_seconds',
-    help: 'The round trip that 99 of 100 did not exceed in the past hour; 0 where this node did not lead.',
+    help: '99th percentile of the heartbeat round trip over the past hour; 0 if this node did not lead.',
     read: ({ measured }) => measured.roundTrip.p99Ms / 1000,
   },
   {
     name: 'graft_persist_max_seconds',
-    help: 'The longest write of term and vote since the node was started.',
+    help: 'Maximum latency of persisting term and vote since the node started.',
     read: ({ measured }) => measured.persist.longestMs / 1000,
   },
   {
     name: 'graft_election_timeout_min_seconds',
-    help: 'electionTimeoutMinMs, as it is set.',
+    help: 'The configured electionTimeoutMinMs, in seconds.',
     read: ({ timings }) => timings.electionTimeoutMinMs / 1000,
   },
   {
     name: 'graft_recommended_election_timeout_min_seconds',
-    help: 'electionTimeoutMinMs, as this node recommends it by what it has measured; 0 while that is too little.',
+    help: 'The electionTimeoutMinMs that this node recommends, in seconds; 0 until it has enough samples.',
     read: ({ tuning }) => (tuning.recommended?.electionTimeoutMinMs ?? 0) / 1000,
   },
   {
     name: 'graft_replica_counts',
-    help: '1 while this replica votes and its copy counts; 0 with a new directory, or one that cannot be written.',
+    help: '1 if this replica is a voter; 0 if it is a learner with a new directory, or cannot write to its disk.',
     read: ({ replica }) => replica && Number(replica.counts),
   },
   {
     name: 'graft_replica_last_index',
-    help: 'The last entry in the log of this replica.',
+    help: 'Index of the last entry in the log of this replica.',
     read: ({ replica }) => replica?.lastIndex,
   },
   {
     name: 'graft_replica_commit_index',
-    help: 'The last entry that this replica knows to be committed.',
+    help: 'Index of the last entry that this replica knows to be committed.',
     read: ({ replica }) => replica?.commitIndex,
   },
   {
     name: 'graft_replica_applied_index',
-    help: 'The last entry that this replica has applied.',
+    help: 'Index of the last entry that this replica has applied.',
     read: ({ replica }) => replica?.appliedIndex,
   },
 ];
 
-/** Shows one of several words: 1 for that word and 0 for the others. */
-export interface Alternative {
+/** An enum as a gauge: 1 for the current value and 0 for the others. */
+interface Alternative {
   readonly name: string;
   readonly help: string;
   readonly label: string;
@@ -141,10 +142,10 @@ export interface Alternative {
   readonly read: (status: NodeStatus) => string;
 }
 
-export const ALTERNATIVES: readonly Alternative[] = [
+const ALTERNATIVES: readonly Alternative[] = [
   {
     name: 'graft_state',
-    help: '1 for the state that the node shows, 0 for the others.',
+    help: '1 for the current state of the node, 0 for the others.',
     label: 'state',
     values: STATES,
     read: ({ state }) => state,
@@ -158,15 +159,44 @@ export const ALTERNATIVES: readonly Alternative[] = [
   },
   {
     name: 'graft_timings_verdict',
-    help: '1 for how the timings suit what was measured, 0 otherwise.',
+    help: '1 for the current verdict on the timings, 0 for the others.',
     label: 'verdict',
     values: VERDICTS,
     read: ({ tuning }) => tuning.verdict,
   },
 ];
 
-/** The number of reports of each error. */
-export function errorsOf({ errors }: NodeStatus): readonly (readonly [code: string, count: number])[] {
-  const zeros = Object.fromEntries(REPORTED.map((code) => [code, 0]));
-  return Object.entries({ ...zeros, ...errors });
+/** The labels that identify a node. */
+export function labelsOf({ cluster, id }: NodeStatus): Labels {
+  return { cluster, id };
 }
+
+/** The metrics that are read from a node's status. They disappear when the node closes. */
+export const NODE_READINGS: readonly Reading<NodeStatus>[] = [
+  ...VALUES.map(
+    ({ name, help, read }): Reading<NodeStatus> => ({
+      name,
+      help,
+      read: (status) => {
+        const value = read(status);
+        return value === undefined ? [] : [[labelsOf(status), value]];
+      },
+    }),
+  ),
+  ...ALTERNATIVES.map(
+    ({ name, help, label, values, read }): Reading<NodeStatus> => ({
+      name,
+      help,
+      labels: [label],
+      read: (status) =>
+        values.map((value) => [{ ...labelsOf(status), [label]: value }, Number(value === read(status))]),
+    }),
+  ),
+  {
+    name: 'graft_errors_total',
+    help: 'Errors by code, including those whose report was suppressed.',
+    labels: ['code'],
+    isCounter: true,
+    read: (status) => errorSamples(labelsOf(status), REPORTED, status.errors),
+  },
+];

@@ -1,18 +1,32 @@
-import { GraftError } from '../base/errors.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.js';
 
-/** The name of a metric, its help text, and its labels beside the node's. */
-export interface Design {
+/** The name of a metric, its help text, and its labels besides the common ones. */
+export interface MetricSpec {
   readonly name: string;
   readonly help: string;
   readonly labels?: readonly string[];
 }
 
-/** Makes metrics on one registry, each with the labels that all of them have, and removes them. */
-export interface MetricMaker {
-  counter(design: Design, collect?: (counter: CounterLike) => void): CounterLike;
-  /** Makes a gauge that `collect` sets at every scrape. */
-  gauge(design: Design, collect: (gauge: GaugeLike) => void): void;
-  histogram(design: Design, buckets: readonly number[]): HistogramLike;
+export type Sample = readonly [labels: Labels, value: number];
+
+/** A metric whose samples are read from a status at every scrape. */
+export interface Reading<Status> extends MetricSpec {
+  /** By default it is a gauge. */
+  readonly isCounter?: boolean;
+  readonly read: (status: Status) => readonly Sample[];
+}
+
+/**
+ * Returns one sample per error code. The codes in `alwaysShown` are exported as 0 from the first scrape on, because
+ * Prometheus sees no increase in a series that begins with its first event.
+ */
+export function errorSamples(
+  labels: Labels,
+  alwaysShown: readonly GraftErrorCode[],
+  errors: Readonly<Partial<Record<GraftErrorCode, number>>>,
+): readonly Sample[] {
+  const zeros = Object.fromEntries(alwaysShown.map((code) => [code, 0]));
+  return Object.entries({ ...zeros, ...errors }).map(([code, count]) => [{ ...labels, code }, count]);
 }
 
 /** The options that the metrics of this folder share. */
@@ -23,56 +37,68 @@ export interface RegistryOptions<Registry extends RegistryLike> {
   readonly registry: Registry;
 }
 
-export class RegistryMetrics<Registry extends RegistryLike> implements MetricMaker {
+/** Creates metrics on one registry, and remembers them so that they can be removed. */
+export class RegistryMetrics<Registry extends RegistryLike> {
   readonly #prom: PromClientLike<Registry>;
   readonly #registry: Registry;
-  readonly #always: readonly string[];
-  readonly #made: string[] = [];
+  readonly #commonLabels: readonly string[];
+  readonly #names: string[] = [];
 
   /**
-   * @param always the labels that every metric has beside its own.
+   * @param commonLabels the labels that every metric has besides its own.
    * @throws GraftError `INVALID_OPTION`.
    */
-  constructor(options: RegistryOptions<Registry>, always: readonly string[] = []) {
+  constructor(options: RegistryOptions<Registry>, commonLabels: readonly string[] = []) {
     const { prom, registry } = options ?? {};
     if (typeof prom?.Gauge !== 'function') {
       throw new GraftError('INVALID_OPTION', "prom is not the module prom-client: import * as prom from 'prom-client'");
     }
     if (typeof registry?.removeSingleMetric !== 'function') {
-      throw new GraftError('INVALID_OPTION', 'registry is no Registry of prom-client: give prom.register, or another');
+      throw new GraftError(
+        'INVALID_OPTION',
+        'registry is not a Registry of prom-client: give prom.register, or another',
+      );
     }
-    this.#always = always;
+    this.#commonLabels = commonLabels;
     this.#prom = prom;
     this.#registry = registry;
   }
 
-  counter(design: Design, collect?: (counter: CounterLike) => void): CounterLike {
-    const configuration = this.#configure(design);
-    const counter: CounterLike = new this.#prom.Counter(
-      collect === undefined ? configuration : { ...configuration, collect: () => collect(counter) },
-    );
-    this.#made.push(design.name);
+  counter(spec: MetricSpec): CounterLike {
+    const counter = new this.#prom.Counter(this.#configure(spec));
+    this.#names.push(spec.name);
     return counter;
   }
 
-  gauge(design: Design, collect: (gauge: GaugeLike) => void): void {
-    const gauge: GaugeLike = new this.#prom.Gauge({ ...this.#configure(design), collect: () => collect(gauge) });
-    this.#made.push(design.name);
+  /** Registers `readings`. Their series disappear when `statuses` stops returning the status that they came from. */
+  readAtScrape<Status>(readings: readonly Reading<Status>[], statuses: () => readonly Status[]): void {
+    for (const reading of readings) {
+      const collect = (): void => {
+        metric.reset();
+        for (const [labels, value] of statuses().flatMap(reading.read)) {
+          if ('set' in metric) metric.set(labels, value);
+          else metric.inc(labels, value);
+        }
+      };
+      const Metric = reading.isCounter === true ? this.#prom.Counter : this.#prom.Gauge;
+      const metric: CounterLike | GaugeLike = new Metric({ ...this.#configure(reading), collect });
+      this.#names.push(reading.name);
+    }
   }
 
-  histogram(design: Design, buckets: readonly number[]): HistogramLike {
-    const histogram = new this.#prom.Histogram({ ...this.#configure(design), buckets: [...buckets] });
-    this.#made.push(design.name);
+  histogram(spec: MetricSpec, buckets: readonly number[]): HistogramLike {
+    const histogram = new this.#prom.Histogram({ ...this.#configure(spec), buckets: [...buckets] });
+    this.#names.push(spec.name);
     return histogram;
   }
 
-  /** Removes the metrics that were made here from the registry, and no others. */
+  /** Removes the metrics that were created here from the registry, and no others. */
   clear(): void {
-    for (const name of this.#made.splice(0)) this.#registry.removeSingleMetric(name);
+    for (const name of this.#names.splice(0)) this.#registry.removeSingleMetric(name);
   }
 
-  #configure({ name, help, labels = [] }: Design): MetricConfiguration<Registry> {
-    return { name, help, labelNames: [...this.#always, ...labels], registers: [this.#registry] };
+  #configure({ name, help, labels = [] }: MetricSpec): MetricConfiguration<Registry> {
+    return { name, help, labelNames: [...this.#commonLabels, ...labels], registers: [this.#registry] };
   }
 }
 
