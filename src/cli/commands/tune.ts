@@ -1,9 +1,15 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
-import { adviseCluster, type ClusterStatus, type ClusterTimings } from '../../client/index.js';
+import {
+  adviseCluster,
+  type ClusterStatus,
+  type ClusterTimings,
+  type Measured,
+  type Spread,
+  type TimingsVerdict,
+} from '../../client/index.js';
 import { timingsSetting } from '../../core/tuning/advise-timings.js';
-import type { Measured, Spread, TimingsVerdict } from '../../index.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';

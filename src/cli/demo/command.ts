@@ -1,6 +1,7 @@
-import { MemoryLog, Node } from '../../index.js';
+import { Node } from '../../node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
+import { MemoryLog } from '../../storage/vote-file/memory-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../testing/index.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';

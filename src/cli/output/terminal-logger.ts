@@ -1,4 +1,4 @@
-import type { LoggerLike } from '../../index.js';
+import type { LoggerLike } from '../../pool/index.js';
 import { clockTime } from '../text/time-text.js';
 import type { Terminal } from './terminal.js';
 

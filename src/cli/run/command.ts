@@ -1,6 +1,6 @@
 import { MAX_FIRST_TERM } from '../../core/election/options.js';
-import { Node } from '../../index.js';
 import { NodeMetrics, type Watched } from '../../metrics/index.js';
+import { Node } from '../../node/node.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { transportFlags } from '../flags/cluster-flags.js';

@@ -1,9 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import { parseElectionName } from '../../core/pool/ids.js';
 import { MAX_SHARDS } from '../../core/pool/shards.js';
-import type { LoggerLike } from '../../index.js';
 import { PoolMetrics } from '../../metrics/index.js';
-import { Pool } from '../../pool/index.js';
+import { type LoggerLike, Pool } from '../../pool/index.js';
 import { DEFAULT_PROMISE_MS, type KeeperOptions } from '../../pool/member/keeper.js';
 import { defaultMemberName } from '../../pool/member/options.js';
 import type { Command, CommandCall } from '../command.js';

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import type { Leadership, LeadOptions, RetryOptions } from '../../index.js';
+import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
 import { pause } from '../../runtime/timeouts.js';
 import { BackOff, type BackOffOptions } from '../../runtime/work/lead-options.js';
