@@ -1,144 +1,259 @@
-// Generates the code that reads and writes messages from the files in proto/:
-// `node scripts/generate-wire.mjs [folder]`. The folder is src by default. The generated code is committed, and a test
-// fails if it differs from a new run.
+// Generates the wire code from the files in proto/: `node scripts/generate-wire.mjs [folder]`, by default into src. The
+// result is committed, and a test fails if it is stale. scripts/wire-schema.mjs lists the annotations in the schemas.
 //
-// protobufjs parses the .proto files here, and its reader and writer are used at run time. Its own generator is not
-// used, since its code leaves room for fields that our messages never have.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+// Each message X gets:
+//
+//   X, writeX       the message with our field names, and its encoder. Our own types are assignable to X
+//   RawX, readX     the fields as protobuf decodes them, with default values and no validation
+//   checkX          validates a RawX and returns our form. It runs after reading, since a later field replaces an earlier one
+//
+// A message that consists of a oneof becomes a union tagged by `kind`. We use protobufjs's parser, reader and writer, but
+// not its generator, whose code is slower and rounds 64-bit integers unless the package `long` is installed.
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
+import { annotationsOf, enumNames, readSchema } from './wire-schema.mjs';
 
-const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const target = process.argv[2] ?? join(project, 'src');
+const target = process.argv[2] ?? fileURLToPath(new URL('../src', import.meta.url));
 
 const SOURCES = [
-  { proto: 'proto/graft.proto', namespace: 'graft', file: 'wire/election/graft.pb.ts' },
-  { proto: 'proto/pool.proto', namespace: 'graft.pool', file: 'wire/pool/pool.pb.ts' },
-  { proto: 'proto/replica.proto', namespace: 'graft.replica', file: 'wire/replica/replica.pb.ts' },
+  { proto: 'proto/graft.proto', file: 'wire/election/graft.pb.ts' },
+  { proto: 'proto/pool.proto', file: 'wire/pool/pool.pb.ts' },
+  { proto: 'proto/replica.proto', file: 'wire/replica/replica.pb.ts' },
 ];
 
-function header({ proto, file }) {
-  const wire = relative(dirname(file), 'wire') || '.';
-  return `// Generated from ${proto} by \`npm run generate\`: change that file, never this one.
-import type { WireInteger, WireReader } from '${wire}/reader.js';
-import type { WireWriter } from '${wire}/writer.js';
-`;
-}
+/** The names that generated code may use. Each file imports those that it does use. */
+const IMPORTS = [
+  ['src/base/names.ts', ['isClusterName']],
+  ['src/core/pool/ids.ts', ['isElectionName', 'isPoolName']],
+  ['src/wire/fields.ts', ['readEnum', 'readId', 'readInteger', 'readPositive', 'readPriority', 'refuse']],
+  ['src/wire/protobuf.ts', ['type WireInteger', 'type WireReader', 'type WireWriter']],
+];
 
-/**
- * For each type: its type in TypeScript, its value when the field is absent, and the methods that read and write it.
- */
-const SCALARS = {
-  uint64: { type: 'WireInteger', absent: '0', read: 'integer', write: 'integer', wireType: 0 },
-  uint32: { type: 'number', absent: '0', read: 'uint32', write: 'uint32', wireType: 0 },
-  bool: { type: 'boolean', absent: 'false', read: 'bool', write: 'bool', wireType: 0 },
-  string: { type: 'string', absent: "''", read: 'text', write: 'string', wireType: 2 },
-  bytes: { type: 'Uint8Array | undefined', absent: 'undefined', read: 'bytes', write: 'bytes', wireType: 2 },
-};
-/** Enums are read as numbers. The caller judges a number that it does not know. */
-const ENUM = { type: 'number', absent: '0', read: 'int32', write: 'int32', wireType: 0 };
+const VARINT = 0;
 const LENGTH_DELIMITED = 2;
+const SCALARS = {
+  uint64: { type: 'number', raw: 'WireInteger', absent: '0', read: 'integer', write: 'integer', wireType: VARINT },
+  uint32: { type: 'number', absent: '0', read: 'uint32', write: 'uint32', wireType: VARINT },
+  bool: { type: 'boolean', absent: 'false', read: 'bool', write: 'bool', wireType: VARINT },
+  string: { type: 'string', absent: "''", read: 'text', write: 'string', wireType: LENGTH_DELIMITED },
+  bytes: { type: 'Uint8Array', absent: 'undefined', read: 'bytes', write: 'bytes', wireType: LENGTH_DELIMITED },
+};
+const NAMES = {
+  clusterName: ['isClusterName', 'the name of a cluster'],
+  poolName: ['isPoolName', 'the name of a pool'],
+  electionName: ['isElectionName', 'the name of an election'],
+};
 
-/** Describes one field by the pieces of code that are made for it. */
-function describeField(field) {
-  const { name, type, resolvedType, repeated, map, options, partOf, parent } = field;
-  const scalar = resolvedType instanceof protobuf.Enum ? ENUM : SCALARS[type];
-  const isMessage = resolvedType instanceof protobuf.Type;
-  // A oneof may only hold messages, and must be the only content of its message.
-  const isChoice = isMessage && parent.fieldsArray.every((other) => other.partOf === partOf);
-  const isKnown = repeated ? isMessage || scalar?.wireType === LENGTH_DELIMITED : scalar || isMessage;
-  if (map || options?.proto3_optional || !(partOf ? isChoice : isKnown)) {
-    throw new Error(`${parent.name}.${name}: teach scripts/generate-wire.mjs such a field first`);
+/** Returns the code for one value of a field's type: `read(before)`, `write(value)` and `check(value)`. */
+function valueCode({ id, name, type, resolvedType }, flags) {
+  if (resolvedType instanceof protobuf.Type) {
+    const tag = (id << 3) | LENGTH_DELIMITED;
+    return {
+      ...{ tag, type, raw: `Raw${type}`, absent: 'undefined', isMessage: true },
+      read: (before) => `r.nested(read${type}, ${before})`,
+      write: (value) => `write${type}(w.begin(${tag}), ${value}).ldelim()`,
+      check: (value) => `check${type}(what, ${value})`,
+    };
   }
-  if (repeated) return describeList(field, isMessage);
-  return isMessage ? describeMessage(field) : describeScalar(field, scalar);
-}
-
-function describeScalar({ name, id, type }, scalar) {
+  if (resolvedType instanceof protobuf.Enum) {
+    const tag = (id << 3) | VARINT;
+    const list = enumListName(type);
+    return {
+      ...{ tag, type: `(typeof ${list})[number]`, raw: 'number', absent: '0' },
+      isSet: (value) => `${value} !== '${enumNames(resolvedType)[0]}'`,
+      read: () => 'r.int32()',
+      write: (value) => `w.tag(${tag}).int32(${list}.indexOf(${value}))`,
+      check: (value) => `readEnum(what, '${type}', ${value}, ${list})`,
+    };
+  }
+  const scalar = SCALARS[type];
+  if (scalar === undefined) return undefined;
   const tag = (id << 3) | scalar.wireType;
   return {
-    ...scalar,
-    name,
-    tag,
-    read: `fields.${name} = reader.${scalar.read}();`,
-    // In proto3, a field with its default value is not written: 0, false or nothing.
-    isThere: type === 'bytes' ? `fields.${name}?.length` : `fields.${name}`,
-    write: [`writer.tag(${tag}).${scalar.write}(fields.${name});`],
+    ...{ tag, type: scalar.type, raw: scalar.raw ?? scalar.type, absent: scalar.absent },
+    isSet: type === 'bytes' ? (value) => `${value}?.length` : undefined,
+    read: () => `r.${scalar.read}()`,
+    write: (value) => `w.tag(${tag}).${scalar.write}(${value})`,
+    check: (value) => checkScalar({ name, type, flags }, value),
   };
 }
 
-function describeMessage({ name, id, type, partOf, parent }) {
-  const tag = (id << 3) | LENGTH_DELIMITED;
-  const nested = `reader.nested(read${type}, fields.${name})`;
-  return {
-    name,
-    tag,
-    type: `${type} | undefined`,
-    isOptional: true,
-    absent: 'undefined',
-    // Of a oneof, only the last choice counts. Any other message that comes twice is merged.
-    read: partOf ? `fields = { ...no${parent.name}(), ${name}: ${nested} };` : `fields.${name} = ${nested};`,
-    isThere: `fields.${name} !== undefined`,
-    write: [`writer.tag(${tag}).fork();`, `write${type}(writer, fields.${name});`, 'writer.ldelim();'],
-  };
+function checkScalar({ name, type, flags }, value) {
+  const [isName, expected] = Object.entries(NAMES).find(([flag]) => flags.has(flag))?.[1] ?? [];
+  if (isName !== undefined)
+    return `(${isName}(${value}) ? ${value} : refuse(what, '${name}', ${value}, '${expected}'))`;
+  if (flags.has('id')) return `readId(what, '${name}', ${value})`;
+  if (flags.has('priority')) return `readPriority(what, ${value})`;
+  if (flags.has('positive')) return `readPositive(what, '${name}', ${value})`;
+  return type === 'uint64' ? `readInteger(what, '${name}', ${value})` : value;
 }
 
-function describeList({ name, id, type }, isMessage) {
-  const tag = (id << 3) | LENGTH_DELIMITED;
-  return {
-    name,
-    tag,
-    type: `${type === 'bytes' ? 'Uint8Array' : type}[]`,
-    absent: '[]',
-    read: `fields.${name}.push(${isMessage ? `reader.nested(read${type}, undefined)` : `reader.${SCALARS[type].read}()`});`,
-    each: `fields.${name}`,
-    write: isMessage
-      ? [`writer.tag(${tag}).fork();`, `write${type}(writer, each);`, 'writer.ldelim();']
-      : [`writer.tag(${tag}).${SCALARS[type].write}(each);`],
-  };
-}
-
-function writeField({ each, isThere, write }) {
-  const condition = each ? `for (const each of ${each})` : `if (${isThere})`;
-  return `  ${condition} {\n${write.map((line) => `    ${line}\n`).join('')}  }`;
-}
-
-function generate({ name, fieldsArray }) {
-  const fields = fieldsArray.map(describeField);
-  return `
-export interface ${name} {
-${fields.map((field) => `  ${field.name}${field.isOptional ? '?' : ''}: ${field.type};`).join('\n')}
-}
-
-function no${name}(): ${name} {
-  return { ${fields.map((field) => `${field.name}: ${field.absent}`).join(', ')} };
-}
-
-/** Reads a message. Its fields replace those in \`fields\`, and unknown ones are skipped. */
-export function read${name}(reader: WireReader, fields = no${name}()): ${name} {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-${fields.map((field) => `      case ${field.tag}:\n        ${field.read}\n        break;`).join('\n')}
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+function describeField(field) {
+  const { name, flags } = annotationsOf(field);
+  const code = valueCode(field, flags);
+  const { map, options, partOf, repeated, parent } = field;
+  // A oneof holds only messages, and is the only content of its message. Packed lists are not supported.
+  const isChoice = code?.isMessage && parent.fieldsArray.every((other) => other.partOf === partOf);
+  const isPlain = code !== undefined && (!repeated || (code.tag & 7) === LENGTH_DELIMITED);
+  if (map || options?.proto3_optional || !(partOf ? isChoice : isPlain)) {
+    throw new Error(`${parent.name}.${field.name}: scripts/generate-wire.mjs does not support this kind of field`);
   }
-  return fields;
+  const isOptional = flags.has('optional') || flags.has('omitted');
+  return { ...code, name, flags, repeated, isOptional, protoName: field.name };
 }
 
-export function write${name}(writer: WireWriter, fields: ${name}): void {
-${fields.map(writeField).join('\n')}
+/** Returns the code for a field of an ordinary message. */
+function fieldCode(field) {
+  const { name, type, raw, absent, repeated, isOptional, isMessage, protoName } = field;
+  const value = `m.${name}`;
+  const declare = (text) => (isOptional ? `${name}?: ${text} | undefined` : `${name}: ${text}`);
+  if (repeated) {
+    const list = field.check('each') === 'each' ? value : `${value}.map((each) => ${field.check('each')})`;
+    return {
+      declaration: declare(`readonly ${type}[]`),
+      rawDeclaration: `${name}: ${raw}[]`,
+      initial: `${name}: []`,
+      read: `${value}.push(${field.read('undefined')})`,
+      write: `${isOptional ? `if (${value}) ` : ''}for (const each of ${value}) ${field.write('each')};`,
+      check: checkedProperty(field, `${value}.length > 0`, list),
+    };
+  }
+  const fallback = isMessage ? `refuse(what, '${protoName}', undefined, 'a ${type}')` : 'new Uint8Array()';
+  const present = absent === 'undefined' && !isOptional ? `${value} ?? ${fallback}` : value;
+  return {
+    declaration: declare(type),
+    rawDeclaration: `${name}: ${raw}${absent === 'undefined' ? ' | undefined' : ''}`,
+    initial: `${name}: ${absent}`,
+    // A message that occurs twice is merged.
+    read: `${value} = ${field.read(value)}`,
+    // proto3 does not write default values.
+    write: `if (${field.isSet?.(value) ?? value}) ${field.write(value)};`,
+    check: checkedProperty(field, value, field.check(present)),
+  };
 }
-`;
+
+function checkedProperty({ name, flags }, isSet, checked) {
+  if (flags.has('omitted')) return `...(${isSet} ? { ${name}: ${checked} } : undefined)`;
+  return `${name}: ${flags.has('optional') ? `${isSet} ? ${checked} : undefined` : checked}`;
+}
+
+/** Returns a `{ ... }` block with as many items on a line as fit. */
+function block(head, items, separator, tail = '') {
+  const line = `${head}{ ${items.join(`${separator} `)} }${tail}`;
+  if (line.length <= 120) return line;
+  const indent = head.match(/^ */)[0];
+  const lines = [];
+  for (const item of items) {
+    if (lines.length > 0 && lines.at(-1).length + item.length + 2 <= 120)
+      lines.push(`${lines.pop()} ${item}${separator}`);
+    else lines.push(`${indent}  ${item}${separator}`);
+  }
+  return `${head}{\n${lines.join('\n')}\n${indent}}${tail}`;
+}
+
+function reader(name, initial, cases) {
+  return `export function read${name}(r: WireReader, m?: Raw${name}): Raw${name} {
+${block('  m ??= ', initial, ',', ';')}
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    ${cases.map(([tag, code]) => `if (tag === ${tag}) ${code};\n    else `).join('')}r.skipField(tag);
+  }
+  return m;
+}`;
+}
+
+function writer(name, statements) {
+  return `export function write${name}(w: WireWriter, m: ${name}): WireWriter {
+${statements.map((line) => `  ${line}\n`).join('')}  return w;
+}`;
+}
+
+/** `choice` is set for a message that occurs only as that choice of a oneof. It then carries the `kind` itself. */
+function generateMessage({ name, fieldsArray }, choice) {
+  const fields = fieldsArray.map(describeField).map((field) => ({ tag: field.tag, ...fieldCode(field) }));
+  const all = (key) => fields.map((field) => field[key]);
+  const checks = [...(choice ? [`kind: '${choice.name}' as const`] : []), ...all('check')];
+  const what = checks.some((code) => code.includes('(what,')) ? 'what' : '_what';
+  const check = `export function check${name}(${what}: string, m: Raw${name}) {\n${block('  return ', checks, ',', ';')}\n}`;
+  const cases = fields.map(({ tag, read }) => [tag, read]);
+  return [
+    block(`export interface ${name} `, all('declaration'), ';'),
+    block(`export interface Raw${name} `, all('rawDeclaration'), ';'),
+    writer(name, all('write')),
+    reader(name, all('initial'), cases),
+    ...(choice?.flags.has('manual') ? [] : [check]),
+  ];
+}
+
+function generateUnion({ name, fieldsArray, oneofsArray: [oneof] }, choiceOf) {
+  const choices = fieldsArray.map(describeField).map((choice) => {
+    const { name: kind, type, raw, flags } = choice;
+    const isNested = flags.has('nested');
+    const checked = `check${type}(m.kind, m.fields)`;
+    const tagged = `{ kind: m.kind, ${isNested ? `${kind}: ` : '...'}${checked} }`;
+    return {
+      type: isNested ? `{ kind: '${kind}'; ${kind}: ${type} }` : `({ kind: '${kind}' } & ${type})`,
+      raw: `{ kind: '${kind}'; fields: ${raw} }`,
+      // The last choice wins, and is merged with an earlier one of the same kind.
+      read: [
+        choice.tag,
+        `m = { kind: '${kind}', fields: ${choice.read(`m.kind === '${kind}' ? m.fields : undefined`)} }`,
+      ],
+      write: `if (m.kind === '${kind}') ${choice.write(isNested ? `m.${kind}` : 'm')};`,
+      check: flags.has('manual') ? undefined : `if (m.kind === '${kind}') return ${choiceOf(type) ? checked : tagged};`,
+    };
+  });
+  const all = (key) => choices.map((choice) => choice[key]);
+  const unknown = `refuse(what, '${oneof.name}', undefined, 'a ${oneof.name.toLowerCase()} of a kind that this version knows')`;
+  const check = `export function check${name}(what: string, m: Raw${name}) {\n  ${all('check').join('\n  ')}\n  return ${unknown};\n}`;
+  return [
+    `export type ${name} =\n  | ${all('type').join('\n  | ')};`,
+    `export type Raw${name} =\n  | ${[...all('raw'), '{ kind: undefined }'].join('\n  | ')};`,
+    writer(name, [all('write').join('\n  else ')]),
+    reader(name, ['kind: undefined'], all('read')),
+    ...(all('check').includes(undefined) ? [] : [check]),
+  ];
+}
+
+/** `ClaimKind` becomes `CLAIM_KINDS`. */
+function enumListName(name) {
+  return `${name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase()}S`;
+}
+
+function importsOf(code, file) {
+  return IMPORTS.flatMap(([module, names]) => {
+    const used = names.filter((name) => new RegExp(`\\b${name.replace('type ', '')}\\b`).test(code));
+    const path = relative(join('src', dirname(file)), module).replace(/\.ts$/, '.js');
+    const clause = names[0].startsWith('type ')
+      ? `type { ${used.join(', ').replaceAll('type ', '')} }`
+      : `{ ${used.join(', ')} }`;
+    return used.length === 0 ? [] : `import ${clause} from '${path}';\n`;
+  }).join('');
+}
+
+function generate({ proto, file }) {
+  const { messages, enums } = readSchema(proto);
+  const fields = messages.flatMap(({ fieldsArray }) => fieldsArray);
+  const choiceOf = (type) => {
+    const [use, ...others] = fields.filter((field) => field.type === type);
+    return use?.partOf && others.length === 0 ? annotationsOf(use) : undefined;
+  };
+  const lists = enums.map((each) => {
+    const names = enumNames(each).map((name) => `'${name}'`);
+    return `export const ${enumListName(each.name)} = [${names.join(', ')}] as const;`;
+  });
+  const parts = messages.map((message) => {
+    const isUnion = message.oneofsArray.length > 0;
+    return (isUnion ? generateUnion(message, choiceOf) : generateMessage(message, choiceOf(message.name))).join('\n');
+  });
+  const code = [...lists, ...parts].join('\n\n');
+  return `// Generated from ${proto} by \`npm run generate\`. Do not edit.\n${importsOf(code, file)}\n${code}\n`;
 }
 
 for (const source of SOURCES) {
-  const { root } = protobuf.parse(readFileSync(join(project, source.proto), 'utf8'), { keepCase: true });
-  root.resolveAll();
-  const messages = root.lookup(source.namespace).nestedArray.filter((each) => each instanceof protobuf.Type);
   const file = join(target, source.file);
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, header(source) + messages.map(generate).join(''));
+  writeFileSync(file, generate(source));
 }

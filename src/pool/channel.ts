@@ -4,9 +4,8 @@ import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
 import type { PoolMessage } from '../core/pool/messages.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import { TypedChannel } from '../transport/typed-channel.js';
-import type { ControlMessage } from '../wire/pool/control.js';
-import { decodePoolMessage } from '../wire/pool/decode.js';
-import { encodePoolMessage } from '../wire/pool/encode.js';
+import type { ControlMessage } from '../wire/pool/codec.js';
+import { decodePoolMessage, encodePoolMessage } from '../wire/pool/codec.js';
 
 export type PoolChannel = TypedChannel<PoolMessage | ControlMessage>;
 

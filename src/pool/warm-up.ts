@@ -13,9 +13,8 @@ import type { DeadlineTimer } from '../runtime/deadline-timer.js';
 import { StepLoop } from '../runtime/step-loop.js';
 import { untilAborted } from '../runtime/timeouts.js';
 import { LastWarmUp, SteppedClock, WarmUpSchedule } from '../runtime/warm-up.js';
-import type { ControlMessage } from '../wire/pool/control.js';
-import { decodePoolMessage } from '../wire/pool/decode.js';
-import { encodePoolMessage } from '../wire/pool/encode.js';
+import type { ControlMessage } from '../wire/pool/codec.js';
+import { decodePoolMessage, encodePoolMessage } from '../wire/pool/codec.js';
 import { ElectionWork } from './member/election-work.js';
 
 const POOL = parsePoolName('warm-up');

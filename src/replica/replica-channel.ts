@@ -6,8 +6,7 @@ import type { Clock, Timer } from '../runtime/clock.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import { type Codec, TypedChannel } from '../transport/typed-channel.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../wire/replica/messages.js';
-import { roomFor } from '../wire/replica/voters.js';
+import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/replica/codec.js';
 
 /** The arguments of {@link ReplicaChannel.open}. */
 export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {

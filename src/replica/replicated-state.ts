@@ -3,8 +3,7 @@ import type { SeatList } from '../core/membership/seats.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
-import { decodeCommandBatch } from '../wire/replica/messages.js';
-import { decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/replica/state.js';
+import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/replica/codec.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
 import { describeRefused, isThenable, tagOf, toBytes } from './state-machine.js';
 

@@ -6,7 +6,7 @@ import type { LogMessage, ReplicaMessage, SnapshotPart, SnapshotProgress } from 
 import type { ElectionFacts, ReplicatorEffect } from '../core/replication/replication-state.js';
 import type { Replicator } from '../core/replication/replicator.js';
 import type { TermLog } from '../storage/vote-file/term-log.js';
-import { votersIn } from '../wire/replica/state.js';
+import { votersIn } from '../wire/replica/codec.js';
 import { type ApplyLimits, ApplyQueue } from './apply-queue.js';
 import type { ReplicaSettings } from './options.js';
 import { type LogContent, ReplicaLog } from './replica-log.js';

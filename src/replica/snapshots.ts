@@ -5,7 +5,7 @@ import type { LogIndex, LogSnapshot } from '../core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../core/replication/messages.js';
 import type { ElectionFacts } from '../core/replication/replication-state.js';
 import type { Clock } from '../runtime/clock.js';
-import { joinChunks, votersIn } from '../wire/replica/state.js';
+import { joinChunks, votersIn } from '../wire/replica/codec.js';
 import type { ReplicaLog } from './replica-log.js';
 import type { ReplicationInput } from './replication-loop.js';
 import { SnapshotReceiver, SnapshotSender } from './snapshot-transfer.js';

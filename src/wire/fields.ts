@@ -1,45 +1,48 @@
+// Validates decoded fields. `what` names the message in errors, all of which have the code `MALFORMED_MESSAGE`.
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import { describe, isNodeId, type NodeId } from '../base/names.js';
-import type { WireInteger } from './reader.js';
+import type { WireInteger } from './protobuf.js';
 
 /** The highest priority of a voter (rule 10, heir). */
 const MAX_PRIORITY = 255;
 
-/** Throws the error for a malformed field. It names the kind of message, the field, the value, and what is allowed. */
-export function refuse(kind: string, field: string, value: unknown, expected: string): never {
-  throw new GraftError('MALFORMED_MESSAGE', `malformed ${kind}: ${field} is ${describe(value)}; expected ${expected}`);
+/** Throws the error for a malformed field. */
+export function refuse(what: string, field: string, value: unknown, expected: string): never {
+  throw new GraftError('MALFORMED_MESSAGE', `malformed ${what}: ${field} is ${describe(value)}; expected ${expected}`);
 }
 
-/** Reads a term of at least 1. No election is held in term 0, so nobody asks, leads or grants in it. */
-export function readTerm(kind: string, value: WireInteger): Term {
-  return isSafe(value) && value > 0 ? value : refuse(kind, 'Term', value, 'a safe integer from 1');
+export function checkPayloadLength(what: string, { length }: Uint8Array, maxBytes: number): void {
+  if (length > maxBytes) refuse(what, 'payload length', length, `${maxBytes} bytes at most`);
 }
 
-/** Reads a safe integer from 0. */
-export function readInteger(kind: string, field: string, value: WireInteger): number {
-  return isSafe(value) ? value : refuse(kind, field, value, 'a safe integer');
+export function readInteger(what: string, field: string, value: WireInteger): number {
+  return isSafe(value) ? value : refuse(what, field, value, 'a safe integer');
 }
 
-export function readId(kind: string, field: string, value: string): NodeId {
-  return isNodeId(value) ? value : refuse(kind, field, value, "an id: 1 to 128 letters, digits, '_' and '-'");
+/** Reads a counter or a random id. Both start at 1, because 0 stands for none. */
+export function readPositive(what: string, field: string, value: WireInteger): number {
+  return isSafe(value) && value > 0 ? value : refuse(what, field, value, 'a safe integer from 1');
 }
 
-/** Reads an id that may be absent, which is an empty string on the wire. */
-export function readOptionalId(kind: string, field: string, value: string): NodeId | undefined {
-  return value === '' ? undefined : readId(kind, field, value);
+/** Reads a term of at least 1. Term 0 has no election, so nobody campaigns, leads or votes in it. */
+export function readTerm(what: string, value: WireInteger): Term {
+  return readPositive(what, 'Term', value);
 }
 
-/** Copies the bytes: they are part of the payload, whose memory the transport may reuse. */
-export function readPosition(value: Uint8Array | undefined): Uint8Array | undefined {
-  return value === undefined || value.length === 0 ? undefined : new Uint8Array(value);
+export function readId(what: string, field: string, value: string): NodeId {
+  return isNodeId(value) ? value : refuse(what, field, value, "an id: 1 to 128 letters, digits, '_' and '-'");
 }
 
-export function readPriority(kind: string, value: number): number {
-  return value <= MAX_PRIORITY ? value : refuse(kind, 'Priority', value, `0 to ${MAX_PRIORITY}`);
+export function readPriority(what: string, value: number): number {
+  return value <= MAX_PRIORITY ? value : refuse(what, 'Priority', value, `0 to ${MAX_PRIORITY}`);
 }
 
-/** Returns false for every bigint, since readers make one only of a number that is too great. */
+export function readEnum<Name>(what: string, field: string, value: number, names: readonly Name[]): Name {
+  return names[value] ?? refuse(what, field, value, `0 to ${names.length - 1}`);
+}
+
+/** False for every bigint, since the reader returns one only for an unsafe integer. */
 function isSafe(value: WireInteger): value is number {
   return Number.isSafeInteger(value);
 }

@@ -6,7 +6,7 @@ import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/p
 import { VoterReports } from '../../src/pool/client/voter-reports.js';
 import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
 import { decodeMemberReport, encodeRecord } from '../../src/wire/pool/bucket-json.js';
-import { MAX_REPORTED, type Report } from '../../src/wire/pool/control.js';
+import { MAX_REPORTED, type Report } from '../../src/wire/pool/codec.js';
 import { seenSpread, voterReport } from './pool-reports.js';
 
 const EVEN = seenSpread([45, 45]);

@@ -2,8 +2,7 @@
 import { expect, test } from 'vitest';
 import { overviewOf } from '../../src/pool/client/pool-overview.js';
 import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
-import { decodePoolMessage } from '../../src/wire/pool/decode.js';
-import { encodePoolMessage } from '../../src/wire/pool/encode.js';
+import { decodePoolMessage, encodePoolMessage } from '../../src/wire/pool/codec.js';
 import { POOL, Stage } from '../core/pool/stage.js';
 
 function shown(stage, voters) {

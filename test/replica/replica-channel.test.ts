@@ -3,7 +3,7 @@ import { parseClusterName } from '../../src/base/names.js';
 import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
 import { ReplicaChannel, type ReplicaChannelStart } from '../../src/replica/replica-channel.js';
 import { SimulatedClock } from '../../src/testing/index.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/messages.js';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { A, B, C } from '../core/replication/one-replicator.js';
 
 const REQUEST: AppendRequest = {

@@ -2,8 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../src/replica/json-codec.js';
 import { type AppliedProposal, type ProposalOutcome, ReplicatedState } from '../../src/replica/replicated-state.js';
 import type { StateMachine } from '../../src/replica/state-machine.js';
-import { encodeCommandBatches } from '../../src/wire/replica/messages.js';
-import { joinChunks } from '../../src/wire/replica/state.js';
+import { encodeCommandBatches, joinChunks } from '../../src/wire/replica/codec.js';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */
 class Sum implements StateMachine<number, number> {

@@ -1,16 +1,15 @@
 // The wire code that we generate reads and writes what protobufjs's own does, byte for byte, whatever the fields or bytes.
-import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/static-protobufjs.mjs';
+import { annotationsOf, enumNames, readSchema } from '../../scripts/wire-schema.mjs';
 import type { Message } from '../../src/base/messages.js';
 import { encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';
 import * as graftCode from '../../src/wire/election/graft.pb.js';
 import * as poolCode from '../../src/wire/pool/pool.pb.js';
-import { WireReader } from '../../src/wire/reader.js';
+import { WireReader, WireWriter } from '../../src/wire/protobuf.js';
 import * as replicaCode from '../../src/wire/replica/replica.pb.js';
-import { WireWriter } from '../../src/wire/writer.js';
 import { rounds } from '../support/rounds.js';
 import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
 
@@ -53,24 +52,16 @@ interface Subject {
 }
 
 const SUBJECTS = SOURCES.flatMap(({ proto, namespace, ours, theirs }) => {
-  const { root } = protobuf.parse(readFileSync(new URL(`../../proto/${proto}`, import.meta.url), 'utf8'), {
-    keepCase: true,
-  });
-  root.resolveAll();
   const code = new Map<string, unknown>(Object.entries(ours));
-  const types = root.lookup(namespace, [protobuf.Namespace])?.toJSON()['nested'] ?? {};
-  return Object.keys(types).flatMap((name): readonly Subject[] => {
-    if (!('fields' in types[name])) return [];
-    return [
-      {
-        name: `${namespace}.${name}`,
-        type: root.lookupType(`${namespace}.${name}`),
-        theirs: theirs[name as keyof typeof theirs],
-        readOurs: code.get(`read${name}`) as Read,
-        writeOurs: code.get(`write${name}`) as Write,
-      },
-    ];
-  });
+  return readSchema(`proto/${proto}`).messages.map(
+    (type): Subject => ({
+      name: `${namespace}.${type.name}`,
+      type,
+      theirs: theirs[type.name as keyof typeof theirs],
+      readOurs: code.get(`read${type.name}`) as Read,
+      writeOurs: code.get(`write${type.name}`) as Write,
+    }),
+  );
 });
 
 /** All fields of a message, or the one message of a oneof. */
@@ -93,6 +84,38 @@ function arbitraryField({ type, resolvedType, repeated }: protobuf.Field): fc.Ar
   return repeated ? fc.array(one, { maxLength: 4 }) : one;
 }
 
+/** Converts a message with the schema's names to what our writers take: our names, enums as strings, tagged unions. */
+function toOurs(type: protobuf.Type, fields: Fields): Fields {
+  const ours: Fields = {};
+  for (const field of type.fieldsArray.filter(({ name }) => name in fields)) {
+    const { name, flags } = annotationsOf(field);
+    const { resolvedType } = field;
+    let value = fields[field.name];
+    if (resolvedType instanceof protobuf.Enum) value = enumNames(resolvedType)[Number(value)];
+    if (resolvedType instanceof protobuf.Type) value = eachMessage(value, (one) => toOurs(resolvedType, one));
+    if (field.partOf) return flags.has('nested') ? { kind: name, [name]: value } : { kind: name, ...Object(value) };
+    ours[name] = value;
+  }
+  return ours;
+}
+
+/** Converts what our readers return to the schema's names. */
+function fromOurs(type: protobuf.Type, raw: Fields): Fields {
+  const fields: Fields = {};
+  for (const field of type.fieldsArray) {
+    const { name } = annotationsOf(field);
+    const { resolvedType } = field;
+    const value = field.partOf ? (raw['kind'] === name ? raw['fields'] : undefined) : raw[name];
+    const isMessage = resolvedType instanceof protobuf.Type && value !== undefined;
+    fields[field.name] = isMessage ? eachMessage(value, (one) => fromOurs(resolvedType, one)) : value;
+  }
+  return fields;
+}
+
+function eachMessage(value: unknown, convert: (fields: Fields) => Fields): unknown {
+  return Array.isArray(value) ? value.map(convert) : convert(Object(value));
+}
+
 /** As protobufjs takes them: 64 bits in two halves. */
 function forProtobufjs(fields: Fields): Fields {
   return mapped(fields, (value) => {
@@ -103,14 +126,14 @@ function forProtobufjs(fields: Fields): Fields {
   });
 }
 
-function write({ writeOurs }: Subject, fields: Fields): Uint8Array {
+function write({ type, writeOurs }: Subject, fields: Fields): Uint8Array {
   const writer = new WireWriter();
-  writeOurs(writer, fields);
+  writeOurs(writer, toOurs(type, fields));
   return writer.payload();
 }
 
-function read({ readOurs }: Subject, payload: Uint8Array): Fields {
-  return comparable(readOurs(new WireReader(payload)));
+function read({ type, readOurs }: Subject, payload: Uint8Array): Fields {
+  return comparable(fromOurs(type, readOurs(new WireReader(payload))));
 }
 
 function readByProtobufjs({ theirs }: Subject, payload: Uint8Array): Fields {

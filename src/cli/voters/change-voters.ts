@@ -6,7 +6,7 @@ import { VoterClient } from '../../pool/client/pool-client.js';
 import { foreignVotersOf, votersOf } from '../../pool/client/pool-overview.js';
 import type { VoterList } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
-import type { Report } from '../../wire/pool/control.js';
+import type { Report } from '../../wire/pool/codec.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { createQueryDriver, POOL_TRANSPORT_FLAGS, readTimeoutFlag, TIMEOUT_FLAG } from '../flags/pool-flags.js';

@@ -6,7 +6,7 @@ import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
-import type { Report } from '../../wire/pool/control.js';
+import type { Report } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { VoterReports } from './voter-reports.js';

@@ -6,7 +6,7 @@ import { shardOf } from '../../core/pool/shards.js';
 import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
-import type { ElectionReport, PoolReport, Report } from '../../wire/pool/control.js';
+import type { ElectionReport, PoolReport, Report } from '../../wire/pool/codec.js';
 
 /** The state of a pool, put together from the answers of all voters; or, on JetStream, of all members. */
 export interface PoolOverview {

@@ -1,6 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
 import { isSameSet } from '../../core/pool/reconfiguration/voter-sets.js';
-import type { Report } from '../../wire/pool/control.js';
+import type { Report } from '../../wire/pool/codec.js';
 import { foreignVotersOf, votersOf } from './pool-overview.js';
 
 /** The most answers to one question that are kept. */

@@ -13,7 +13,7 @@ import { drawIncarnation } from '../../runtime/host.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import type { ControlMessage } from '../../wire/pool/control.js';
+import type { ControlMessage } from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { describeBlock } from './event-loop-block.js';

@@ -3,7 +3,7 @@ import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import { MAX_GROUPS } from '../../core/pool/shards.js';
 import type { PoolStatus, VoterStatus } from '../../core/pool/status.js';
 import { VERSION } from '../../version.js';
-import { type ElectionReport, MAX_REPORTED, type PoolReport, type Report } from '../../wire/pool/control.js';
+import { type ElectionReport, MAX_REPORTED, type PoolReport, type Report } from '../../wire/pool/codec.js';
 
 /**
  * The share of a voter's time that questions may take, and the most time that they may take at once, in milliseconds.

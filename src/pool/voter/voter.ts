@@ -15,7 +15,7 @@ import { drawIncarnation } from '../../runtime/host.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
-import type { ControlMessage, PoolQuestion } from '../../wire/pool/control.js';
+import type { ControlMessage, PoolQuestion } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { DuplicateWatch } from './duplicate-watch.js';

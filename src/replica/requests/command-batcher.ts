@@ -1,4 +1,4 @@
-import { COMMAND_FRAME_BYTES } from '../../wire/replica/messages.js';
+import { COMMAND_FRAME_BYTES } from '../../wire/replica/codec.js';
 import type { CommandOutcome } from '../replicated-state.js';
 
 /** The most commands that share a proposal. Their callers wait until the last of them is applied. */

@@ -5,7 +5,7 @@ import { ProposalQueue } from '../../core/replication/recent-proposals.js';
 import type { ElectionFacts } from '../../core/replication/replication-state.js';
 import type { Replicator } from '../../core/replication/replicator.js';
 import type { Clock } from '../../runtime/clock.js';
-import { bytesOf, encodeCommandBatches } from '../../wire/replica/messages.js';
+import { bytesOf, encodeCommandBatches } from '../../wire/replica/codec.js';
 import { UnappliedCommands } from './unapplied-commands.js';
 
 /** The number of appended proposals that are remembered. */

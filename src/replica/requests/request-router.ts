@@ -13,7 +13,7 @@ import type {
 } from '../../core/replication/messages.js';
 import type { ElectionFacts } from '../../core/replication/replication-state.js';
 import { drawIncarnation } from '../../runtime/host.js';
-import { bytesOf } from '../../wire/replica/messages.js';
+import { bytesOf } from '../../wire/replica/codec.js';
 import type { AppliedProposal, CommandOutcome, ProposalOutcome } from '../replicated-state.js';
 import { CommandBatcher } from './command-batcher.js';
 import { type Delivery, LeaderRequests } from './leader-requests.js';

@@ -1,18 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import { isClusterName } from '../../base/names.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
-import { readId, readInteger, readOptionalId, refuse } from '../../wire/fields.js';
-import { WireReader } from '../../wire/reader.js';
-import type * as wire from '../../wire/replica/replica.pb.js';
-import { readLogWrite, writeLogWrite } from '../../wire/replica/replica.pb.js';
-import { fromWireEntry, fromWireVoters, roomFor, toWireEntry, toWireVoters } from '../../wire/replica/voters.js';
-import { WireWriter } from '../../wire/writer.js';
+import { refuse } from '../../wire/fields.js';
+import { readPayload, WireWriter } from '../../wire/protobuf.js';
+import { fromWireEntry, roomFor, toWireEntry } from '../../wire/replica/codec.js';
+import * as wire from '../../wire/replica/replica.pb.js';
 import type { ReusedMemory } from '../wal/reused-memory.js';
 import type { LogOwner } from './log-storage.js';
 
 /** The newest version of the format, and the only one so far. */
 const VERSION = 1;
+const WHAT = 'log record';
 
 /** The beginning of a segment: its owner, and the log before its first write. */
 export interface SegmentHeader {
@@ -36,9 +33,12 @@ export interface LogWrite {
 export function encodeWrite({ storageId, header, records }: LogWrite, memory: ReusedMemory): Uint8Array {
   const writer = new WireWriter();
   writer.buf = memory.take(roomFor(records.filter((record) => record.kind === 'entry')));
-  const first = header === undefined ? [] : [{ Header: toWireHeader(header) }];
-  writeLogWrite(writer, { StorageId: storageId, Records: [...first, ...records.map(toWire)] });
-  return writer.payload();
+  const all: wire.LogRecord[] = records.map((record) => (record.kind === 'entry' ? toWireEntry(record) : record));
+  if (header !== undefined) {
+    const { owner, ...state } = header;
+    all.unshift({ kind: 'header', version: VERSION, cluster: owner.cluster, nodeId: owner.id, ...state });
+  }
+  return wire.writeLogWrite(writer, { storageId, records: all }).payload();
 }
 
 /**
@@ -46,94 +46,25 @@ export function encodeWrite({ storageId, header, records }: LogWrite, memory: Re
  * @throws GraftError `MALFORMED_MESSAGE` for anything else.
  */
 export function decodeWrite(payload: Uint8Array): LogWrite {
-  const { StorageId, Records } = readWrite(payload);
-  const header = Records[0]?.Header;
-  return {
-    storageId: readCount('StorageId', StorageId),
-    header: header && fromWireHeader(header),
-    records: (header === undefined ? Records : Records.slice(1)).map(fromWire),
-  };
-}
-
-const KIND = 'log record';
-
-function readWrite(payload: Uint8Array): wire.LogWrite {
-  try {
-    // A part of a Buffer costs far more than one of a plain array, and each entry needs one.
-    return readLogWrite(new WireReader(new Uint8Array(payload.buffer, payload.byteOffset, payload.length)));
-  } catch (cause) {
-    throw new GraftError('MALFORMED_MESSAGE', 'malformed log record: it is no protobuf', { cause });
+  // Each entry needs a view of the payload, and a view of a Buffer costs far more than one of a plain array.
+  const bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.length);
+  const raw = readPayload(WHAT, bytes, wire.readLogWrite);
+  const [head] = raw.records;
+  // The version comes first: in a newer format, the other fields may mean something else.
+  if (head?.kind === 'header' && head.fields.version !== VERSION) {
+    refuse(WHAT, 'Version', head.fields.version, `${VERSION}, the newest that this release knows`);
   }
+  const { storageId, records } = wire.checkLogWrite(WHAT, raw);
+  const [first] = records;
+  if (first?.kind !== 'header') return { storageId, header: undefined, records: records.map(fromWire) };
+  const { cluster, nodeId, firstWrite, nextIndex, hardState = { term: 0, votedFor: undefined }, voters } = first;
+  const header = { owner: { cluster, id: nodeId }, firstWrite, nextIndex, hardState, voters };
+  return { storageId, header, records: records.slice(1).map(fromWire) };
 }
 
-function toWireHeader({ owner, firstWrite, nextIndex, hardState, voters }: SegmentHeader): wire.SegmentHeader {
-  return {
-    Version: VERSION,
-    Cluster: owner.cluster,
-    NodeId: owner.id,
-    FirstWrite: firstWrite,
-    NextIndex: nextIndex,
-    HardState: toWireState(hardState),
-    Voters: voters && toWireVoters(voters),
-  };
-}
-
-function fromWireHeader(header: wire.SegmentHeader): SegmentHeader {
-  const { Version, Cluster, NodeId, FirstWrite, NextIndex, HardState, Voters } = header;
-  if (Version !== VERSION) refuse(KIND, 'Version', Version, `${VERSION}, the newest that this release knows`);
-  return {
-    owner: {
-      cluster: isClusterName(Cluster) ? Cluster : refuse(KIND, 'Cluster', Cluster, 'the name of a cluster'),
-      id: readId(KIND, 'NodeId', NodeId),
-    },
-    firstWrite: readInteger(KIND, 'FirstWrite', FirstWrite),
-    nextIndex: readCount('NextIndex', NextIndex),
-    hardState: fromWireState(HardState),
-    voters: Voters && fromWireVoters(KIND, Voters),
-  };
-}
-
-function toWireState({ term, votedFor }: HardState): wire.HardState {
-  return { Term: term, VotedFor: votedFor ?? '' };
-}
-
-function fromWireState(state: wire.HardState | undefined): HardState {
-  return {
-    term: readInteger(KIND, 'Term', state?.Term ?? 0),
-    votedFor: readOptionalId(KIND, 'VotedFor', state?.VotedFor ?? ''),
-  };
-}
-
-function toWire(record: LogRecord): wire.LogRecord {
-  switch (record.kind) {
-    case 'hardState':
-      return { HardState: toWireState(record) };
-    case 'entry':
-      return { Entry: toWireEntry(record) };
-    case 'voters':
-      return { Voters: toWireVoters(record) };
-    case 'truncate':
-      return { Truncate: { From: record.from } };
-    case 'restart':
-      return { Restart: { Next: record.next } };
-  }
-}
-
-function fromWire({ HardState, Entry, Truncate, Restart, Voters }: wire.LogRecord): LogRecord {
-  if (Entry !== undefined) {
-    const position = { index: readCount('Index', Entry.Index), term: readInteger(KIND, 'Term', Entry.Term) };
-    const { index, term, payload, voters } = fromWireEntry(KIND, Entry, position);
-    return { kind: 'entry', index, term, payload, ...(voters && { voters }) };
-  }
-  if (Voters !== undefined) return { kind: 'voters', ...fromWireVoters(KIND, Voters) };
-  if (HardState !== undefined) return { kind: 'hardState', ...fromWireState(HardState) };
-  if (Truncate !== undefined) return { kind: 'truncate', from: readCount('From', Truncate.From) };
-  if (Restart !== undefined) return { kind: 'restart', next: readCount('Next', Restart.Next) };
-  return refuse(KIND, 'Record', undefined, 'a record of a kind that this version knows');
-}
-
-/** Reads a safe integer from 1. */
-function readCount(field: string, value: wire.LogWrite['StorageId']): number {
-  const count = readInteger(KIND, field, value);
-  return count > 0 ? count : refuse(KIND, field, count, 'a safe integer from 1');
+function fromWire(record: ReturnType<typeof wire.checkLogRecord>): LogRecord {
+  if (record.kind === 'header') return refuse(WHAT, 'Record', 'Header', 'a header only as the first record');
+  if (record.kind !== 'entry') return record;
+  const { index, term, payload, voters } = fromWireEntry(WHAT, record, record.index);
+  return { kind: 'entry', index, term, payload, ...(voters && { voters }) };
 }

@@ -1,10 +1,9 @@
 import { join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { LogSnapshot } from '../../core/replication/log.js';
-import { readInteger, readTerm, refuse } from '../../wire/fields.js';
-import { WireReader } from '../../wire/reader.js';
-import { readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
-import { WireWriter } from '../../wire/writer.js';
+import { refuse } from '../../wire/fields.js';
+import { WireReader, WireWriter } from '../../wire/protobuf.js';
+import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
 import type { LogFileHandle } from '../files/log-file-system.js';
 import { readIfThere } from '../files/read-if-there.js';
 import { replaceFile } from '../files/replace-file.js';
@@ -60,14 +59,8 @@ export class SnapshotFiles {
     if (older !== undefined && older.index >= snapshot.index) return;
     const { fs, directory, owner } = this.#log;
     const { term, index, state } = snapshot;
-    const writer = new WireWriter();
-    writeSnapshotFile(writer, {
-      Version: VERSION,
-      Cluster: owner.cluster,
-      LastTerm: term,
-      LastIndex: index,
-      State: state,
-    });
+    const fields = { version: VERSION, cluster: owner.cluster, lastTerm: term, lastIndex: index, state };
+    const writer = writeSnapshotFile(new WireWriter(), fields);
     const handle = await replaceFile(fs, {
       file: this.#path(snapshot),
       temporaryFile: join(directory, 'snapshot.tmp'),
@@ -112,14 +105,11 @@ async function read({ fs, owner }: LogDirectory, path: string): Promise<LogSnaps
     throw new GraftError('LOG_CORRUPT', `${text} an empty one: it then learns the state from the others`);
   }
   try {
-    const { Version, Cluster, LastTerm, LastIndex, State } = readSnapshotFile(new WireReader(payload));
-    if (Version !== VERSION) refuse('snapshot', 'Version', Version, `${VERSION}`);
-    if (Cluster !== owner.cluster) refuse('snapshot', 'Cluster', Cluster, owner.cluster);
-    return {
-      term: readTerm('snapshot', LastTerm),
-      index: readInteger('snapshot', 'LastIndex', LastIndex),
-      state: State ?? new Uint8Array(),
-    };
+    const raw = readSnapshotFile(new WireReader(payload));
+    if (raw.version !== VERSION) refuse('snapshot', 'Version', raw.version, `${VERSION}`);
+    if (raw.cluster !== owner.cluster) refuse('snapshot', 'Cluster', raw.cluster, owner.cluster);
+    const { lastTerm, lastIndex, state } = checkSnapshotFile('snapshot', raw);
+    return { term: lastTerm, index: lastIndex, state };
   } catch (cause) {
     throw new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${causeText(cause)}`, { cause });
   }

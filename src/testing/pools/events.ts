@@ -4,7 +4,7 @@ import type { PoolMessage } from '../../core/pool/messages.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { MembershipStatus } from '../../pool/member/status.js';
-import type { ControlMessage } from '../../wire/pool/control.js';
+import type { ControlMessage } from '../../wire/pool/codec.js';
 import type { ProcessEvent } from '../engine/machine.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
 import type { PoolFault, PoolPlan, VoterChange } from './plan.js';

@@ -4,8 +4,8 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import type { PoolMessage } from '../../core/pool/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
-import type { ControlMessage } from '../../wire/pool/control.js';
-import { decodePoolMessage } from '../../wire/pool/decode.js';
+import type { ControlMessage } from '../../wire/pool/codec.js';
+import { decodePoolMessage } from '../../wire/pool/codec.js';
 import { SimulatedClock } from '../clock/simulated-clock.js';
 import { CommonFaults, type EndOfFault, FaultsInForce, type FaultyMachine } from '../engine/fault-injector.js';
 import { type Breach, Watch } from '../engine/monitor.js';

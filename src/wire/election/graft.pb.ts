@@ -1,418 +1,225 @@
-// Generated from proto/graft.proto by `npm run generate`: change that file, never this one.
-import type { WireInteger, WireReader } from '../reader.js';
-import type { WireWriter } from '../writer.js';
+// Generated from proto/graft.proto by `npm run generate`. Do not edit.
+import { readId, readInteger, readPositive, readPriority } from '../fields.js';
+import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
 
 export interface VoteRequest {
-  Term: WireInteger;
-  Candidate: string;
-  CurrentState: Uint8Array | undefined;
-  PreVote: boolean;
-  Incarnation: WireInteger;
-  Round: WireInteger;
-  StandBy: boolean;
-  TransferTerm: WireInteger;
+  term: number; candidate: string; position?: Uint8Array | undefined; preVote?: boolean | undefined;
+  incarnation: number; round: number; standBy: boolean; transferTerm: number;
 }
-
-function noVoteRequest(): VoteRequest {
-  return { Term: 0, Candidate: '', CurrentState: undefined, PreVote: false, Incarnation: 0, Round: 0, StandBy: false, TransferTerm: 0 };
+export interface RawVoteRequest {
+  term: WireInteger; candidate: string; position: Uint8Array | undefined; preVote: boolean; incarnation: WireInteger;
+  round: WireInteger; standBy: boolean; transferTerm: WireInteger;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVoteRequest(reader: WireReader, fields = noVoteRequest()): VoteRequest {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Candidate = reader.text();
-        break;
-      case 26:
-        fields.CurrentState = reader.bytes();
-        break;
-      case 64:
-        fields.PreVote = reader.bool();
-        break;
-      case 80:
-        fields.Incarnation = reader.integer();
-        break;
-      case 88:
-        fields.Round = reader.integer();
-        break;
-      case 96:
-        fields.StandBy = reader.bool();
-        break;
-      case 104:
-        fields.TransferTerm = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeVoteRequest(w: WireWriter, m: VoteRequest): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.candidate) w.tag(18).string(m.candidate);
+  if (m.position?.length) w.tag(26).bytes(m.position);
+  if (m.preVote) w.tag(64).bool(m.preVote);
+  if (m.incarnation) w.tag(80).integer(m.incarnation);
+  if (m.round) w.tag(88).integer(m.round);
+  if (m.standBy) w.tag(96).bool(m.standBy);
+  if (m.transferTerm) w.tag(104).integer(m.transferTerm);
+  return w;
 }
-
-export function writeVoteRequest(writer: WireWriter, fields: VoteRequest): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export function readVoteRequest(r: WireReader, m?: RawVoteRequest): RawVoteRequest {
+  m ??= {
+    term: 0, candidate: '', position: undefined, preVote: false, incarnation: 0, round: 0, standBy: false,
+    transferTerm: 0,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.candidate = r.text();
+    else if (tag === 26) m.position = r.bytes();
+    else if (tag === 64) m.preVote = r.bool();
+    else if (tag === 80) m.incarnation = r.integer();
+    else if (tag === 88) m.round = r.integer();
+    else if (tag === 96) m.standBy = r.bool();
+    else if (tag === 104) m.transferTerm = r.integer();
+    else r.skipField(tag);
   }
-  if (fields.Candidate) {
-    writer.tag(18).string(fields.Candidate);
-  }
-  if (fields.CurrentState?.length) {
-    writer.tag(26).bytes(fields.CurrentState);
-  }
-  if (fields.PreVote) {
-    writer.tag(64).bool(fields.PreVote);
-  }
-  if (fields.Incarnation) {
-    writer.tag(80).integer(fields.Incarnation);
-  }
-  if (fields.Round) {
-    writer.tag(88).integer(fields.Round);
-  }
-  if (fields.StandBy) {
-    writer.tag(96).bool(fields.StandBy);
-  }
-  if (fields.TransferTerm) {
-    writer.tag(104).integer(fields.TransferTerm);
-  }
+  return m;
 }
 
 export interface VoteResponse {
-  Term: WireInteger;
-  Granted: boolean;
-  Voter: string;
-  PreVote: boolean;
-  Incarnation: WireInteger;
-  Round: WireInteger;
-  RetryAfterMs: number;
-  StandsBy: boolean;
-  Host: string;
-  Pid: number;
-  LeastTerm: WireInteger;
-  Presence: boolean;
+  term: number; granted: boolean; voter?: string | undefined; preVote: boolean; incarnation: number; round: number;
+  retryAfterMs: number; standsBy: boolean; host?: string | undefined; pid?: number | undefined; leastTerm: number;
+  presence?: boolean | undefined;
 }
-
-function noVoteResponse(): VoteResponse {
-  return { Term: 0, Granted: false, Voter: '', PreVote: false, Incarnation: 0, Round: 0, RetryAfterMs: 0, StandsBy: false, Host: '', Pid: 0, LeastTerm: 0, Presence: false };
+export interface RawVoteResponse {
+  term: WireInteger; granted: boolean; voter: string; preVote: boolean; incarnation: WireInteger; round: WireInteger;
+  retryAfterMs: number; standsBy: boolean; host: string; pid: number; leastTerm: WireInteger; presence: boolean;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVoteResponse(reader: WireReader, fields = noVoteResponse()): VoteResponse {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 16:
-        fields.Granted = reader.bool();
-        break;
-      case 66:
-        fields.Voter = reader.text();
-        break;
-      case 72:
-        fields.PreVote = reader.bool();
-        break;
-      case 80:
-        fields.Incarnation = reader.integer();
-        break;
-      case 88:
-        fields.Round = reader.integer();
-        break;
-      case 96:
-        fields.RetryAfterMs = reader.uint32();
-        break;
-      case 104:
-        fields.StandsBy = reader.bool();
-        break;
-      case 114:
-        fields.Host = reader.text();
-        break;
-      case 120:
-        fields.Pid = reader.uint32();
-        break;
-      case 128:
-        fields.LeastTerm = reader.integer();
-        break;
-      case 136:
-        fields.Presence = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeVoteResponse(w: WireWriter, m: VoteResponse): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.granted) w.tag(16).bool(m.granted);
+  if (m.voter) w.tag(66).string(m.voter);
+  if (m.preVote) w.tag(72).bool(m.preVote);
+  if (m.incarnation) w.tag(80).integer(m.incarnation);
+  if (m.round) w.tag(88).integer(m.round);
+  if (m.retryAfterMs) w.tag(96).uint32(m.retryAfterMs);
+  if (m.standsBy) w.tag(104).bool(m.standsBy);
+  if (m.host) w.tag(114).string(m.host);
+  if (m.pid) w.tag(120).uint32(m.pid);
+  if (m.leastTerm) w.tag(128).integer(m.leastTerm);
+  if (m.presence) w.tag(136).bool(m.presence);
+  return w;
 }
-
-export function writeVoteResponse(writer: WireWriter, fields: VoteResponse): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteResponse {
+  m ??= {
+    term: 0, granted: false, voter: '', preVote: false, incarnation: 0, round: 0, retryAfterMs: 0, standsBy: false,
+    host: '', pid: 0, leastTerm: 0, presence: false,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 16) m.granted = r.bool();
+    else if (tag === 66) m.voter = r.text();
+    else if (tag === 72) m.preVote = r.bool();
+    else if (tag === 80) m.incarnation = r.integer();
+    else if (tag === 88) m.round = r.integer();
+    else if (tag === 96) m.retryAfterMs = r.uint32();
+    else if (tag === 104) m.standsBy = r.bool();
+    else if (tag === 114) m.host = r.text();
+    else if (tag === 120) m.pid = r.uint32();
+    else if (tag === 128) m.leastTerm = r.integer();
+    else if (tag === 136) m.presence = r.bool();
+    else r.skipField(tag);
   }
-  if (fields.Granted) {
-    writer.tag(16).bool(fields.Granted);
-  }
-  if (fields.Voter) {
-    writer.tag(66).string(fields.Voter);
-  }
-  if (fields.PreVote) {
-    writer.tag(72).bool(fields.PreVote);
-  }
-  if (fields.Incarnation) {
-    writer.tag(80).integer(fields.Incarnation);
-  }
-  if (fields.Round) {
-    writer.tag(88).integer(fields.Round);
-  }
-  if (fields.RetryAfterMs) {
-    writer.tag(96).uint32(fields.RetryAfterMs);
-  }
-  if (fields.StandsBy) {
-    writer.tag(104).bool(fields.StandsBy);
-  }
-  if (fields.Host) {
-    writer.tag(114).string(fields.Host);
-  }
-  if (fields.Pid) {
-    writer.tag(120).uint32(fields.Pid);
-  }
-  if (fields.LeastTerm) {
-    writer.tag(128).integer(fields.LeastTerm);
-  }
-  if (fields.Presence) {
-    writer.tag(136).bool(fields.Presence);
-  }
+  return m;
 }
 
 export interface Heartbeat {
-  Term: WireInteger;
-  Leader: string;
-  Round: WireInteger;
-  Heir: string;
-  Incarnation: WireInteger;
+  term: number; leader: string; round: number; heir?: string | undefined; incarnation: number;
 }
-
-function noHeartbeat(): Heartbeat {
-  return { Term: 0, Leader: '', Round: 0, Heir: '', Incarnation: 0 };
+export interface RawHeartbeat {
+  term: WireInteger; leader: string; round: WireInteger; heir: string; incarnation: WireInteger;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readHeartbeat(reader: WireReader, fields = noHeartbeat()): Heartbeat {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Leader = reader.text();
-        break;
-      case 64:
-        fields.Round = reader.integer();
-        break;
-      case 74:
-        fields.Heir = reader.text();
-        break;
-      case 80:
-        fields.Incarnation = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeHeartbeat(w: WireWriter, m: Heartbeat): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.leader) w.tag(18).string(m.leader);
+  if (m.round) w.tag(64).integer(m.round);
+  if (m.heir) w.tag(74).string(m.heir);
+  if (m.incarnation) w.tag(80).integer(m.incarnation);
+  return w;
 }
-
-export function writeHeartbeat(writer: WireWriter, fields: Heartbeat): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export function readHeartbeat(r: WireReader, m?: RawHeartbeat): RawHeartbeat {
+  m ??= { term: 0, leader: '', round: 0, heir: '', incarnation: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.leader = r.text();
+    else if (tag === 64) m.round = r.integer();
+    else if (tag === 74) m.heir = r.text();
+    else if (tag === 80) m.incarnation = r.integer();
+    else r.skipField(tag);
   }
-  if (fields.Leader) {
-    writer.tag(18).string(fields.Leader);
-  }
-  if (fields.Round) {
-    writer.tag(64).integer(fields.Round);
-  }
-  if (fields.Heir) {
-    writer.tag(74).string(fields.Heir);
-  }
-  if (fields.Incarnation) {
-    writer.tag(80).integer(fields.Incarnation);
-  }
+  return m;
+}
+export function checkHeartbeat(what: string, m: RawHeartbeat) {
+  return {
+    kind: 'heartbeat' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+    round: readInteger(what, 'Round', m.round), heir: m.heir ? readId(what, 'Heir', m.heir) : undefined,
+    incarnation: readInteger(what, 'Incarnation', m.incarnation),
+  };
 }
 
 export interface HeartbeatResponse {
-  Term: WireInteger;
-  Voter: string;
-  Round: WireInteger;
-  Incarnation: WireInteger;
-  Priority: number;
-  NewLog: boolean;
-  StorageId: WireInteger;
+  term: number; voter: string; round: number; incarnation: number; priority: number; newLog: boolean;
+  storageId?: number | undefined;
+}
+export interface RawHeartbeatResponse {
+  term: WireInteger; voter: string; round: WireInteger; incarnation: WireInteger; priority: number; newLog: boolean;
+  storageId: WireInteger;
+}
+export function writeHeartbeatResponse(w: WireWriter, m: HeartbeatResponse): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.round) w.tag(24).integer(m.round);
+  if (m.incarnation) w.tag(32).integer(m.incarnation);
+  if (m.priority) w.tag(40).uint32(m.priority);
+  if (m.newLog) w.tag(48).bool(m.newLog);
+  if (m.storageId) w.tag(56).integer(m.storageId);
+  return w;
+}
+export function readHeartbeatResponse(r: WireReader, m?: RawHeartbeatResponse): RawHeartbeatResponse {
+  m ??= { term: 0, voter: '', round: 0, incarnation: 0, priority: 0, newLog: false, storageId: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.round = r.integer();
+    else if (tag === 32) m.incarnation = r.integer();
+    else if (tag === 40) m.priority = r.uint32();
+    else if (tag === 48) m.newLog = r.bool();
+    else if (tag === 56) m.storageId = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkHeartbeatResponse(what: string, m: RawHeartbeatResponse) {
+  return {
+    kind: 'heartbeatResponse' as const, term: readInteger(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
+    round: readInteger(what, 'Round', m.round), incarnation: readInteger(what, 'Incarnation', m.incarnation),
+    priority: readPriority(what, m.priority), newLog: m.newLog,
+    ...(m.storageId ? { storageId: readInteger(what, 'StorageId', m.storageId) } : undefined),
+  };
 }
 
-function noHeartbeatResponse(): HeartbeatResponse {
-  return { Term: 0, Voter: '', Round: 0, Incarnation: 0, Priority: 0, NewLog: false, StorageId: 0 };
+export interface TimeoutNow { term: number; leader: string }
+export interface RawTimeoutNow { term: WireInteger; leader: string }
+export function writeTimeoutNow(w: WireWriter, m: TimeoutNow): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.leader) w.tag(18).string(m.leader);
+  return w;
+}
+export function readTimeoutNow(r: WireReader, m?: RawTimeoutNow): RawTimeoutNow {
+  m ??= { term: 0, leader: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.leader = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkTimeoutNow(what: string, m: RawTimeoutNow) {
+  return {
+    kind: 'timeoutNow' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readHeartbeatResponse(reader: WireReader, fields = noHeartbeatResponse()): HeartbeatResponse {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.Round = reader.integer();
-        break;
-      case 32:
-        fields.Incarnation = reader.integer();
-        break;
-      case 40:
-        fields.Priority = reader.uint32();
-        break;
-      case 48:
-        fields.NewLog = reader.bool();
-        break;
-      case 56:
-        fields.StorageId = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export type Frame =
+  | ({ kind: 'voteRequest' } & VoteRequest)
+  | ({ kind: 'voteResponse' } & VoteResponse)
+  | ({ kind: 'heartbeat' } & Heartbeat)
+  | ({ kind: 'heartbeatResponse' } & HeartbeatResponse)
+  | ({ kind: 'timeoutNow' } & TimeoutNow);
+export type RawFrame =
+  | { kind: 'voteRequest'; fields: RawVoteRequest }
+  | { kind: 'voteResponse'; fields: RawVoteResponse }
+  | { kind: 'heartbeat'; fields: RawHeartbeat }
+  | { kind: 'heartbeatResponse'; fields: RawHeartbeatResponse }
+  | { kind: 'timeoutNow'; fields: RawTimeoutNow }
+  | { kind: undefined };
+export function writeFrame(w: WireWriter, m: Frame): WireWriter {
+  if (m.kind === 'voteRequest') writeVoteRequest(w.begin(10), m).ldelim();
+  else if (m.kind === 'voteResponse') writeVoteResponse(w.begin(18), m).ldelim();
+  else if (m.kind === 'heartbeat') writeHeartbeat(w.begin(26), m).ldelim();
+  else if (m.kind === 'heartbeatResponse') writeHeartbeatResponse(w.begin(34), m).ldelim();
+  else if (m.kind === 'timeoutNow') writeTimeoutNow(w.begin(42), m).ldelim();
+  return w;
 }
-
-export function writeHeartbeatResponse(writer: WireWriter, fields: HeartbeatResponse): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
+  m ??= { kind: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m = { kind: 'voteRequest', fields: r.nested(readVoteRequest, m.kind === 'voteRequest' ? m.fields : undefined) };
+    else if (tag === 18) m = { kind: 'voteResponse', fields: r.nested(readVoteResponse, m.kind === 'voteResponse' ? m.fields : undefined) };
+    else if (tag === 26) m = { kind: 'heartbeat', fields: r.nested(readHeartbeat, m.kind === 'heartbeat' ? m.fields : undefined) };
+    else if (tag === 34) m = { kind: 'heartbeatResponse', fields: r.nested(readHeartbeatResponse, m.kind === 'heartbeatResponse' ? m.fields : undefined) };
+    else if (tag === 42) m = { kind: 'timeoutNow', fields: r.nested(readTimeoutNow, m.kind === 'timeoutNow' ? m.fields : undefined) };
+    else r.skipField(tag);
   }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.Round) {
-    writer.tag(24).integer(fields.Round);
-  }
-  if (fields.Incarnation) {
-    writer.tag(32).integer(fields.Incarnation);
-  }
-  if (fields.Priority) {
-    writer.tag(40).uint32(fields.Priority);
-  }
-  if (fields.NewLog) {
-    writer.tag(48).bool(fields.NewLog);
-  }
-  if (fields.StorageId) {
-    writer.tag(56).integer(fields.StorageId);
-  }
-}
-
-export interface TimeoutNow {
-  Term: WireInteger;
-  Leader: string;
-}
-
-function noTimeoutNow(): TimeoutNow {
-  return { Term: 0, Leader: '' };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readTimeoutNow(reader: WireReader, fields = noTimeoutNow()): TimeoutNow {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Leader = reader.text();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeTimeoutNow(writer: WireWriter, fields: TimeoutNow): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Leader) {
-    writer.tag(18).string(fields.Leader);
-  }
-}
-
-export interface Frame {
-  VoteRequest?: VoteRequest | undefined;
-  VoteResponse?: VoteResponse | undefined;
-  Heartbeat?: Heartbeat | undefined;
-  HeartbeatResponse?: HeartbeatResponse | undefined;
-  TimeoutNow?: TimeoutNow | undefined;
-}
-
-function noFrame(): Frame {
-  return { VoteRequest: undefined, VoteResponse: undefined, Heartbeat: undefined, HeartbeatResponse: undefined, TimeoutNow: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readFrame(reader: WireReader, fields = noFrame()): Frame {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields = { ...noFrame(), VoteRequest: reader.nested(readVoteRequest, fields.VoteRequest) };
-        break;
-      case 18:
-        fields = { ...noFrame(), VoteResponse: reader.nested(readVoteResponse, fields.VoteResponse) };
-        break;
-      case 26:
-        fields = { ...noFrame(), Heartbeat: reader.nested(readHeartbeat, fields.Heartbeat) };
-        break;
-      case 34:
-        fields = { ...noFrame(), HeartbeatResponse: reader.nested(readHeartbeatResponse, fields.HeartbeatResponse) };
-        break;
-      case 42:
-        fields = { ...noFrame(), TimeoutNow: reader.nested(readTimeoutNow, fields.TimeoutNow) };
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeFrame(writer: WireWriter, fields: Frame): void {
-  if (fields.VoteRequest !== undefined) {
-    writer.tag(10).fork();
-    writeVoteRequest(writer, fields.VoteRequest);
-    writer.ldelim();
-  }
-  if (fields.VoteResponse !== undefined) {
-    writer.tag(18).fork();
-    writeVoteResponse(writer, fields.VoteResponse);
-    writer.ldelim();
-  }
-  if (fields.Heartbeat !== undefined) {
-    writer.tag(26).fork();
-    writeHeartbeat(writer, fields.Heartbeat);
-    writer.ldelim();
-  }
-  if (fields.HeartbeatResponse !== undefined) {
-    writer.tag(34).fork();
-    writeHeartbeatResponse(writer, fields.HeartbeatResponse);
-    writer.ldelim();
-  }
-  if (fields.TimeoutNow !== undefined) {
-    writer.tag(42).fork();
-    writeTimeoutNow(writer, fields.TimeoutNow);
-    writer.ldelim();
-  }
+  return m;
 }

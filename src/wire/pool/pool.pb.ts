@@ -1,1797 +1,1078 @@
-// Generated from proto/pool.proto by `npm run generate`: change that file, never this one.
-import type { WireInteger, WireReader } from '../reader.js';
-import type { WireWriter } from '../writer.js';
+// Generated from proto/pool.proto by `npm run generate`. Do not edit.
+import { isElectionName, isPoolName } from '../../core/pool/ids.js';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../fields.js';
+import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
 
-export interface PoolMessage {
-  Frame?: Frame | undefined;
-  Answer?: Answer | undefined;
-  Invitation?: Invitation | undefined;
-  Introduction?: Introduction | undefined;
-  Question?: Question | undefined;
-  Report?: Report | undefined;
-  StepDown?: StepDown | undefined;
-  ListRequest?: ListRequest | undefined;
-  ListReply?: ListReply | undefined;
+export const CLAIM_KINDS = ['waits', 'stands', 'leads', 'leaves'] as const;
+
+export const STANCE_KINDS = ['declines', 'standsBy', 'noted', 'full', 'termTooLow'] as const;
+
+export const VOTER_MEMBERSHIPS = ['meeting', 'joining', 'listed', 'replaced'] as const;
+
+export type PoolMessage =
+  | ({ kind: 'frame' } & Frame)
+  | ({ kind: 'answer' } & Answer)
+  | ({ kind: 'invitation' } & Invitation)
+  | ({ kind: 'introduction' } & Introduction)
+  | ({ kind: 'question' } & Question)
+  | ({ kind: 'report' } & Report)
+  | ({ kind: 'stepDown' } & StepDown)
+  | ({ kind: 'listRequest' } & ListRequest)
+  | ({ kind: 'listReply' } & ListReply);
+export type RawPoolMessage =
+  | { kind: 'frame'; fields: RawFrame }
+  | { kind: 'answer'; fields: RawAnswer }
+  | { kind: 'invitation'; fields: RawInvitation }
+  | { kind: 'introduction'; fields: RawIntroduction }
+  | { kind: 'question'; fields: RawQuestion }
+  | { kind: 'report'; fields: RawReport }
+  | { kind: 'stepDown'; fields: RawStepDown }
+  | { kind: 'listRequest'; fields: RawListRequest }
+  | { kind: 'listReply'; fields: RawListReply }
+  | { kind: undefined };
+export function writePoolMessage(w: WireWriter, m: PoolMessage): WireWriter {
+  if (m.kind === 'frame') writeFrame(w.begin(10), m).ldelim();
+  else if (m.kind === 'answer') writeAnswer(w.begin(18), m).ldelim();
+  else if (m.kind === 'invitation') writeInvitation(w.begin(26), m).ldelim();
+  else if (m.kind === 'introduction') writeIntroduction(w.begin(34), m).ldelim();
+  else if (m.kind === 'question') writeQuestion(w.begin(42), m).ldelim();
+  else if (m.kind === 'report') writeReport(w.begin(50), m).ldelim();
+  else if (m.kind === 'stepDown') writeStepDown(w.begin(58), m).ldelim();
+  else if (m.kind === 'listRequest') writeListRequest(w.begin(66), m).ldelim();
+  else if (m.kind === 'listReply') writeListReply(w.begin(74), m).ldelim();
+  return w;
 }
-
-function noPoolMessage(): PoolMessage {
-  return { Frame: undefined, Answer: undefined, Invitation: undefined, Introduction: undefined, Question: undefined, Report: undefined, StepDown: undefined, ListRequest: undefined, ListReply: undefined };
+export function readPoolMessage(r: WireReader, m?: RawPoolMessage): RawPoolMessage {
+  m ??= { kind: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m = { kind: 'frame', fields: r.nested(readFrame, m.kind === 'frame' ? m.fields : undefined) };
+    else if (tag === 18) m = { kind: 'answer', fields: r.nested(readAnswer, m.kind === 'answer' ? m.fields : undefined) };
+    else if (tag === 26) m = { kind: 'invitation', fields: r.nested(readInvitation, m.kind === 'invitation' ? m.fields : undefined) };
+    else if (tag === 34) m = { kind: 'introduction', fields: r.nested(readIntroduction, m.kind === 'introduction' ? m.fields : undefined) };
+    else if (tag === 42) m = { kind: 'question', fields: r.nested(readQuestion, m.kind === 'question' ? m.fields : undefined) };
+    else if (tag === 50) m = { kind: 'report', fields: r.nested(readReport, m.kind === 'report' ? m.fields : undefined) };
+    else if (tag === 58) m = { kind: 'stepDown', fields: r.nested(readStepDown, m.kind === 'stepDown' ? m.fields : undefined) };
+    else if (tag === 66) m = { kind: 'listRequest', fields: r.nested(readListRequest, m.kind === 'listRequest' ? m.fields : undefined) };
+    else if (tag === 74) m = { kind: 'listReply', fields: r.nested(readListReply, m.kind === 'listReply' ? m.fields : undefined) };
+    else r.skipField(tag);
+  }
+  return m;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readPoolMessage(reader: WireReader, fields = noPoolMessage()): PoolMessage {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields = { ...noPoolMessage(), Frame: reader.nested(readFrame, fields.Frame) };
-        break;
-      case 18:
-        fields = { ...noPoolMessage(), Answer: reader.nested(readAnswer, fields.Answer) };
-        break;
-      case 26:
-        fields = { ...noPoolMessage(), Invitation: reader.nested(readInvitation, fields.Invitation) };
-        break;
-      case 34:
-        fields = { ...noPoolMessage(), Introduction: reader.nested(readIntroduction, fields.Introduction) };
-        break;
-      case 42:
-        fields = { ...noPoolMessage(), Question: reader.nested(readQuestion, fields.Question) };
-        break;
-      case 50:
-        fields = { ...noPoolMessage(), Report: reader.nested(readReport, fields.Report) };
-        break;
-      case 58:
-        fields = { ...noPoolMessage(), StepDown: reader.nested(readStepDown, fields.StepDown) };
-        break;
-      case 66:
-        fields = { ...noPoolMessage(), ListRequest: reader.nested(readListRequest, fields.ListRequest) };
-        break;
-      case 74:
-        fields = { ...noPoolMessage(), ListReply: reader.nested(readListReply, fields.ListReply) };
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writePoolMessage(writer: WireWriter, fields: PoolMessage): void {
-  if (fields.Frame !== undefined) {
-    writer.tag(10).fork();
-    writeFrame(writer, fields.Frame);
-    writer.ldelim();
-  }
-  if (fields.Answer !== undefined) {
-    writer.tag(18).fork();
-    writeAnswer(writer, fields.Answer);
-    writer.ldelim();
-  }
-  if (fields.Invitation !== undefined) {
-    writer.tag(26).fork();
-    writeInvitation(writer, fields.Invitation);
-    writer.ldelim();
-  }
-  if (fields.Introduction !== undefined) {
-    writer.tag(34).fork();
-    writeIntroduction(writer, fields.Introduction);
-    writer.ldelim();
-  }
-  if (fields.Question !== undefined) {
-    writer.tag(42).fork();
-    writeQuestion(writer, fields.Question);
-    writer.ldelim();
-  }
-  if (fields.Report !== undefined) {
-    writer.tag(50).fork();
-    writeReport(writer, fields.Report);
-    writer.ldelim();
-  }
-  if (fields.StepDown !== undefined) {
-    writer.tag(58).fork();
-    writeStepDown(writer, fields.StepDown);
-    writer.ldelim();
-  }
-  if (fields.ListRequest !== undefined) {
-    writer.tag(66).fork();
-    writeListRequest(writer, fields.ListRequest);
-    writer.ldelim();
-  }
-  if (fields.ListReply !== undefined) {
-    writer.tag(74).fork();
-    writeListReply(writer, fields.ListReply);
-    writer.ldelim();
-  }
+export function checkPoolMessage(what: string, m: RawPoolMessage) {
+  if (m.kind === 'frame') return checkFrame(m.kind, m.fields);
+  if (m.kind === 'answer') return checkAnswer(m.kind, m.fields);
+  if (m.kind === 'invitation') return checkInvitation(m.kind, m.fields);
+  if (m.kind === 'introduction') return checkIntroduction(m.kind, m.fields);
+  if (m.kind === 'question') return checkQuestion(m.kind, m.fields);
+  if (m.kind === 'report') return checkReport(m.kind, m.fields);
+  if (m.kind === 'stepDown') return checkStepDown(m.kind, m.fields);
+  if (m.kind === 'listRequest') return checkListRequest(m.kind, m.fields);
+  if (m.kind === 'listReply') return checkListReply(m.kind, m.fields);
+  return refuse(what, 'Message', undefined, 'a message of a kind that this version knows');
 }
 
 export interface Frame {
-  Session: WireInteger;
-  Member: string;
-  Number: WireInteger;
-  Epochs: VoterEpoch[];
-  Claims: Claim[];
-  Groups: ShardGroup[];
+  session: number; member: string; number: number; epochs: readonly VoterEpoch[]; claims: readonly Claim[];
+  groups?: readonly ShardGroup[] | undefined;
+}
+export interface RawFrame {
+  session: WireInteger; member: string; number: WireInteger; epochs: RawVoterEpoch[]; claims: RawClaim[];
+  groups: RawShardGroup[];
+}
+export function writeFrame(w: WireWriter, m: Frame): WireWriter {
+  if (m.session) w.tag(8).integer(m.session);
+  if (m.member) w.tag(18).string(m.member);
+  if (m.number) w.tag(24).integer(m.number);
+  for (const each of m.epochs) writeVoterEpoch(w.begin(34), each).ldelim();
+  for (const each of m.claims) writeClaim(w.begin(42), each).ldelim();
+  if (m.groups) for (const each of m.groups) writeShardGroup(w.begin(50), each).ldelim();
+  return w;
+}
+export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
+  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.session = r.integer();
+    else if (tag === 18) m.member = r.text();
+    else if (tag === 24) m.number = r.integer();
+    else if (tag === 34) m.epochs.push(r.nested(readVoterEpoch, undefined));
+    else if (tag === 42) m.claims.push(r.nested(readClaim, undefined));
+    else if (tag === 50) m.groups.push(r.nested(readShardGroup, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkFrame(what: string, m: RawFrame) {
+  return {
+    kind: 'frame' as const, session: readPositive(what, 'Session', m.session), member: readId(what, 'Member', m.member),
+    number: readPositive(what, 'Number', m.number), epochs: m.epochs.map((each) => checkVoterEpoch(what, each)),
+    claims: m.claims.map((each) => checkClaim(what, each)),
+    groups: m.groups.length > 0 ? m.groups.map((each) => checkShardGroup(what, each)) : undefined,
+  };
 }
 
-function noFrame(): Frame {
-  return { Session: 0, Member: '', Number: 0, Epochs: [], Claims: [], Groups: [] };
+export interface ShardGroup { group: string; shards: number; isPaused?: boolean | undefined }
+export interface RawShardGroup { group: string; shards: number; isPaused: boolean }
+export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
+  if (m.group) w.tag(10).string(m.group);
+  if (m.shards) w.tag(16).uint32(m.shards);
+  if (m.isPaused) w.tag(24).bool(m.isPaused);
+  return w;
+}
+export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup {
+  m ??= { group: '', shards: 0, isPaused: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.group = r.text();
+    else if (tag === 16) m.shards = r.uint32();
+    else if (tag === 24) m.isPaused = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkShardGroup(what: string, m: RawShardGroup) {
+  return {
+    group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
+    shards: m.shards, ...(m.isPaused ? { isPaused: m.isPaused } : undefined),
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readFrame(reader: WireReader, fields = noFrame()): Frame {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Session = reader.integer();
-        break;
-      case 18:
-        fields.Member = reader.text();
-        break;
-      case 24:
-        fields.Number = reader.integer();
-        break;
-      case 34:
-        fields.Epochs.push(reader.nested(readVoterEpoch, undefined));
-        break;
-      case 42:
-        fields.Claims.push(reader.nested(readClaim, undefined));
-        break;
-      case 50:
-        fields.Groups.push(reader.nested(readShardGroup, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface VoterEpoch { voter: string; epoch: number }
+export interface RawVoterEpoch { voter: string; epoch: WireInteger }
+export function writeVoterEpoch(w: WireWriter, m: VoterEpoch): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.epoch) w.tag(16).integer(m.epoch);
+  return w;
+}
+export function readVoterEpoch(r: WireReader, m?: RawVoterEpoch): RawVoterEpoch {
+  m ??= { voter: '', epoch: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.epoch = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkVoterEpoch(what: string, m: RawVoterEpoch) {
+  return { voter: readId(what, 'Voter', m.voter), epoch: readInteger(what, 'Epoch', m.epoch) };
 }
 
-export function writeFrame(writer: WireWriter, fields: Frame): void {
-  if (fields.Session) {
-    writer.tag(8).integer(fields.Session);
-  }
-  if (fields.Member) {
-    writer.tag(18).string(fields.Member);
-  }
-  if (fields.Number) {
-    writer.tag(24).integer(fields.Number);
-  }
-  for (const each of fields.Epochs) {
-    writer.tag(34).fork();
-    writeVoterEpoch(writer, each);
-    writer.ldelim();
-  }
-  for (const each of fields.Claims) {
-    writer.tag(42).fork();
-    writeClaim(writer, each);
-    writer.ldelim();
-  }
-  for (const each of fields.Groups) {
-    writer.tag(50).fork();
-    writeShardGroup(writer, each);
-    writer.ldelim();
-  }
+export interface Claim { election: string; kind: (typeof CLAIM_KINDS)[number]; term: number }
+export interface RawClaim { election: string; kind: number; term: WireInteger }
+export function writeClaim(w: WireWriter, m: Claim): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.kind !== 'waits') w.tag(16).int32(CLAIM_KINDS.indexOf(m.kind));
+  if (m.term) w.tag(24).integer(m.term);
+  return w;
 }
-
-export interface ShardGroup {
-  Group: string;
-  Shards: number;
-  IsPaused: boolean;
-}
-
-function noShardGroup(): ShardGroup {
-  return { Group: '', Shards: 0, IsPaused: false };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readShardGroup(reader: WireReader, fields = noShardGroup()): ShardGroup {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Group = reader.text();
-        break;
-      case 16:
-        fields.Shards = reader.uint32();
-        break;
-      case 24:
-        fields.IsPaused = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readClaim(r: WireReader, m?: RawClaim): RawClaim {
+  m ??= { election: '', kind: 0, term: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 16) m.kind = r.int32();
+    else if (tag === 24) m.term = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeShardGroup(writer: WireWriter, fields: ShardGroup): void {
-  if (fields.Group) {
-    writer.tag(10).string(fields.Group);
-  }
-  if (fields.Shards) {
-    writer.tag(16).uint32(fields.Shards);
-  }
-  if (fields.IsPaused) {
-    writer.tag(24).bool(fields.IsPaused);
-  }
-}
-
-export interface VoterEpoch {
-  Voter: string;
-  Epoch: WireInteger;
-}
-
-function noVoterEpoch(): VoterEpoch {
-  return { Voter: '', Epoch: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVoterEpoch(reader: WireReader, fields = noVoterEpoch()): VoterEpoch {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.Epoch = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeVoterEpoch(writer: WireWriter, fields: VoterEpoch): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
-  }
-  if (fields.Epoch) {
-    writer.tag(16).integer(fields.Epoch);
-  }
-}
-
-export interface Claim {
-  Election: string;
-  Kind: number;
-  Term: WireInteger;
-}
-
-function noClaim(): Claim {
-  return { Election: '', Kind: 0, Term: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readClaim(reader: WireReader, fields = noClaim()): Claim {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Election = reader.text();
-        break;
-      case 16:
-        fields.Kind = reader.int32();
-        break;
-      case 24:
-        fields.Term = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeClaim(writer: WireWriter, fields: Claim): void {
-  if (fields.Election) {
-    writer.tag(10).string(fields.Election);
-  }
-  if (fields.Kind) {
-    writer.tag(16).int32(fields.Kind);
-  }
-  if (fields.Term) {
-    writer.tag(24).integer(fields.Term);
-  }
+export function checkClaim(what: string, m: RawClaim) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    kind: readEnum(what, 'ClaimKind', m.kind, CLAIM_KINDS), term: readInteger(what, 'Term', m.term),
+  };
 }
 
 export interface Answer {
-  Voter: string;
-  Session: WireInteger;
-  Frame: WireInteger;
-  Epoch: WireInteger;
-  List?: VoterList | undefined;
-  PromiseMs: number;
-  IdleMs: number;
-  Stances: Stance[];
-  Shares: GroupShare[];
-  HearsForeignSet: boolean;
+  voter: string; session: number; frame: number; epoch: number; list: VoterList; promiseMs: number; idleMs: number;
+  stances: readonly Stance[]; shares?: readonly GroupShare[] | undefined; hearsForeignSet?: boolean | undefined;
+}
+export interface RawAnswer {
+  voter: string; session: WireInteger; frame: WireInteger; epoch: WireInteger; list: RawVoterList | undefined;
+  promiseMs: number; idleMs: number; stances: RawStance[]; shares: RawGroupShare[]; hearsForeignSet: boolean;
+}
+export function writeAnswer(w: WireWriter, m: Answer): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.frame) w.tag(24).integer(m.frame);
+  if (m.epoch) w.tag(32).integer(m.epoch);
+  if (m.list) writeVoterList(w.begin(42), m.list).ldelim();
+  if (m.promiseMs) w.tag(56).uint32(m.promiseMs);
+  if (m.idleMs) w.tag(64).uint32(m.idleMs);
+  for (const each of m.stances) writeStance(w.begin(74), each).ldelim();
+  if (m.shares) for (const each of m.shares) writeGroupShare(w.begin(82), each).ldelim();
+  if (m.hearsForeignSet) w.tag(88).bool(m.hearsForeignSet);
+  return w;
+}
+export function readAnswer(r: WireReader, m?: RawAnswer): RawAnswer {
+  m ??= {
+    voter: '', session: 0, frame: 0, epoch: 0, list: undefined, promiseMs: 0, idleMs: 0, stances: [], shares: [],
+    hearsForeignSet: false,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 24) m.frame = r.integer();
+    else if (tag === 32) m.epoch = r.integer();
+    else if (tag === 42) m.list = r.nested(readVoterList, m.list);
+    else if (tag === 56) m.promiseMs = r.uint32();
+    else if (tag === 64) m.idleMs = r.uint32();
+    else if (tag === 74) m.stances.push(r.nested(readStance, undefined));
+    else if (tag === 82) m.shares.push(r.nested(readGroupShare, undefined));
+    else if (tag === 88) m.hearsForeignSet = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkAnswer(what: string, m: RawAnswer) {
+  return {
+    kind: 'answer' as const, voter: readId(what, 'Voter', m.voter), session: readPositive(what, 'Session', m.session),
+    frame: readPositive(what, 'Frame', m.frame), epoch: readInteger(what, 'Epoch', m.epoch),
+    list: checkVoterList(what, m.list ?? refuse(what, 'List', undefined, 'a VoterList')), promiseMs: m.promiseMs,
+    idleMs: m.idleMs, stances: m.stances.map((each) => checkStance(what, each)),
+    shares: m.shares.length > 0 ? m.shares.map((each) => checkGroupShare(what, each)) : undefined,
+    hearsForeignSet: m.hearsForeignSet ? m.hearsForeignSet : undefined,
+  };
 }
 
-function noAnswer(): Answer {
-  return { Voter: '', Session: 0, Frame: 0, Epoch: 0, List: undefined, PromiseMs: 0, IdleMs: 0, Stances: [], Shares: [], HearsForeignSet: false };
+export interface GroupShare { group: string; share: number; isRefused: boolean }
+export interface RawGroupShare { group: string; share: number; isRefused: boolean }
+export function writeGroupShare(w: WireWriter, m: GroupShare): WireWriter {
+  if (m.group) w.tag(10).string(m.group);
+  if (m.share) w.tag(16).uint32(m.share);
+  if (m.isRefused) w.tag(24).bool(m.isRefused);
+  return w;
+}
+export function readGroupShare(r: WireReader, m?: RawGroupShare): RawGroupShare {
+  m ??= { group: '', share: 0, isRefused: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.group = r.text();
+    else if (tag === 16) m.share = r.uint32();
+    else if (tag === 24) m.isRefused = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkGroupShare(what: string, m: RawGroupShare) {
+  return {
+    group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
+    share: m.share, isRefused: m.isRefused,
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readAnswer(reader: WireReader, fields = noAnswer()): Answer {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.Session = reader.integer();
-        break;
-      case 24:
-        fields.Frame = reader.integer();
-        break;
-      case 32:
-        fields.Epoch = reader.integer();
-        break;
-      case 42:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      case 56:
-        fields.PromiseMs = reader.uint32();
-        break;
-      case 64:
-        fields.IdleMs = reader.uint32();
-        break;
-      case 74:
-        fields.Stances.push(reader.nested(readStance, undefined));
-        break;
-      case 82:
-        fields.Shares.push(reader.nested(readGroupShare, undefined));
-        break;
-      case 88:
-        fields.HearsForeignSet = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface Stance { election: string; kind: (typeof STANCE_KINDS)[number]; term: number }
+export interface RawStance { election: string; kind: number; term: WireInteger }
+export function writeStance(w: WireWriter, m: Stance): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.kind !== 'declines') w.tag(16).int32(STANCE_KINDS.indexOf(m.kind));
+  if (m.term) w.tag(24).integer(m.term);
+  return w;
+}
+export function readStance(r: WireReader, m?: RawStance): RawStance {
+  m ??= { election: '', kind: 0, term: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 16) m.kind = r.int32();
+    else if (tag === 24) m.term = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkStance(what: string, m: RawStance) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    kind: readEnum(what, 'StanceKind', m.kind, STANCE_KINDS), term: readInteger(what, 'Term', m.term),
+  };
 }
 
-export function writeAnswer(writer: WireWriter, fields: Answer): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
+export interface Invitation { voter: string; session: number; elections: readonly InvitedElection[] }
+export interface RawInvitation { voter: string; session: WireInteger; elections: RawInvitedElection[] }
+export function writeInvitation(w: WireWriter, m: Invitation): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.session) w.tag(16).integer(m.session);
+  for (const each of m.elections) writeInvitedElection(w.begin(26), each).ldelim();
+  return w;
+}
+export function readInvitation(r: WireReader, m?: RawInvitation): RawInvitation {
+  m ??= { voter: '', session: 0, elections: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 26) m.elections.push(r.nested(readInvitedElection, undefined));
+    else r.skipField(tag);
   }
-  if (fields.Session) {
-    writer.tag(16).integer(fields.Session);
-  }
-  if (fields.Frame) {
-    writer.tag(24).integer(fields.Frame);
-  }
-  if (fields.Epoch) {
-    writer.tag(32).integer(fields.Epoch);
-  }
-  if (fields.List !== undefined) {
-    writer.tag(42).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  if (fields.PromiseMs) {
-    writer.tag(56).uint32(fields.PromiseMs);
-  }
-  if (fields.IdleMs) {
-    writer.tag(64).uint32(fields.IdleMs);
-  }
-  for (const each of fields.Stances) {
-    writer.tag(74).fork();
-    writeStance(writer, each);
-    writer.ldelim();
-  }
-  for (const each of fields.Shares) {
-    writer.tag(82).fork();
-    writeGroupShare(writer, each);
-    writer.ldelim();
-  }
-  if (fields.HearsForeignSet) {
-    writer.tag(88).bool(fields.HearsForeignSet);
-  }
+  return m;
+}
+export function checkInvitation(what: string, m: RawInvitation) {
+  return {
+    kind: 'invitation' as const, voter: readId(what, 'Voter', m.voter),
+    session: readPositive(what, 'Session', m.session),
+    elections: m.elections.map((each) => checkInvitedElection(what, each)),
+  };
 }
 
-export interface GroupShare {
-  Group: string;
-  Share: number;
-  IsRefused: boolean;
+export interface InvitedElection { election: string; term: number }
+export interface RawInvitedElection { election: string; term: WireInteger }
+export function writeInvitedElection(w: WireWriter, m: InvitedElection): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.term) w.tag(16).integer(m.term);
+  return w;
 }
-
-function noGroupShare(): GroupShare {
-  return { Group: '', Share: 0, IsRefused: false };
+export function readInvitedElection(r: WireReader, m?: RawInvitedElection): RawInvitedElection {
+  m ??= { election: '', term: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 16) m.term = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readGroupShare(reader: WireReader, fields = noGroupShare()): GroupShare {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Group = reader.text();
-        break;
-      case 16:
-        fields.Share = reader.uint32();
-        break;
-      case 24:
-        fields.IsRefused = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeGroupShare(writer: WireWriter, fields: GroupShare): void {
-  if (fields.Group) {
-    writer.tag(10).string(fields.Group);
-  }
-  if (fields.Share) {
-    writer.tag(16).uint32(fields.Share);
-  }
-  if (fields.IsRefused) {
-    writer.tag(24).bool(fields.IsRefused);
-  }
-}
-
-export interface Stance {
-  Election: string;
-  Kind: number;
-  Term: WireInteger;
-}
-
-function noStance(): Stance {
-  return { Election: '', Kind: 0, Term: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readStance(reader: WireReader, fields = noStance()): Stance {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Election = reader.text();
-        break;
-      case 16:
-        fields.Kind = reader.int32();
-        break;
-      case 24:
-        fields.Term = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeStance(writer: WireWriter, fields: Stance): void {
-  if (fields.Election) {
-    writer.tag(10).string(fields.Election);
-  }
-  if (fields.Kind) {
-    writer.tag(16).int32(fields.Kind);
-  }
-  if (fields.Term) {
-    writer.tag(24).integer(fields.Term);
-  }
-}
-
-export interface Invitation {
-  Voter: string;
-  Session: WireInteger;
-  Elections: InvitedElection[];
-}
-
-function noInvitation(): Invitation {
-  return { Voter: '', Session: 0, Elections: [] };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readInvitation(reader: WireReader, fields = noInvitation()): Invitation {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.Session = reader.integer();
-        break;
-      case 26:
-        fields.Elections.push(reader.nested(readInvitedElection, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeInvitation(writer: WireWriter, fields: Invitation): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
-  }
-  if (fields.Session) {
-    writer.tag(16).integer(fields.Session);
-  }
-  for (const each of fields.Elections) {
-    writer.tag(26).fork();
-    writeInvitedElection(writer, each);
-    writer.ldelim();
-  }
-}
-
-export interface InvitedElection {
-  Election: string;
-  Term: WireInteger;
-}
-
-function noInvitedElection(): InvitedElection {
-  return { Election: '', Term: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readInvitedElection(reader: WireReader, fields = noInvitedElection()): InvitedElection {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Election = reader.text();
-        break;
-      case 16:
-        fields.Term = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeInvitedElection(writer: WireWriter, fields: InvitedElection): void {
-  if (fields.Election) {
-    writer.tag(10).string(fields.Election);
-  }
-  if (fields.Term) {
-    writer.tag(16).integer(fields.Term);
-  }
+export function checkInvitedElection(what: string, m: RawInvitedElection) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    term: readInteger(what, 'Term', m.term),
+  };
 }
 
 export interface Introduction {
-  Voter: string;
-  Journal: WireInteger;
-  CreatedMs: WireInteger;
-  List?: VoterList | undefined;
-  HasBegun: boolean;
-  Presence?: VoterPresence | undefined;
+  voter: string; journal: number; createdMs: number; list?: VoterList | undefined; hasBegun: boolean;
+  presence?: VoterPresence | undefined;
+}
+export interface RawIntroduction {
+  voter: string; journal: WireInteger; createdMs: WireInteger; list: RawVoterList | undefined; hasBegun: boolean;
+  presence: RawVoterPresence | undefined;
+}
+export function writeIntroduction(w: WireWriter, m: Introduction): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.journal) w.tag(16).integer(m.journal);
+  if (m.createdMs) w.tag(24).integer(m.createdMs);
+  if (m.list) writeVoterList(w.begin(34), m.list).ldelim();
+  if (m.hasBegun) w.tag(40).bool(m.hasBegun);
+  if (m.presence) writeVoterPresence(w.begin(50), m.presence).ldelim();
+  return w;
+}
+export function readIntroduction(r: WireReader, m?: RawIntroduction): RawIntroduction {
+  m ??= { voter: '', journal: 0, createdMs: 0, list: undefined, hasBegun: false, presence: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.journal = r.integer();
+    else if (tag === 24) m.createdMs = r.integer();
+    else if (tag === 34) m.list = r.nested(readVoterList, m.list);
+    else if (tag === 40) m.hasBegun = r.bool();
+    else if (tag === 50) m.presence = r.nested(readVoterPresence, m.presence);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkIntroduction(what: string, m: RawIntroduction) {
+  return {
+    kind: 'introduction' as const, voter: readId(what, 'Voter', m.voter),
+    journal: readPositive(what, 'Journal', m.journal), createdMs: readInteger(what, 'CreatedMs', m.createdMs),
+    list: m.list ? checkVoterList(what, m.list) : undefined, hasBegun: m.hasBegun,
+    presence: m.presence ? checkVoterPresence(what, m.presence) : undefined,
+  };
 }
 
-function noIntroduction(): Introduction {
-  return { Voter: '', Journal: 0, CreatedMs: 0, List: undefined, HasBegun: false, Presence: undefined };
+export interface VoterPresence { incarnation: number; heard: number; promiseMs: number }
+export interface RawVoterPresence { incarnation: WireInteger; heard: WireInteger; promiseMs: number }
+export function writeVoterPresence(w: WireWriter, m: VoterPresence): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.heard) w.tag(16).integer(m.heard);
+  if (m.promiseMs) w.tag(24).uint32(m.promiseMs);
+  return w;
+}
+export function readVoterPresence(r: WireReader, m?: RawVoterPresence): RawVoterPresence {
+  m ??= { incarnation: 0, heard: 0, promiseMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.heard = r.integer();
+    else if (tag === 24) m.promiseMs = r.uint32();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkVoterPresence(what: string, m: RawVoterPresence) {
+  return {
+    incarnation: readPositive(what, 'Incarnation', m.incarnation), heard: readInteger(what, 'Heard', m.heard),
+    promiseMs: m.promiseMs,
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readIntroduction(reader: WireReader, fields = noIntroduction()): Introduction {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.Journal = reader.integer();
-        break;
-      case 24:
-        fields.CreatedMs = reader.integer();
-        break;
-      case 34:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      case 40:
-        fields.HasBegun = reader.bool();
-        break;
-      case 50:
-        fields.Presence = reader.nested(readVoterPresence, fields.Presence);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface VoterList { number: number; seats: readonly Seat[]; set?: number | undefined }
+export interface RawVoterList { number: WireInteger; seats: RawSeat[]; set: WireInteger }
+export function writeVoterList(w: WireWriter, m: VoterList): WireWriter {
+  if (m.number) w.tag(8).integer(m.number);
+  for (const each of m.seats) writeSeat(w.begin(18), each).ldelim();
+  if (m.set) w.tag(24).integer(m.set);
+  return w;
+}
+export function readVoterList(r: WireReader, m?: RawVoterList): RawVoterList {
+  m ??= { number: 0, seats: [], set: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.number = r.integer();
+    else if (tag === 18) m.seats.push(r.nested(readSeat, undefined));
+    else if (tag === 24) m.set = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkVoterList(what: string, m: RawVoterList) {
+  return {
+    number: readPositive(what, 'Number', m.number), seats: m.seats.map((each) => checkSeat(what, each)),
+    ...(m.set ? { set: readInteger(what, 'SetId', m.set) } : undefined),
+  };
 }
 
-export function writeIntroduction(writer: WireWriter, fields: Introduction): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
+export interface Seat { voter: string; journal: number }
+export interface RawSeat { voter: string; journal: WireInteger }
+export function writeSeat(w: WireWriter, m: Seat): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.journal) w.tag(16).integer(m.journal);
+  return w;
+}
+export function readSeat(r: WireReader, m?: RawSeat): RawSeat {
+  m ??= { voter: '', journal: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.journal = r.integer();
+    else r.skipField(tag);
   }
-  if (fields.Journal) {
-    writer.tag(16).integer(fields.Journal);
-  }
-  if (fields.CreatedMs) {
-    writer.tag(24).integer(fields.CreatedMs);
-  }
-  if (fields.List !== undefined) {
-    writer.tag(34).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  if (fields.HasBegun) {
-    writer.tag(40).bool(fields.HasBegun);
-  }
-  if (fields.Presence !== undefined) {
-    writer.tag(50).fork();
-    writeVoterPresence(writer, fields.Presence);
-    writer.ldelim();
-  }
+  return m;
+}
+export function checkSeat(what: string, m: RawSeat) {
+  return { voter: readId(what, 'Voter', m.voter), journal: readPositive(what, 'Journal', m.journal) };
 }
 
-export interface VoterPresence {
-  Incarnation: WireInteger;
-  Heard: WireInteger;
-  PromiseMs: number;
+export interface ListRequest { round: Round; list?: VoterList | undefined; next?: VoterList | undefined }
+export interface RawListRequest {
+  round: RawRound | undefined; list: RawVoterList | undefined; next: RawVoterList | undefined;
 }
-
-function noVoterPresence(): VoterPresence {
-  return { Incarnation: 0, Heard: 0, PromiseMs: 0 };
+export function writeListRequest(w: WireWriter, m: ListRequest): WireWriter {
+  if (m.round) writeRound(w.begin(10), m.round).ldelim();
+  if (m.list) writeVoterList(w.begin(18), m.list).ldelim();
+  if (m.next) writeVoterList(w.begin(26), m.next).ldelim();
+  return w;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVoterPresence(reader: WireReader, fields = noVoterPresence()): VoterPresence {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Incarnation = reader.integer();
-        break;
-      case 16:
-        fields.Heard = reader.integer();
-        break;
-      case 24:
-        fields.PromiseMs = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readListRequest(r: WireReader, m?: RawListRequest): RawListRequest {
+  m ??= { round: undefined, list: undefined, next: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.round = r.nested(readRound, m.round);
+    else if (tag === 18) m.list = r.nested(readVoterList, m.list);
+    else if (tag === 26) m.next = r.nested(readVoterList, m.next);
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeVoterPresence(writer: WireWriter, fields: VoterPresence): void {
-  if (fields.Incarnation) {
-    writer.tag(8).integer(fields.Incarnation);
-  }
-  if (fields.Heard) {
-    writer.tag(16).integer(fields.Heard);
-  }
-  if (fields.PromiseMs) {
-    writer.tag(24).uint32(fields.PromiseMs);
-  }
-}
-
-export interface VoterList {
-  Number: WireInteger;
-  Seats: Seat[];
-  SetId: WireInteger;
-}
-
-function noVoterList(): VoterList {
-  return { Number: 0, Seats: [], SetId: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVoterList(reader: WireReader, fields = noVoterList()): VoterList {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Number = reader.integer();
-        break;
-      case 18:
-        fields.Seats.push(reader.nested(readSeat, undefined));
-        break;
-      case 24:
-        fields.SetId = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeVoterList(writer: WireWriter, fields: VoterList): void {
-  if (fields.Number) {
-    writer.tag(8).integer(fields.Number);
-  }
-  for (const each of fields.Seats) {
-    writer.tag(18).fork();
-    writeSeat(writer, each);
-    writer.ldelim();
-  }
-  if (fields.SetId) {
-    writer.tag(24).integer(fields.SetId);
-  }
-}
-
-export interface Seat {
-  Voter: string;
-  Journal: WireInteger;
-}
-
-function noSeat(): Seat {
-  return { Voter: '', Journal: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSeat(reader: WireReader, fields = noSeat()): Seat {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.Journal = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeSeat(writer: WireWriter, fields: Seat): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
-  }
-  if (fields.Journal) {
-    writer.tag(16).integer(fields.Journal);
-  }
-}
-
-export interface ListRequest {
-  Round?: Round | undefined;
-  List?: VoterList | undefined;
-  Next?: VoterList | undefined;
-}
-
-function noListRequest(): ListRequest {
-  return { Round: undefined, List: undefined, Next: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readListRequest(reader: WireReader, fields = noListRequest()): ListRequest {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Round = reader.nested(readRound, fields.Round);
-        break;
-      case 18:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      case 26:
-        fields.Next = reader.nested(readVoterList, fields.Next);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeListRequest(writer: WireWriter, fields: ListRequest): void {
-  if (fields.Round !== undefined) {
-    writer.tag(10).fork();
-    writeRound(writer, fields.Round);
-    writer.ldelim();
-  }
-  if (fields.List !== undefined) {
-    writer.tag(18).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  if (fields.Next !== undefined) {
-    writer.tag(26).fork();
-    writeVoterList(writer, fields.Next);
-    writer.ldelim();
-  }
+export function checkListRequest(what: string, m: RawListRequest) {
+  return {
+    kind: 'listRequest' as const, round: checkRound(what, m.round ?? refuse(what, 'Round', undefined, 'a Round')),
+    list: m.list ? checkVoterList(what, m.list) : undefined, next: m.next ? checkVoterList(what, m.next) : undefined,
+  };
 }
 
 export interface ListReply {
-  To: WireInteger;
-  Voter: string;
-  Journal: WireInteger;
-  Round?: Round | undefined;
-  List?: VoterList | undefined;
-  Accepted?: AcceptedList | undefined;
-  GreatestTerm: WireInteger;
-  PromiseMs: number;
+  to: number; voter: string; journal: number; round: Round; list: VoterList; accepted?: AcceptedList | undefined;
+  greatestTerm: number; promiseMs: number;
+}
+export interface RawListReply {
+  to: WireInteger; voter: string; journal: WireInteger; round: RawRound | undefined; list: RawVoterList | undefined;
+  accepted: RawAcceptedList | undefined; greatestTerm: WireInteger; promiseMs: number;
+}
+export function writeListReply(w: WireWriter, m: ListReply): WireWriter {
+  if (m.to) w.tag(8).integer(m.to);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.journal) w.tag(24).integer(m.journal);
+  if (m.round) writeRound(w.begin(34), m.round).ldelim();
+  if (m.list) writeVoterList(w.begin(42), m.list).ldelim();
+  if (m.accepted) writeAcceptedList(w.begin(50), m.accepted).ldelim();
+  if (m.greatestTerm) w.tag(56).integer(m.greatestTerm);
+  if (m.promiseMs) w.tag(64).uint32(m.promiseMs);
+  return w;
+}
+export function readListReply(r: WireReader, m?: RawListReply): RawListReply {
+  m ??= {
+    to: 0, voter: '', journal: 0, round: undefined, list: undefined, accepted: undefined, greatestTerm: 0, promiseMs: 0,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.to = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.journal = r.integer();
+    else if (tag === 34) m.round = r.nested(readRound, m.round);
+    else if (tag === 42) m.list = r.nested(readVoterList, m.list);
+    else if (tag === 50) m.accepted = r.nested(readAcceptedList, m.accepted);
+    else if (tag === 56) m.greatestTerm = r.integer();
+    else if (tag === 64) m.promiseMs = r.uint32();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkListReply(what: string, m: RawListReply) {
+  return {
+    kind: 'listReply' as const, to: readInteger(what, 'To', m.to), voter: readId(what, 'Voter', m.voter),
+    journal: readPositive(what, 'Journal', m.journal),
+    round: checkRound(what, m.round ?? refuse(what, 'Round', undefined, 'a Round')),
+    list: checkVoterList(what, m.list ?? refuse(what, 'List', undefined, 'a VoterList')),
+    accepted: m.accepted ? checkAcceptedList(what, m.accepted) : undefined,
+    greatestTerm: readInteger(what, 'GreatestTerm', m.greatestTerm), promiseMs: m.promiseMs,
+  };
 }
 
-function noListReply(): ListReply {
-  return { To: 0, Voter: '', Journal: 0, Round: undefined, List: undefined, Accepted: undefined, GreatestTerm: 0, PromiseMs: 0 };
+export interface Round { number: number; proposer: number }
+export interface RawRound { number: WireInteger; proposer: WireInteger }
+export function writeRound(w: WireWriter, m: Round): WireWriter {
+  if (m.number) w.tag(8).integer(m.number);
+  if (m.proposer) w.tag(16).integer(m.proposer);
+  return w;
+}
+export function readRound(r: WireReader, m?: RawRound): RawRound {
+  m ??= { number: 0, proposer: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.number = r.integer();
+    else if (tag === 16) m.proposer = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkRound(what: string, m: RawRound) {
+  return { number: readInteger(what, 'Number', m.number), proposer: readInteger(what, 'Proposer', m.proposer) };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readListReply(reader: WireReader, fields = noListReply()): ListReply {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.To = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.Journal = reader.integer();
-        break;
-      case 34:
-        fields.Round = reader.nested(readRound, fields.Round);
-        break;
-      case 42:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      case 50:
-        fields.Accepted = reader.nested(readAcceptedList, fields.Accepted);
-        break;
-      case 56:
-        fields.GreatestTerm = reader.integer();
-        break;
-      case 64:
-        fields.PromiseMs = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface AcceptedList { round: number; list: VoterList }
+export interface RawAcceptedList { round: WireInteger; list: RawVoterList | undefined }
+export function writeAcceptedList(w: WireWriter, m: AcceptedList): WireWriter {
+  if (m.round) w.tag(8).integer(m.round);
+  if (m.list) writeVoterList(w.begin(18), m.list).ldelim();
+  return w;
+}
+export function readAcceptedList(r: WireReader, m?: RawAcceptedList): RawAcceptedList {
+  m ??= { round: 0, list: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.round = r.integer();
+    else if (tag === 18) m.list = r.nested(readVoterList, m.list);
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkAcceptedList(what: string, m: RawAcceptedList) {
+  return {
+    round: readPositive(what, 'Round', m.round),
+    list: checkVoterList(what, m.list ?? refuse(what, 'List', undefined, 'a VoterList')),
+  };
 }
 
-export function writeListReply(writer: WireWriter, fields: ListReply): void {
-  if (fields.To) {
-    writer.tag(8).integer(fields.To);
-  }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.Journal) {
-    writer.tag(24).integer(fields.Journal);
-  }
-  if (fields.Round !== undefined) {
-    writer.tag(34).fork();
-    writeRound(writer, fields.Round);
-    writer.ldelim();
-  }
-  if (fields.List !== undefined) {
-    writer.tag(42).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  if (fields.Accepted !== undefined) {
-    writer.tag(50).fork();
-    writeAcceptedList(writer, fields.Accepted);
-    writer.ldelim();
-  }
-  if (fields.GreatestTerm) {
-    writer.tag(56).integer(fields.GreatestTerm);
-  }
-  if (fields.PromiseMs) {
-    writer.tag(64).uint32(fields.PromiseMs);
-  }
+export interface Question { asker: number; election?: string | undefined }
+export interface RawQuestion { asker: WireInteger; election: string }
+export function writeQuestion(w: WireWriter, m: Question): WireWriter {
+  if (m.asker) w.tag(8).integer(m.asker);
+  if (m.election) w.tag(18).string(m.election);
+  return w;
 }
-
-export interface Round {
-  Number: WireInteger;
-  Proposer: WireInteger;
-}
-
-function noRound(): Round {
-  return { Number: 0, Proposer: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readRound(reader: WireReader, fields = noRound()): Round {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Number = reader.integer();
-        break;
-      case 16:
-        fields.Proposer = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readQuestion(r: WireReader, m?: RawQuestion): RawQuestion {
+  m ??= { asker: 0, election: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.asker = r.integer();
+    else if (tag === 18) m.election = r.text();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeRound(writer: WireWriter, fields: Round): void {
-  if (fields.Number) {
-    writer.tag(8).integer(fields.Number);
-  }
-  if (fields.Proposer) {
-    writer.tag(16).integer(fields.Proposer);
-  }
-}
-
-export interface AcceptedList {
-  Round: WireInteger;
-  List?: VoterList | undefined;
-}
-
-function noAcceptedList(): AcceptedList {
-  return { Round: 0, List: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readAcceptedList(reader: WireReader, fields = noAcceptedList()): AcceptedList {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Round = reader.integer();
-        break;
-      case 18:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeAcceptedList(writer: WireWriter, fields: AcceptedList): void {
-  if (fields.Round) {
-    writer.tag(8).integer(fields.Round);
-  }
-  if (fields.List !== undefined) {
-    writer.tag(18).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-}
-
-export interface Question {
-  Asker: WireInteger;
-  Election: string;
-}
-
-function noQuestion(): Question {
-  return { Asker: 0, Election: '' };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readQuestion(reader: WireReader, fields = noQuestion()): Question {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Asker = reader.integer();
-        break;
-      case 18:
-        fields.Election = reader.text();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeQuestion(writer: WireWriter, fields: Question): void {
-  if (fields.Asker) {
-    writer.tag(8).integer(fields.Asker);
-  }
-  if (fields.Election) {
-    writer.tag(18).string(fields.Election);
-  }
+export function checkQuestion(what: string, m: RawQuestion) {
+  return {
+    kind: 'question' as const, asker: readPositive(what, 'Asker', m.asker),
+    ...(m.election ? { election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')) } : undefined),
+  };
 }
 
 export interface Report {
-  Asker: WireInteger;
-  Voter: string;
-  Version: string;
-  Voters: string[];
-  HasBegun: boolean;
-  WaitsFor: string[];
-  Votes: boolean;
-  InStepMs: WireInteger;
-  PromiseMs: number;
-  Pools: PoolReport[];
-  Membership: number;
-  ListNumber: WireInteger;
-  List?: VoterList | undefined;
-  ForeignVoters: string[];
-  IsDuplicate: boolean;
+  asker: number; voter: string; version: string; voters: readonly string[]; hasBegun: boolean;
+  waitsFor: readonly string[]; votes: boolean; inStepMs: number; promiseMs: number; pools: readonly PoolReport[];
+  membership: (typeof VOTER_MEMBERSHIPS)[number]; listNumber: number; list?: VoterList | undefined;
+  foreignVoters?: readonly string[] | undefined; isDuplicate?: boolean | undefined;
 }
-
-function noReport(): Report {
-  return { Asker: 0, Voter: '', Version: '', Voters: [], HasBegun: false, WaitsFor: [], Votes: false, InStepMs: 0, PromiseMs: 0, Pools: [], Membership: 0, ListNumber: 0, List: undefined, ForeignVoters: [], IsDuplicate: false };
+export interface RawReport {
+  asker: WireInteger; voter: string; version: string; voters: string[]; hasBegun: boolean; waitsFor: string[];
+  votes: boolean; inStepMs: WireInteger; promiseMs: number; pools: RawPoolReport[]; membership: number;
+  listNumber: WireInteger; list: RawVoterList | undefined; foreignVoters: string[]; isDuplicate: boolean;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReport(reader: WireReader, fields = noReport()): Report {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Asker = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 26:
-        fields.Version = reader.text();
-        break;
-      case 34:
-        fields.Voters.push(reader.text());
-        break;
-      case 40:
-        fields.HasBegun = reader.bool();
-        break;
-      case 50:
-        fields.WaitsFor.push(reader.text());
-        break;
-      case 56:
-        fields.Votes = reader.bool();
-        break;
-      case 64:
-        fields.InStepMs = reader.integer();
-        break;
-      case 72:
-        fields.PromiseMs = reader.uint32();
-        break;
-      case 82:
-        fields.Pools.push(reader.nested(readPoolReport, undefined));
-        break;
-      case 88:
-        fields.Membership = reader.int32();
-        break;
-      case 96:
-        fields.ListNumber = reader.integer();
-        break;
-      case 106:
-        fields.List = reader.nested(readVoterList, fields.List);
-        break;
-      case 114:
-        fields.ForeignVoters.push(reader.text());
-        break;
-      case 120:
-        fields.IsDuplicate = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeReport(w: WireWriter, m: Report): WireWriter {
+  if (m.asker) w.tag(8).integer(m.asker);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.version) w.tag(26).string(m.version);
+  for (const each of m.voters) w.tag(34).string(each);
+  if (m.hasBegun) w.tag(40).bool(m.hasBegun);
+  for (const each of m.waitsFor) w.tag(50).string(each);
+  if (m.votes) w.tag(56).bool(m.votes);
+  if (m.inStepMs) w.tag(64).integer(m.inStepMs);
+  if (m.promiseMs) w.tag(72).uint32(m.promiseMs);
+  for (const each of m.pools) writePoolReport(w.begin(82), each).ldelim();
+  if (m.membership !== 'meeting') w.tag(88).int32(VOTER_MEMBERSHIPS.indexOf(m.membership));
+  if (m.listNumber) w.tag(96).integer(m.listNumber);
+  if (m.list) writeVoterList(w.begin(106), m.list).ldelim();
+  if (m.foreignVoters) for (const each of m.foreignVoters) w.tag(114).string(each);
+  if (m.isDuplicate) w.tag(120).bool(m.isDuplicate);
+  return w;
 }
-
-export function writeReport(writer: WireWriter, fields: Report): void {
-  if (fields.Asker) {
-    writer.tag(8).integer(fields.Asker);
+export function readReport(r: WireReader, m?: RawReport): RawReport {
+  m ??= {
+    asker: 0, voter: '', version: '', voters: [], hasBegun: false, waitsFor: [], votes: false, inStepMs: 0,
+    promiseMs: 0, pools: [], membership: 0, listNumber: 0, list: undefined, foreignVoters: [], isDuplicate: false,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.asker = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 26) m.version = r.text();
+    else if (tag === 34) m.voters.push(r.text());
+    else if (tag === 40) m.hasBegun = r.bool();
+    else if (tag === 50) m.waitsFor.push(r.text());
+    else if (tag === 56) m.votes = r.bool();
+    else if (tag === 64) m.inStepMs = r.integer();
+    else if (tag === 72) m.promiseMs = r.uint32();
+    else if (tag === 82) m.pools.push(r.nested(readPoolReport, undefined));
+    else if (tag === 88) m.membership = r.int32();
+    else if (tag === 96) m.listNumber = r.integer();
+    else if (tag === 106) m.list = r.nested(readVoterList, m.list);
+    else if (tag === 114) m.foreignVoters.push(r.text());
+    else if (tag === 120) m.isDuplicate = r.bool();
+    else r.skipField(tag);
   }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.Version) {
-    writer.tag(26).string(fields.Version);
-  }
-  for (const each of fields.Voters) {
-    writer.tag(34).string(each);
-  }
-  if (fields.HasBegun) {
-    writer.tag(40).bool(fields.HasBegun);
-  }
-  for (const each of fields.WaitsFor) {
-    writer.tag(50).string(each);
-  }
-  if (fields.Votes) {
-    writer.tag(56).bool(fields.Votes);
-  }
-  if (fields.InStepMs) {
-    writer.tag(64).integer(fields.InStepMs);
-  }
-  if (fields.PromiseMs) {
-    writer.tag(72).uint32(fields.PromiseMs);
-  }
-  for (const each of fields.Pools) {
-    writer.tag(82).fork();
-    writePoolReport(writer, each);
-    writer.ldelim();
-  }
-  if (fields.Membership) {
-    writer.tag(88).int32(fields.Membership);
-  }
-  if (fields.ListNumber) {
-    writer.tag(96).integer(fields.ListNumber);
-  }
-  if (fields.List !== undefined) {
-    writer.tag(106).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  for (const each of fields.ForeignVoters) {
-    writer.tag(114).string(each);
-  }
-  if (fields.IsDuplicate) {
-    writer.tag(120).bool(fields.IsDuplicate);
-  }
+  return m;
+}
+export function checkReport(what: string, m: RawReport) {
+  return {
+    kind: 'report' as const, asker: readPositive(what, 'Asker', m.asker), voter: readId(what, 'Voter', m.voter),
+    version: m.version, voters: m.voters.map((each) => readId(what, 'Voters', each)), hasBegun: m.hasBegun,
+    waitsFor: m.waitsFor.map((each) => readId(what, 'WaitsFor', each)), votes: m.votes,
+    inStepMs: readInteger(what, 'InStepMs', m.inStepMs), promiseMs: m.promiseMs,
+    pools: m.pools.map((each) => checkPoolReport(what, each)),
+    membership: readEnum(what, 'VoterMembership', m.membership, VOTER_MEMBERSHIPS),
+    listNumber: readInteger(what, 'ListNumber', m.listNumber), list: m.list ? checkVoterList(what, m.list) : undefined,
+    foreignVoters: m.foreignVoters.length > 0 ? m.foreignVoters.map((each) => readId(what, 'ForeignVoters', each)) : undefined,
+    isDuplicate: m.isDuplicate ? m.isDuplicate : undefined,
+  };
 }
 
 export interface PoolReport {
-  Pool: string;
-  MemberCount: number;
-  ElectionCount: number;
-  LedCount: number;
-  Elections: ElectionReport[];
-  Spreads: SpreadReport[];
+  pool: string; memberCount: number; electionCount: number; ledCount: number; elections: readonly ElectionReport[];
+  spreads: readonly SpreadReport[];
+}
+export interface RawPoolReport {
+  pool: string; memberCount: number; electionCount: number; ledCount: number; elections: RawElectionReport[];
+  spreads: RawSpreadReport[];
+}
+export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
+  if (m.pool) w.tag(10).string(m.pool);
+  if (m.memberCount) w.tag(16).uint32(m.memberCount);
+  if (m.electionCount) w.tag(24).uint32(m.electionCount);
+  if (m.ledCount) w.tag(32).uint32(m.ledCount);
+  for (const each of m.elections) writeElectionReport(w.begin(42), each).ldelim();
+  for (const each of m.spreads) writeSpreadReport(w.begin(50), each).ldelim();
+  return w;
+}
+export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport {
+  m ??= { pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.pool = r.text();
+    else if (tag === 16) m.memberCount = r.uint32();
+    else if (tag === 24) m.electionCount = r.uint32();
+    else if (tag === 32) m.ledCount = r.uint32();
+    else if (tag === 42) m.elections.push(r.nested(readElectionReport, undefined));
+    else if (tag === 50) m.spreads.push(r.nested(readSpreadReport, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkPoolReport(what: string, m: RawPoolReport) {
+  return {
+    pool: (isPoolName(m.pool) ? m.pool : refuse(what, 'Pool', m.pool, 'the name of a pool')),
+    memberCount: m.memberCount, electionCount: m.electionCount, ledCount: m.ledCount,
+    elections: m.elections.map((each) => checkElectionReport(what, each)),
+    spreads: m.spreads.map((each) => checkSpreadReport(what, each)),
+  };
 }
 
-function noPoolReport(): PoolReport {
-  return { Pool: '', MemberCount: 0, ElectionCount: 0, LedCount: 0, Elections: [], Spreads: [] };
+export interface SpreadReport { group: string; shards: number; holders: readonly ShardHolderReport[] }
+export interface RawSpreadReport { group: string; shards: number; holders: RawShardHolderReport[] }
+export function writeSpreadReport(w: WireWriter, m: SpreadReport): WireWriter {
+  if (m.group) w.tag(10).string(m.group);
+  if (m.shards) w.tag(16).uint32(m.shards);
+  for (const each of m.holders) writeShardHolderReport(w.begin(26), each).ldelim();
+  return w;
+}
+export function readSpreadReport(r: WireReader, m?: RawSpreadReport): RawSpreadReport {
+  m ??= { group: '', shards: 0, holders: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.group = r.text();
+    else if (tag === 16) m.shards = r.uint32();
+    else if (tag === 26) m.holders.push(r.nested(readShardHolderReport, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSpreadReport(what: string, m: RawSpreadReport) {
+  return {
+    group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
+    shards: m.shards, holders: m.holders.map((each) => checkShardHolderReport(what, each)),
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readPoolReport(reader: WireReader, fields = noPoolReport()): PoolReport {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Pool = reader.text();
-        break;
-      case 16:
-        fields.MemberCount = reader.uint32();
-        break;
-      case 24:
-        fields.ElectionCount = reader.uint32();
-        break;
-      case 32:
-        fields.LedCount = reader.uint32();
-        break;
-      case 42:
-        fields.Elections.push(reader.nested(readElectionReport, undefined));
-        break;
-      case 50:
-        fields.Spreads.push(reader.nested(readSpreadReport, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface ShardHolderReport { member: string; session: number; led: number }
+export interface RawShardHolderReport { member: string; session: WireInteger; led: number }
+export function writeShardHolderReport(w: WireWriter, m: ShardHolderReport): WireWriter {
+  if (m.member) w.tag(10).string(m.member);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.led) w.tag(24).uint32(m.led);
+  return w;
+}
+export function readShardHolderReport(r: WireReader, m?: RawShardHolderReport): RawShardHolderReport {
+  m ??= { member: '', session: 0, led: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.member = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 24) m.led = r.uint32();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkShardHolderReport(what: string, m: RawShardHolderReport) {
+  return { member: readId(what, 'Member', m.member), session: readPositive(what, 'Session', m.session), led: m.led };
 }
 
-export function writePoolReport(writer: WireWriter, fields: PoolReport): void {
-  if (fields.Pool) {
-    writer.tag(10).string(fields.Pool);
+export interface ElectionReport { election: string; term: number; leader?: LeaderReport | undefined }
+export interface RawElectionReport { election: string; term: WireInteger; leader: RawLeaderReport | undefined }
+export function writeElectionReport(w: WireWriter, m: ElectionReport): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.term) w.tag(16).integer(m.term);
+  if (m.leader) writeLeaderReport(w.begin(26), m.leader).ldelim();
+  return w;
+}
+export function readElectionReport(r: WireReader, m?: RawElectionReport): RawElectionReport {
+  m ??= { election: '', term: 0, leader: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 16) m.term = r.integer();
+    else if (tag === 26) m.leader = r.nested(readLeaderReport, m.leader);
+    else r.skipField(tag);
   }
-  if (fields.MemberCount) {
-    writer.tag(16).uint32(fields.MemberCount);
-  }
-  if (fields.ElectionCount) {
-    writer.tag(24).uint32(fields.ElectionCount);
-  }
-  if (fields.LedCount) {
-    writer.tag(32).uint32(fields.LedCount);
-  }
-  for (const each of fields.Elections) {
-    writer.tag(42).fork();
-    writeElectionReport(writer, each);
-    writer.ldelim();
-  }
-  for (const each of fields.Spreads) {
-    writer.tag(50).fork();
-    writeSpreadReport(writer, each);
-    writer.ldelim();
-  }
+  return m;
+}
+export function checkElectionReport(what: string, m: RawElectionReport) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    term: readInteger(what, 'Term', m.term), leader: m.leader ? checkLeaderReport(what, m.leader) : undefined,
+  };
 }
 
-export interface SpreadReport {
-  Group: string;
-  Shards: number;
-  Holders: ShardHolderReport[];
+export interface LeaderReport { member: string; session: number; promiseLeftMs: number; token?: number | undefined }
+export interface RawLeaderReport { member: string; session: WireInteger; promiseLeftMs: number; token: WireInteger }
+export function writeLeaderReport(w: WireWriter, m: LeaderReport): WireWriter {
+  if (m.member) w.tag(10).string(m.member);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.promiseLeftMs) w.tag(24).uint32(m.promiseLeftMs);
+  if (m.token) w.tag(32).integer(m.token);
+  return w;
 }
-
-function noSpreadReport(): SpreadReport {
-  return { Group: '', Shards: 0, Holders: [] };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSpreadReport(reader: WireReader, fields = noSpreadReport()): SpreadReport {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Group = reader.text();
-        break;
-      case 16:
-        fields.Shards = reader.uint32();
-        break;
-      case 26:
-        fields.Holders.push(reader.nested(readShardHolderReport, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readLeaderReport(r: WireReader, m?: RawLeaderReport): RawLeaderReport {
+  m ??= { member: '', session: 0, promiseLeftMs: 0, token: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.member = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 24) m.promiseLeftMs = r.uint32();
+    else if (tag === 32) m.token = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkLeaderReport(what: string, m: RawLeaderReport) {
+  return {
+    member: readId(what, 'Member', m.member), session: readPositive(what, 'Session', m.session),
+    promiseLeftMs: m.promiseLeftMs, token: m.token ? readInteger(what, 'Token', m.token) : undefined,
+  };
 }
 
-export function writeSpreadReport(writer: WireWriter, fields: SpreadReport): void {
-  if (fields.Group) {
-    writer.tag(10).string(fields.Group);
+export interface StepDown { election: string }
+export interface RawStepDown { election: string }
+export function writeStepDown(w: WireWriter, m: StepDown): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  return w;
+}
+export function readStepDown(r: WireReader, m?: RawStepDown): RawStepDown {
+  m ??= { election: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else r.skipField(tag);
   }
-  if (fields.Shards) {
-    writer.tag(16).uint32(fields.Shards);
+  return m;
+}
+export function checkStepDown(what: string, m: RawStepDown) {
+  return {
+    kind: 'stepDown' as const,
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+  };
+}
+
+export interface JournalBatch { records: readonly JournalRecord[] }
+export interface RawJournalBatch { records: RawJournalRecord[] }
+export function writeJournalBatch(w: WireWriter, m: JournalBatch): WireWriter {
+  for (const each of m.records) writeJournalRecord(w.begin(10), each).ldelim();
+  return w;
+}
+export function readJournalBatch(r: WireReader, m?: RawJournalBatch): RawJournalBatch {
+  m ??= { records: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.records.push(r.nested(readJournalRecord, undefined));
+    else r.skipField(tag);
   }
-  for (const each of fields.Holders) {
-    writer.tag(26).fork();
-    writeShardHolderReport(writer, each);
-    writer.ldelim();
+  return m;
+}
+export function checkJournalBatch(what: string, m: RawJournalBatch) {
+  return { records: m.records.map((each) => checkJournalRecord(what, each)) };
+}
+
+export type JournalRecord =
+  | ({ kind: 'header' } & JournalHeader)
+  | { kind: 'list'; list: VoterList }
+  | ({ kind: 'begun' } & Begun)
+  | ({ kind: 'vote' } & Vote)
+  | ({ kind: 'floor' } & Floor)
+  | ({ kind: 'forget' } & Forget)
+  | ({ kind: 'promise' } & PromiseLength)
+  | ({ kind: 'newcomer' } & Newcomer)
+  | { kind: 'round'; round: Round }
+  | ({ kind: 'accepted' } & AcceptedList);
+export type RawJournalRecord =
+  | { kind: 'header'; fields: RawJournalHeader }
+  | { kind: 'list'; fields: RawVoterList }
+  | { kind: 'begun'; fields: RawBegun }
+  | { kind: 'vote'; fields: RawVote }
+  | { kind: 'floor'; fields: RawFloor }
+  | { kind: 'forget'; fields: RawForget }
+  | { kind: 'promise'; fields: RawPromiseLength }
+  | { kind: 'newcomer'; fields: RawNewcomer }
+  | { kind: 'round'; fields: RawRound }
+  | { kind: 'accepted'; fields: RawAcceptedList }
+  | { kind: undefined };
+export function writeJournalRecord(w: WireWriter, m: JournalRecord): WireWriter {
+  if (m.kind === 'header') writeJournalHeader(w.begin(10), m).ldelim();
+  else if (m.kind === 'list') writeVoterList(w.begin(18), m.list).ldelim();
+  else if (m.kind === 'begun') writeBegun(w.begin(26), m).ldelim();
+  else if (m.kind === 'vote') writeVote(w.begin(34), m).ldelim();
+  else if (m.kind === 'floor') writeFloor(w.begin(42), m).ldelim();
+  else if (m.kind === 'forget') writeForget(w.begin(50), m).ldelim();
+  else if (m.kind === 'promise') writePromiseLength(w.begin(58), m).ldelim();
+  else if (m.kind === 'newcomer') writeNewcomer(w.begin(66), m).ldelim();
+  else if (m.kind === 'round') writeRound(w.begin(74), m.round).ldelim();
+  else if (m.kind === 'accepted') writeAcceptedList(w.begin(82), m).ldelim();
+  return w;
+}
+export function readJournalRecord(r: WireReader, m?: RawJournalRecord): RawJournalRecord {
+  m ??= { kind: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m = { kind: 'header', fields: r.nested(readJournalHeader, m.kind === 'header' ? m.fields : undefined) };
+    else if (tag === 18) m = { kind: 'list', fields: r.nested(readVoterList, m.kind === 'list' ? m.fields : undefined) };
+    else if (tag === 26) m = { kind: 'begun', fields: r.nested(readBegun, m.kind === 'begun' ? m.fields : undefined) };
+    else if (tag === 34) m = { kind: 'vote', fields: r.nested(readVote, m.kind === 'vote' ? m.fields : undefined) };
+    else if (tag === 42) m = { kind: 'floor', fields: r.nested(readFloor, m.kind === 'floor' ? m.fields : undefined) };
+    else if (tag === 50) m = { kind: 'forget', fields: r.nested(readForget, m.kind === 'forget' ? m.fields : undefined) };
+    else if (tag === 58) m = { kind: 'promise', fields: r.nested(readPromiseLength, m.kind === 'promise' ? m.fields : undefined) };
+    else if (tag === 66) m = { kind: 'newcomer', fields: r.nested(readNewcomer, m.kind === 'newcomer' ? m.fields : undefined) };
+    else if (tag === 74) m = { kind: 'round', fields: r.nested(readRound, m.kind === 'round' ? m.fields : undefined) };
+    else if (tag === 82) m = { kind: 'accepted', fields: r.nested(readAcceptedList, m.kind === 'accepted' ? m.fields : undefined) };
+    else r.skipField(tag);
   }
+  return m;
+}
+export function checkJournalRecord(what: string, m: RawJournalRecord) {
+  if (m.kind === 'header') return checkJournalHeader(m.kind, m.fields);
+  if (m.kind === 'list') return { kind: m.kind, list: checkVoterList(m.kind, m.fields) };
+  if (m.kind === 'begun') return checkBegun(m.kind, m.fields);
+  if (m.kind === 'vote') return checkVote(m.kind, m.fields);
+  if (m.kind === 'floor') return checkFloor(m.kind, m.fields);
+  if (m.kind === 'forget') return checkForget(m.kind, m.fields);
+  if (m.kind === 'promise') return checkPromiseLength(m.kind, m.fields);
+  if (m.kind === 'newcomer') return checkNewcomer(m.kind, m.fields);
+  if (m.kind === 'round') return { kind: m.kind, round: checkRound(m.kind, m.fields) };
+  if (m.kind === 'accepted') return { kind: m.kind, ...checkAcceptedList(m.kind, m.fields) };
+  return refuse(what, 'Record', undefined, 'a record of a kind that this version knows');
 }
 
-export interface ShardHolderReport {
-  Member: string;
-  Session: WireInteger;
-  Led: number;
+export interface JournalHeader { id: number; createdMs: number }
+export interface RawJournalHeader { id: WireInteger; createdMs: WireInteger }
+export function writeJournalHeader(w: WireWriter, m: JournalHeader): WireWriter {
+  if (m.id) w.tag(8).integer(m.id);
+  if (m.createdMs) w.tag(16).integer(m.createdMs);
+  return w;
 }
-
-function noShardHolderReport(): ShardHolderReport {
-  return { Member: '', Session: 0, Led: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readShardHolderReport(reader: WireReader, fields = noShardHolderReport()): ShardHolderReport {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Member = reader.text();
-        break;
-      case 16:
-        fields.Session = reader.integer();
-        break;
-      case 24:
-        fields.Led = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readJournalHeader(r: WireReader, m?: RawJournalHeader): RawJournalHeader {
+  m ??= { id: 0, createdMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.id = r.integer();
+    else if (tag === 16) m.createdMs = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkJournalHeader(what: string, m: RawJournalHeader) {
+  return {
+    kind: 'header' as const, id: readPositive(what, 'Id', m.id), createdMs: readInteger(what, 'CreatedMs', m.createdMs),
+  };
 }
 
-export function writeShardHolderReport(writer: WireWriter, fields: ShardHolderReport): void {
-  if (fields.Member) {
-    writer.tag(10).string(fields.Member);
+export interface Begun { allConfirmed: boolean }
+export interface RawBegun { allConfirmed: boolean }
+export function writeBegun(w: WireWriter, m: Begun): WireWriter {
+  if (m.allConfirmed) w.tag(8).bool(m.allConfirmed);
+  return w;
+}
+export function readBegun(r: WireReader, m?: RawBegun): RawBegun {
+  m ??= { allConfirmed: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.allConfirmed = r.bool();
+    else r.skipField(tag);
   }
-  if (fields.Session) {
-    writer.tag(16).integer(fields.Session);
+  return m;
+}
+export function checkBegun(_what: string, m: RawBegun) {
+  return { kind: 'begun' as const, allConfirmed: m.allConfirmed };
+}
+
+export interface Newcomer { othersHaveBegun: boolean }
+export interface RawNewcomer { othersHaveBegun: boolean }
+export function writeNewcomer(w: WireWriter, m: Newcomer): WireWriter {
+  if (m.othersHaveBegun) w.tag(8).bool(m.othersHaveBegun);
+  return w;
+}
+export function readNewcomer(r: WireReader, m?: RawNewcomer): RawNewcomer {
+  m ??= { othersHaveBegun: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.othersHaveBegun = r.bool();
+    else r.skipField(tag);
   }
-  if (fields.Led) {
-    writer.tag(24).uint32(fields.Led);
+  return m;
+}
+export function checkNewcomer(_what: string, m: RawNewcomer) {
+  return { kind: 'newcomer' as const, othersHaveBegun: m.othersHaveBegun };
+}
+
+export interface Vote { pool: string; election: string; term: number; session: number }
+export interface RawVote { pool: string; election: string; term: WireInteger; session: WireInteger }
+export function writeVote(w: WireWriter, m: Vote): WireWriter {
+  if (m.pool) w.tag(10).string(m.pool);
+  if (m.election) w.tag(18).string(m.election);
+  if (m.term) w.tag(24).integer(m.term);
+  if (m.session) w.tag(32).integer(m.session);
+  return w;
+}
+export function readVote(r: WireReader, m?: RawVote): RawVote {
+  m ??= { pool: '', election: '', term: 0, session: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.pool = r.text();
+    else if (tag === 18) m.election = r.text();
+    else if (tag === 24) m.term = r.integer();
+    else if (tag === 32) m.session = r.integer();
+    else r.skipField(tag);
   }
+  return m;
+}
+export function checkVote(what: string, m: RawVote) {
+  return {
+    kind: 'vote' as const, pool: (isPoolName(m.pool) ? m.pool : refuse(what, 'Pool', m.pool, 'the name of a pool')),
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    term: readPositive(what, 'Term', m.term), session: readPositive(what, 'Session', m.session),
+  };
 }
 
-export interface ElectionReport {
-  Election: string;
-  Term: WireInteger;
-  Leader?: LeaderReport | undefined;
+export interface Floor { pool: string; floor: number }
+export interface RawFloor { pool: string; floor: WireInteger }
+export function writeFloor(w: WireWriter, m: Floor): WireWriter {
+  if (m.pool) w.tag(10).string(m.pool);
+  if (m.floor) w.tag(16).integer(m.floor);
+  return w;
 }
-
-function noElectionReport(): ElectionReport {
-  return { Election: '', Term: 0, Leader: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readElectionReport(reader: WireReader, fields = noElectionReport()): ElectionReport {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Election = reader.text();
-        break;
-      case 16:
-        fields.Term = reader.integer();
-        break;
-      case 26:
-        fields.Leader = reader.nested(readLeaderReport, fields.Leader);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readFloor(r: WireReader, m?: RawFloor): RawFloor {
+  m ??= { pool: '', floor: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.pool = r.text();
+    else if (tag === 16) m.floor = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkFloor(what: string, m: RawFloor) {
+  return {
+    kind: 'floor' as const, pool: (isPoolName(m.pool) ? m.pool : refuse(what, 'Pool', m.pool, 'the name of a pool')),
+    floor: readPositive(what, 'Term', m.floor),
+  };
 }
 
-export function writeElectionReport(writer: WireWriter, fields: ElectionReport): void {
-  if (fields.Election) {
-    writer.tag(10).string(fields.Election);
+export interface Forget { pool: string; election: string }
+export interface RawForget { pool: string; election: string }
+export function writeForget(w: WireWriter, m: Forget): WireWriter {
+  if (m.pool) w.tag(10).string(m.pool);
+  if (m.election) w.tag(18).string(m.election);
+  return w;
+}
+export function readForget(r: WireReader, m?: RawForget): RawForget {
+  m ??= { pool: '', election: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.pool = r.text();
+    else if (tag === 18) m.election = r.text();
+    else r.skipField(tag);
   }
-  if (fields.Term) {
-    writer.tag(16).integer(fields.Term);
+  return m;
+}
+export function checkForget(what: string, m: RawForget) {
+  return {
+    kind: 'forget' as const, pool: (isPoolName(m.pool) ? m.pool : refuse(what, 'Pool', m.pool, 'the name of a pool')),
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+  };
+}
+
+export interface PromiseLength { promiseMs: number }
+export interface RawPromiseLength { promiseMs: number }
+export function writePromiseLength(w: WireWriter, m: PromiseLength): WireWriter {
+  if (m.promiseMs) w.tag(8).uint32(m.promiseMs);
+  return w;
+}
+export function readPromiseLength(r: WireReader, m?: RawPromiseLength): RawPromiseLength {
+  m ??= { promiseMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.promiseMs = r.uint32();
+    else r.skipField(tag);
   }
-  if (fields.Leader !== undefined) {
-    writer.tag(26).fork();
-    writeLeaderReport(writer, fields.Leader);
-    writer.ldelim();
-  }
+  return m;
 }
-
-export interface LeaderReport {
-  Member: string;
-  Session: WireInteger;
-  PromiseLeftMs: number;
-  Token: WireInteger;
-}
-
-function noLeaderReport(): LeaderReport {
-  return { Member: '', Session: 0, PromiseLeftMs: 0, Token: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readLeaderReport(reader: WireReader, fields = noLeaderReport()): LeaderReport {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Member = reader.text();
-        break;
-      case 16:
-        fields.Session = reader.integer();
-        break;
-      case 24:
-        fields.PromiseLeftMs = reader.uint32();
-        break;
-      case 32:
-        fields.Token = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeLeaderReport(writer: WireWriter, fields: LeaderReport): void {
-  if (fields.Member) {
-    writer.tag(10).string(fields.Member);
-  }
-  if (fields.Session) {
-    writer.tag(16).integer(fields.Session);
-  }
-  if (fields.PromiseLeftMs) {
-    writer.tag(24).uint32(fields.PromiseLeftMs);
-  }
-  if (fields.Token) {
-    writer.tag(32).integer(fields.Token);
-  }
-}
-
-export interface StepDown {
-  Election: string;
-}
-
-function noStepDown(): StepDown {
-  return { Election: '' };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readStepDown(reader: WireReader, fields = noStepDown()): StepDown {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Election = reader.text();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeStepDown(writer: WireWriter, fields: StepDown): void {
-  if (fields.Election) {
-    writer.tag(10).string(fields.Election);
-  }
-}
-
-export interface JournalBatch {
-  Records: JournalRecord[];
-}
-
-function noJournalBatch(): JournalBatch {
-  return { Records: [] };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readJournalBatch(reader: WireReader, fields = noJournalBatch()): JournalBatch {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Records.push(reader.nested(readJournalRecord, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeJournalBatch(writer: WireWriter, fields: JournalBatch): void {
-  for (const each of fields.Records) {
-    writer.tag(10).fork();
-    writeJournalRecord(writer, each);
-    writer.ldelim();
-  }
-}
-
-export interface JournalRecord {
-  Header?: JournalHeader | undefined;
-  List?: VoterList | undefined;
-  Begun?: Begun | undefined;
-  Vote?: Vote | undefined;
-  Floor?: Floor | undefined;
-  Forget?: Forget | undefined;
-  PromiseLength?: PromiseLength | undefined;
-  Newcomer?: Newcomer | undefined;
-  Round?: Round | undefined;
-  Accepted?: AcceptedList | undefined;
-}
-
-function noJournalRecord(): JournalRecord {
-  return { Header: undefined, List: undefined, Begun: undefined, Vote: undefined, Floor: undefined, Forget: undefined, PromiseLength: undefined, Newcomer: undefined, Round: undefined, Accepted: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readJournalRecord(reader: WireReader, fields = noJournalRecord()): JournalRecord {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields = { ...noJournalRecord(), Header: reader.nested(readJournalHeader, fields.Header) };
-        break;
-      case 18:
-        fields = { ...noJournalRecord(), List: reader.nested(readVoterList, fields.List) };
-        break;
-      case 26:
-        fields = { ...noJournalRecord(), Begun: reader.nested(readBegun, fields.Begun) };
-        break;
-      case 34:
-        fields = { ...noJournalRecord(), Vote: reader.nested(readVote, fields.Vote) };
-        break;
-      case 42:
-        fields = { ...noJournalRecord(), Floor: reader.nested(readFloor, fields.Floor) };
-        break;
-      case 50:
-        fields = { ...noJournalRecord(), Forget: reader.nested(readForget, fields.Forget) };
-        break;
-      case 58:
-        fields = { ...noJournalRecord(), PromiseLength: reader.nested(readPromiseLength, fields.PromiseLength) };
-        break;
-      case 66:
-        fields = { ...noJournalRecord(), Newcomer: reader.nested(readNewcomer, fields.Newcomer) };
-        break;
-      case 74:
-        fields = { ...noJournalRecord(), Round: reader.nested(readRound, fields.Round) };
-        break;
-      case 82:
-        fields = { ...noJournalRecord(), Accepted: reader.nested(readAcceptedList, fields.Accepted) };
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeJournalRecord(writer: WireWriter, fields: JournalRecord): void {
-  if (fields.Header !== undefined) {
-    writer.tag(10).fork();
-    writeJournalHeader(writer, fields.Header);
-    writer.ldelim();
-  }
-  if (fields.List !== undefined) {
-    writer.tag(18).fork();
-    writeVoterList(writer, fields.List);
-    writer.ldelim();
-  }
-  if (fields.Begun !== undefined) {
-    writer.tag(26).fork();
-    writeBegun(writer, fields.Begun);
-    writer.ldelim();
-  }
-  if (fields.Vote !== undefined) {
-    writer.tag(34).fork();
-    writeVote(writer, fields.Vote);
-    writer.ldelim();
-  }
-  if (fields.Floor !== undefined) {
-    writer.tag(42).fork();
-    writeFloor(writer, fields.Floor);
-    writer.ldelim();
-  }
-  if (fields.Forget !== undefined) {
-    writer.tag(50).fork();
-    writeForget(writer, fields.Forget);
-    writer.ldelim();
-  }
-  if (fields.PromiseLength !== undefined) {
-    writer.tag(58).fork();
-    writePromiseLength(writer, fields.PromiseLength);
-    writer.ldelim();
-  }
-  if (fields.Newcomer !== undefined) {
-    writer.tag(66).fork();
-    writeNewcomer(writer, fields.Newcomer);
-    writer.ldelim();
-  }
-  if (fields.Round !== undefined) {
-    writer.tag(74).fork();
-    writeRound(writer, fields.Round);
-    writer.ldelim();
-  }
-  if (fields.Accepted !== undefined) {
-    writer.tag(82).fork();
-    writeAcceptedList(writer, fields.Accepted);
-    writer.ldelim();
-  }
-}
-
-export interface JournalHeader {
-  Id: WireInteger;
-  CreatedMs: WireInteger;
-}
-
-function noJournalHeader(): JournalHeader {
-  return { Id: 0, CreatedMs: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readJournalHeader(reader: WireReader, fields = noJournalHeader()): JournalHeader {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Id = reader.integer();
-        break;
-      case 16:
-        fields.CreatedMs = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeJournalHeader(writer: WireWriter, fields: JournalHeader): void {
-  if (fields.Id) {
-    writer.tag(8).integer(fields.Id);
-  }
-  if (fields.CreatedMs) {
-    writer.tag(16).integer(fields.CreatedMs);
-  }
-}
-
-export interface Begun {
-  AllConfirmed: boolean;
-}
-
-function noBegun(): Begun {
-  return { AllConfirmed: false };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readBegun(reader: WireReader, fields = noBegun()): Begun {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.AllConfirmed = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeBegun(writer: WireWriter, fields: Begun): void {
-  if (fields.AllConfirmed) {
-    writer.tag(8).bool(fields.AllConfirmed);
-  }
-}
-
-export interface Newcomer {
-  OthersHaveBegun: boolean;
-}
-
-function noNewcomer(): Newcomer {
-  return { OthersHaveBegun: false };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readNewcomer(reader: WireReader, fields = noNewcomer()): Newcomer {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.OthersHaveBegun = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeNewcomer(writer: WireWriter, fields: Newcomer): void {
-  if (fields.OthersHaveBegun) {
-    writer.tag(8).bool(fields.OthersHaveBegun);
-  }
-}
-
-export interface Vote {
-  Pool: string;
-  Election: string;
-  Term: WireInteger;
-  Session: WireInteger;
-}
-
-function noVote(): Vote {
-  return { Pool: '', Election: '', Term: 0, Session: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readVote(reader: WireReader, fields = noVote()): Vote {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Pool = reader.text();
-        break;
-      case 18:
-        fields.Election = reader.text();
-        break;
-      case 24:
-        fields.Term = reader.integer();
-        break;
-      case 32:
-        fields.Session = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeVote(writer: WireWriter, fields: Vote): void {
-  if (fields.Pool) {
-    writer.tag(10).string(fields.Pool);
-  }
-  if (fields.Election) {
-    writer.tag(18).string(fields.Election);
-  }
-  if (fields.Term) {
-    writer.tag(24).integer(fields.Term);
-  }
-  if (fields.Session) {
-    writer.tag(32).integer(fields.Session);
-  }
-}
-
-export interface Floor {
-  Pool: string;
-  Term: WireInteger;
-}
-
-function noFloor(): Floor {
-  return { Pool: '', Term: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readFloor(reader: WireReader, fields = noFloor()): Floor {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Pool = reader.text();
-        break;
-      case 16:
-        fields.Term = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeFloor(writer: WireWriter, fields: Floor): void {
-  if (fields.Pool) {
-    writer.tag(10).string(fields.Pool);
-  }
-  if (fields.Term) {
-    writer.tag(16).integer(fields.Term);
-  }
-}
-
-export interface Forget {
-  Pool: string;
-  Election: string;
-}
-
-function noForget(): Forget {
-  return { Pool: '', Election: '' };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readForget(reader: WireReader, fields = noForget()): Forget {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Pool = reader.text();
-        break;
-      case 18:
-        fields.Election = reader.text();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeForget(writer: WireWriter, fields: Forget): void {
-  if (fields.Pool) {
-    writer.tag(10).string(fields.Pool);
-  }
-  if (fields.Election) {
-    writer.tag(18).string(fields.Election);
-  }
-}
-
-export interface PromiseLength {
-  PromiseMs: number;
-}
-
-function noPromiseLength(): PromiseLength {
-  return { PromiseMs: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readPromiseLength(reader: WireReader, fields = noPromiseLength()): PromiseLength {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.PromiseMs = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writePromiseLength(writer: WireWriter, fields: PromiseLength): void {
-  if (fields.PromiseMs) {
-    writer.tag(8).uint32(fields.PromiseMs);
-  }
+export function checkPromiseLength(_what: string, m: RawPromiseLength) {
+  return { kind: 'promise' as const, promiseMs: m.promiseMs };
 }

@@ -1,1446 +1,872 @@
-// Generated from proto/replica.proto by `npm run generate`: change that file, never this one.
-import type { WireInteger, WireReader } from '../reader.js';
-import type { WireWriter } from '../writer.js';
+// Generated from proto/replica.proto by `npm run generate`. Do not edit.
+import { isClusterName } from '../../base/names.js';
+import { readId, readInteger, readPositive, refuse } from '../fields.js';
+import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
 
-export interface LogWrite {
-  StorageId: WireInteger;
-  Records: LogRecord[];
+export interface LogWrite { storageId: number; records: readonly LogRecord[] }
+export interface RawLogWrite { storageId: WireInteger; records: RawLogRecord[] }
+export function writeLogWrite(w: WireWriter, m: LogWrite): WireWriter {
+  if (m.storageId) w.tag(8).integer(m.storageId);
+  for (const each of m.records) writeLogRecord(w.begin(18), each).ldelim();
+  return w;
+}
+export function readLogWrite(r: WireReader, m?: RawLogWrite): RawLogWrite {
+  m ??= { storageId: 0, records: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.storageId = r.integer();
+    else if (tag === 18) m.records.push(r.nested(readLogRecord, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkLogWrite(what: string, m: RawLogWrite) {
+  return {
+    storageId: readPositive(what, 'StorageId', m.storageId),
+    records: m.records.map((each) => checkLogRecord(what, each)),
+  };
 }
 
-function noLogWrite(): LogWrite {
-  return { StorageId: 0, Records: [] };
+export type LogRecord =
+  | ({ kind: 'header' } & SegmentHeader)
+  | ({ kind: 'hardState' } & HardState)
+  | ({ kind: 'entry' } & Entry)
+  | ({ kind: 'truncate' } & Truncate)
+  | ({ kind: 'restart' } & Restart)
+  | ({ kind: 'voters' } & SeatList);
+export type RawLogRecord =
+  | { kind: 'header'; fields: RawSegmentHeader }
+  | { kind: 'hardState'; fields: RawHardState }
+  | { kind: 'entry'; fields: RawEntry }
+  | { kind: 'truncate'; fields: RawTruncate }
+  | { kind: 'restart'; fields: RawRestart }
+  | { kind: 'voters'; fields: RawSeatList }
+  | { kind: undefined };
+export function writeLogRecord(w: WireWriter, m: LogRecord): WireWriter {
+  if (m.kind === 'header') writeSegmentHeader(w.begin(10), m).ldelim();
+  else if (m.kind === 'hardState') writeHardState(w.begin(18), m).ldelim();
+  else if (m.kind === 'entry') writeEntry(w.begin(26), m).ldelim();
+  else if (m.kind === 'truncate') writeTruncate(w.begin(34), m).ldelim();
+  else if (m.kind === 'restart') writeRestart(w.begin(42), m).ldelim();
+  else if (m.kind === 'voters') writeSeatList(w.begin(50), m).ldelim();
+  return w;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readLogWrite(reader: WireReader, fields = noLogWrite()): LogWrite {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.StorageId = reader.integer();
-        break;
-      case 18:
-        fields.Records.push(reader.nested(readLogRecord, undefined));
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readLogRecord(r: WireReader, m?: RawLogRecord): RawLogRecord {
+  m ??= { kind: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m = { kind: 'header', fields: r.nested(readSegmentHeader, m.kind === 'header' ? m.fields : undefined) };
+    else if (tag === 18) m = { kind: 'hardState', fields: r.nested(readHardState, m.kind === 'hardState' ? m.fields : undefined) };
+    else if (tag === 26) m = { kind: 'entry', fields: r.nested(readEntry, m.kind === 'entry' ? m.fields : undefined) };
+    else if (tag === 34) m = { kind: 'truncate', fields: r.nested(readTruncate, m.kind === 'truncate' ? m.fields : undefined) };
+    else if (tag === 42) m = { kind: 'restart', fields: r.nested(readRestart, m.kind === 'restart' ? m.fields : undefined) };
+    else if (tag === 50) m = { kind: 'voters', fields: r.nested(readSeatList, m.kind === 'voters' ? m.fields : undefined) };
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeLogWrite(writer: WireWriter, fields: LogWrite): void {
-  if (fields.StorageId) {
-    writer.tag(8).integer(fields.StorageId);
-  }
-  for (const each of fields.Records) {
-    writer.tag(18).fork();
-    writeLogRecord(writer, each);
-    writer.ldelim();
-  }
-}
-
-export interface LogRecord {
-  Header?: SegmentHeader | undefined;
-  HardState?: HardState | undefined;
-  Entry?: Entry | undefined;
-  Truncate?: Truncate | undefined;
-  Restart?: Restart | undefined;
-  Voters?: SeatList | undefined;
-}
-
-function noLogRecord(): LogRecord {
-  return { Header: undefined, HardState: undefined, Entry: undefined, Truncate: undefined, Restart: undefined, Voters: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readLogRecord(reader: WireReader, fields = noLogRecord()): LogRecord {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields = { ...noLogRecord(), Header: reader.nested(readSegmentHeader, fields.Header) };
-        break;
-      case 18:
-        fields = { ...noLogRecord(), HardState: reader.nested(readHardState, fields.HardState) };
-        break;
-      case 26:
-        fields = { ...noLogRecord(), Entry: reader.nested(readEntry, fields.Entry) };
-        break;
-      case 34:
-        fields = { ...noLogRecord(), Truncate: reader.nested(readTruncate, fields.Truncate) };
-        break;
-      case 42:
-        fields = { ...noLogRecord(), Restart: reader.nested(readRestart, fields.Restart) };
-        break;
-      case 50:
-        fields = { ...noLogRecord(), Voters: reader.nested(readSeatList, fields.Voters) };
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeLogRecord(writer: WireWriter, fields: LogRecord): void {
-  if (fields.Header !== undefined) {
-    writer.tag(10).fork();
-    writeSegmentHeader(writer, fields.Header);
-    writer.ldelim();
-  }
-  if (fields.HardState !== undefined) {
-    writer.tag(18).fork();
-    writeHardState(writer, fields.HardState);
-    writer.ldelim();
-  }
-  if (fields.Entry !== undefined) {
-    writer.tag(26).fork();
-    writeEntry(writer, fields.Entry);
-    writer.ldelim();
-  }
-  if (fields.Truncate !== undefined) {
-    writer.tag(34).fork();
-    writeTruncate(writer, fields.Truncate);
-    writer.ldelim();
-  }
-  if (fields.Restart !== undefined) {
-    writer.tag(42).fork();
-    writeRestart(writer, fields.Restart);
-    writer.ldelim();
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(50).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
+export function checkLogRecord(what: string, m: RawLogRecord) {
+  if (m.kind === 'header') return checkSegmentHeader(m.kind, m.fields);
+  if (m.kind === 'hardState') return { kind: m.kind, ...checkHardState(m.kind, m.fields) };
+  if (m.kind === 'entry') return checkEntry(m.kind, m.fields);
+  if (m.kind === 'truncate') return checkTruncate(m.kind, m.fields);
+  if (m.kind === 'restart') return checkRestart(m.kind, m.fields);
+  if (m.kind === 'voters') return { kind: m.kind, ...checkSeatList(m.kind, m.fields) };
+  return refuse(what, 'Record', undefined, 'a record of a kind that this version knows');
 }
 
 export interface SegmentHeader {
-  Version: number;
-  Cluster: string;
-  NodeId: string;
-  FirstWrite: WireInteger;
-  NextIndex: WireInteger;
-  HardState?: HardState | undefined;
-  Voters?: SeatList | undefined;
+  version: number; cluster: string; nodeId: string; firstWrite: number; nextIndex: number;
+  hardState?: HardState | undefined; voters?: SeatList | undefined;
+}
+export interface RawSegmentHeader {
+  version: number; cluster: string; nodeId: string; firstWrite: WireInteger; nextIndex: WireInteger;
+  hardState: RawHardState | undefined; voters: RawSeatList | undefined;
+}
+export function writeSegmentHeader(w: WireWriter, m: SegmentHeader): WireWriter {
+  if (m.version) w.tag(8).uint32(m.version);
+  if (m.cluster) w.tag(18).string(m.cluster);
+  if (m.nodeId) w.tag(26).string(m.nodeId);
+  if (m.firstWrite) w.tag(32).integer(m.firstWrite);
+  if (m.nextIndex) w.tag(40).integer(m.nextIndex);
+  if (m.hardState) writeHardState(w.begin(50), m.hardState).ldelim();
+  if (m.voters) writeSeatList(w.begin(58), m.voters).ldelim();
+  return w;
+}
+export function readSegmentHeader(r: WireReader, m?: RawSegmentHeader): RawSegmentHeader {
+  m ??= { version: 0, cluster: '', nodeId: '', firstWrite: 0, nextIndex: 0, hardState: undefined, voters: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.version = r.uint32();
+    else if (tag === 18) m.cluster = r.text();
+    else if (tag === 26) m.nodeId = r.text();
+    else if (tag === 32) m.firstWrite = r.integer();
+    else if (tag === 40) m.nextIndex = r.integer();
+    else if (tag === 50) m.hardState = r.nested(readHardState, m.hardState);
+    else if (tag === 58) m.voters = r.nested(readSeatList, m.voters);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSegmentHeader(what: string, m: RawSegmentHeader) {
+  return {
+    kind: 'header' as const, version: m.version,
+    cluster: (isClusterName(m.cluster) ? m.cluster : refuse(what, 'Cluster', m.cluster, 'the name of a cluster')),
+    nodeId: readId(what, 'NodeId', m.nodeId), firstWrite: readInteger(what, 'FirstWrite', m.firstWrite),
+    nextIndex: readPositive(what, 'NextIndex', m.nextIndex),
+    hardState: m.hardState ? checkHardState(what, m.hardState) : undefined,
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+  };
 }
 
-function noSegmentHeader(): SegmentHeader {
-  return { Version: 0, Cluster: '', NodeId: '', FirstWrite: 0, NextIndex: 0, HardState: undefined, Voters: undefined };
+export interface HardState { term: number; votedFor?: string | undefined }
+export interface RawHardState { term: WireInteger; votedFor: string }
+export function writeHardState(w: WireWriter, m: HardState): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.votedFor) w.tag(18).string(m.votedFor);
+  return w;
+}
+export function readHardState(r: WireReader, m?: RawHardState): RawHardState {
+  m ??= { term: 0, votedFor: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.votedFor = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkHardState(what: string, m: RawHardState) {
+  return {
+    term: readInteger(what, 'Term', m.term), votedFor: m.votedFor ? readId(what, 'VotedFor', m.votedFor) : undefined,
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSegmentHeader(reader: WireReader, fields = noSegmentHeader()): SegmentHeader {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Version = reader.uint32();
-        break;
-      case 18:
-        fields.Cluster = reader.text();
-        break;
-      case 26:
-        fields.NodeId = reader.text();
-        break;
-      case 32:
-        fields.FirstWrite = reader.integer();
-        break;
-      case 40:
-        fields.NextIndex = reader.integer();
-        break;
-      case 50:
-        fields.HardState = reader.nested(readHardState, fields.HardState);
-        break;
-      case 58:
-        fields.Voters = reader.nested(readSeatList, fields.Voters);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface SeatList { version: number; seats: readonly Seat[]; isInForce: boolean }
+export interface RawSeatList { version: WireInteger; seats: RawSeat[]; isInForce: boolean }
+export function writeSeatList(w: WireWriter, m: SeatList): WireWriter {
+  if (m.version) w.tag(8).integer(m.version);
+  for (const each of m.seats) writeSeat(w.begin(18), each).ldelim();
+  if (m.isInForce) w.tag(24).bool(m.isInForce);
+  return w;
+}
+export function readSeatList(r: WireReader, m?: RawSeatList): RawSeatList {
+  m ??= { version: 0, seats: [], isInForce: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.version = r.integer();
+    else if (tag === 18) m.seats.push(r.nested(readSeat, undefined));
+    else if (tag === 24) m.isInForce = r.bool();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkSeatList(what: string, m: RawSeatList) {
+  return {
+    version: readInteger(what, 'Version', m.version), seats: m.seats.map((each) => checkSeat(what, each)),
+    isInForce: m.isInForce,
+  };
 }
 
-export function writeSegmentHeader(writer: WireWriter, fields: SegmentHeader): void {
-  if (fields.Version) {
-    writer.tag(8).uint32(fields.Version);
-  }
-  if (fields.Cluster) {
-    writer.tag(18).string(fields.Cluster);
-  }
-  if (fields.NodeId) {
-    writer.tag(26).string(fields.NodeId);
-  }
-  if (fields.FirstWrite) {
-    writer.tag(32).integer(fields.FirstWrite);
-  }
-  if (fields.NextIndex) {
-    writer.tag(40).integer(fields.NextIndex);
-  }
-  if (fields.HardState !== undefined) {
-    writer.tag(50).fork();
-    writeHardState(writer, fields.HardState);
-    writer.ldelim();
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(58).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
+export interface Seat { voter: string; storageId: number }
+export interface RawSeat { voter: string; storageId: WireInteger }
+export function writeSeat(w: WireWriter, m: Seat): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.storageId) w.tag(16).integer(m.storageId);
+  return w;
 }
-
-export interface HardState {
-  Term: WireInteger;
-  VotedFor: string;
-}
-
-function noHardState(): HardState {
-  return { Term: 0, VotedFor: '' };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readHardState(reader: WireReader, fields = noHardState()): HardState {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.VotedFor = reader.text();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readSeat(r: WireReader, m?: RawSeat): RawSeat {
+  m ??= { voter: '', storageId: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.storageId = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeHardState(writer: WireWriter, fields: HardState): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.VotedFor) {
-    writer.tag(18).string(fields.VotedFor);
-  }
-}
-
-export interface SeatList {
-  Version: WireInteger;
-  Seats: Seat[];
-  InForce: boolean;
-}
-
-function noSeatList(): SeatList {
-  return { Version: 0, Seats: [], InForce: false };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSeatList(reader: WireReader, fields = noSeatList()): SeatList {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Version = reader.integer();
-        break;
-      case 18:
-        fields.Seats.push(reader.nested(readSeat, undefined));
-        break;
-      case 24:
-        fields.InForce = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeSeatList(writer: WireWriter, fields: SeatList): void {
-  if (fields.Version) {
-    writer.tag(8).integer(fields.Version);
-  }
-  for (const each of fields.Seats) {
-    writer.tag(18).fork();
-    writeSeat(writer, each);
-    writer.ldelim();
-  }
-  if (fields.InForce) {
-    writer.tag(24).bool(fields.InForce);
-  }
-}
-
-export interface Seat {
-  Voter: string;
-  StorageId: WireInteger;
-}
-
-function noSeat(): Seat {
-  return { Voter: '', StorageId: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSeat(reader: WireReader, fields = noSeat()): Seat {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.StorageId = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeSeat(writer: WireWriter, fields: Seat): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
-  }
-  if (fields.StorageId) {
-    writer.tag(16).integer(fields.StorageId);
-  }
+export function checkSeat(what: string, m: RawSeat) {
+  return { voter: readId(what, 'Voter', m.voter), storageId: readInteger(what, 'StorageId', m.storageId) };
 }
 
 export interface Entry {
-  Index: WireInteger;
-  Term: WireInteger;
-  Payload: Uint8Array | undefined;
-  Voters?: SeatList | undefined;
-  Version: number;
+  index: number; term: number; payload: Uint8Array; voters?: SeatList | undefined; version: number;
 }
-
-function noEntry(): Entry {
-  return { Index: 0, Term: 0, Payload: undefined, Voters: undefined, Version: 0 };
+export interface RawEntry {
+  index: WireInteger; term: WireInteger; payload: Uint8Array | undefined; voters: RawSeatList | undefined;
+  version: number;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readEntry(reader: WireReader, fields = noEntry()): Entry {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Index = reader.integer();
-        break;
-      case 16:
-        fields.Term = reader.integer();
-        break;
-      case 26:
-        fields.Payload = reader.bytes();
-        break;
-      case 34:
-        fields.Voters = reader.nested(readSeatList, fields.Voters);
-        break;
-      case 40:
-        fields.Version = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function writeEntry(w: WireWriter, m: Entry): WireWriter {
+  if (m.index) w.tag(8).integer(m.index);
+  if (m.term) w.tag(16).integer(m.term);
+  if (m.payload?.length) w.tag(26).bytes(m.payload);
+  if (m.voters) writeSeatList(w.begin(34), m.voters).ldelim();
+  if (m.version) w.tag(40).uint32(m.version);
+  return w;
+}
+export function readEntry(r: WireReader, m?: RawEntry): RawEntry {
+  m ??= { index: 0, term: 0, payload: undefined, voters: undefined, version: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.index = r.integer();
+    else if (tag === 16) m.term = r.integer();
+    else if (tag === 26) m.payload = r.bytes();
+    else if (tag === 34) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 40) m.version = r.uint32();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkEntry(what: string, m: RawEntry) {
+  return {
+    kind: 'entry' as const, index: readPositive(what, 'Index', m.index), term: readInteger(what, 'Term', m.term),
+    payload: m.payload ?? new Uint8Array(), voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+    version: m.version,
+  };
 }
 
-export function writeEntry(writer: WireWriter, fields: Entry): void {
-  if (fields.Index) {
-    writer.tag(8).integer(fields.Index);
+export interface Truncate { from: number }
+export interface RawTruncate { from: WireInteger }
+export function writeTruncate(w: WireWriter, m: Truncate): WireWriter {
+  if (m.from) w.tag(8).integer(m.from);
+  return w;
+}
+export function readTruncate(r: WireReader, m?: RawTruncate): RawTruncate {
+  m ??= { from: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.from = r.integer();
+    else r.skipField(tag);
   }
-  if (fields.Term) {
-    writer.tag(16).integer(fields.Term);
-  }
-  if (fields.Payload?.length) {
-    writer.tag(26).bytes(fields.Payload);
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(34).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
-  if (fields.Version) {
-    writer.tag(40).uint32(fields.Version);
-  }
+  return m;
+}
+export function checkTruncate(what: string, m: RawTruncate) {
+  return { kind: 'truncate' as const, from: readPositive(what, 'From', m.from) };
 }
 
-export interface Truncate {
-  From: WireInteger;
+export interface Restart { next: number }
+export interface RawRestart { next: WireInteger }
+export function writeRestart(w: WireWriter, m: Restart): WireWriter {
+  if (m.next) w.tag(8).integer(m.next);
+  return w;
 }
-
-function noTruncate(): Truncate {
-  return { From: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readTruncate(reader: WireReader, fields = noTruncate()): Truncate {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.From = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readRestart(r: WireReader, m?: RawRestart): RawRestart {
+  m ??= { next: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.next = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeTruncate(writer: WireWriter, fields: Truncate): void {
-  if (fields.From) {
-    writer.tag(8).integer(fields.From);
-  }
-}
-
-export interface Restart {
-  Next: WireInteger;
-}
-
-function noRestart(): Restart {
-  return { Next: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readRestart(reader: WireReader, fields = noRestart()): Restart {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Next = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeRestart(writer: WireWriter, fields: Restart): void {
-  if (fields.Next) {
-    writer.tag(8).integer(fields.Next);
-  }
+export function checkRestart(what: string, m: RawRestart) {
+  return { kind: 'restart' as const, next: readPositive(what, 'Next', m.next) };
 }
 
 export interface CommandBatch {
-  Origin: WireInteger;
-  Serial: WireInteger;
-  AppliedIndex: WireInteger;
-  TimeMs: WireInteger;
-  Commands: Uint8Array[];
+  origin: number; serial: number; appliedIndex: number; timeMs: number; commands: readonly Uint8Array[];
+}
+export interface RawCommandBatch {
+  origin: WireInteger; serial: WireInteger; appliedIndex: WireInteger; timeMs: WireInteger; commands: Uint8Array[];
+}
+export function writeCommandBatch(w: WireWriter, m: CommandBatch): WireWriter {
+  if (m.origin) w.tag(8).integer(m.origin);
+  if (m.serial) w.tag(16).integer(m.serial);
+  if (m.appliedIndex) w.tag(24).integer(m.appliedIndex);
+  if (m.timeMs) w.tag(32).integer(m.timeMs);
+  for (const each of m.commands) w.tag(42).bytes(each);
+  return w;
+}
+export function readCommandBatch(r: WireReader, m?: RawCommandBatch): RawCommandBatch {
+  m ??= { origin: 0, serial: 0, appliedIndex: 0, timeMs: 0, commands: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.origin = r.integer();
+    else if (tag === 16) m.serial = r.integer();
+    else if (tag === 24) m.appliedIndex = r.integer();
+    else if (tag === 32) m.timeMs = r.integer();
+    else if (tag === 42) m.commands.push(r.bytes());
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkCommandBatch(what: string, m: RawCommandBatch) {
+  return {
+    origin: readInteger(what, 'Origin', m.origin), serial: readInteger(what, 'Serial', m.serial),
+    appliedIndex: readInteger(what, 'AppliedIndex', m.appliedIndex), timeMs: readInteger(what, 'TimeMs', m.timeMs),
+    commands: m.commands,
+  };
 }
 
-function noCommandBatch(): CommandBatch {
-  return { Origin: 0, Serial: 0, AppliedIndex: 0, TimeMs: 0, Commands: [] };
+export type ReplicaMessage =
+  | ({ kind: 'appendRequest' } & AppendRequest)
+  | ({ kind: 'acknowledgement' } & Acknowledgement)
+  | ({ kind: 'mismatch' } & Mismatch)
+  | ({ kind: 'proposal' } & Proposal)
+  | ({ kind: 'refusal' } & Refusal)
+  | ({ kind: 'readRequest' } & ReadRequest)
+  | ({ kind: 'readAnswer' } & ReadAnswer)
+  | ({ kind: 'snapshotPart' } & SnapshotPart)
+  | ({ kind: 'snapshotProgress' } & SnapshotProgress)
+  | ({ kind: 'seatNotice' } & SeatNotice)
+  | ({ kind: 'readRound' } & ReadRound)
+  | ({ kind: 'readRoundAnswer' } & ReadRoundAnswer);
+export type RawReplicaMessage =
+  | { kind: 'appendRequest'; fields: RawAppendRequest }
+  | { kind: 'acknowledgement'; fields: RawAcknowledgement }
+  | { kind: 'mismatch'; fields: RawMismatch }
+  | { kind: 'proposal'; fields: RawProposal }
+  | { kind: 'refusal'; fields: RawRefusal }
+  | { kind: 'readRequest'; fields: RawReadRequest }
+  | { kind: 'readAnswer'; fields: RawReadAnswer }
+  | { kind: 'snapshotPart'; fields: RawSnapshotPart }
+  | { kind: 'snapshotProgress'; fields: RawSnapshotProgress }
+  | { kind: 'seatNotice'; fields: RawSeatNotice }
+  | { kind: 'readRound'; fields: RawReadRound }
+  | { kind: 'readRoundAnswer'; fields: RawReadRoundAnswer }
+  | { kind: undefined };
+export function writeReplicaMessage(w: WireWriter, m: ReplicaMessage): WireWriter {
+  if (m.kind === 'appendRequest') writeAppendRequest(w.begin(10), m).ldelim();
+  else if (m.kind === 'acknowledgement') writeAcknowledgement(w.begin(18), m).ldelim();
+  else if (m.kind === 'mismatch') writeMismatch(w.begin(26), m).ldelim();
+  else if (m.kind === 'proposal') writeProposal(w.begin(34), m).ldelim();
+  else if (m.kind === 'refusal') writeRefusal(w.begin(42), m).ldelim();
+  else if (m.kind === 'readRequest') writeReadRequest(w.begin(50), m).ldelim();
+  else if (m.kind === 'readAnswer') writeReadAnswer(w.begin(58), m).ldelim();
+  else if (m.kind === 'snapshotPart') writeSnapshotPart(w.begin(66), m).ldelim();
+  else if (m.kind === 'snapshotProgress') writeSnapshotProgress(w.begin(74), m).ldelim();
+  else if (m.kind === 'seatNotice') writeSeatNotice(w.begin(82), m).ldelim();
+  else if (m.kind === 'readRound') writeReadRound(w.begin(114), m).ldelim();
+  else if (m.kind === 'readRoundAnswer') writeReadRoundAnswer(w.begin(122), m).ldelim();
+  return w;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readCommandBatch(reader: WireReader, fields = noCommandBatch()): CommandBatch {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Origin = reader.integer();
-        break;
-      case 16:
-        fields.Serial = reader.integer();
-        break;
-      case 24:
-        fields.AppliedIndex = reader.integer();
-        break;
-      case 32:
-        fields.TimeMs = reader.integer();
-        break;
-      case 42:
-        fields.Commands.push(reader.bytes());
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readReplicaMessage(r: WireReader, m?: RawReplicaMessage): RawReplicaMessage {
+  m ??= { kind: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m = { kind: 'appendRequest', fields: r.nested(readAppendRequest, m.kind === 'appendRequest' ? m.fields : undefined) };
+    else if (tag === 18) m = { kind: 'acknowledgement', fields: r.nested(readAcknowledgement, m.kind === 'acknowledgement' ? m.fields : undefined) };
+    else if (tag === 26) m = { kind: 'mismatch', fields: r.nested(readMismatch, m.kind === 'mismatch' ? m.fields : undefined) };
+    else if (tag === 34) m = { kind: 'proposal', fields: r.nested(readProposal, m.kind === 'proposal' ? m.fields : undefined) };
+    else if (tag === 42) m = { kind: 'refusal', fields: r.nested(readRefusal, m.kind === 'refusal' ? m.fields : undefined) };
+    else if (tag === 50) m = { kind: 'readRequest', fields: r.nested(readReadRequest, m.kind === 'readRequest' ? m.fields : undefined) };
+    else if (tag === 58) m = { kind: 'readAnswer', fields: r.nested(readReadAnswer, m.kind === 'readAnswer' ? m.fields : undefined) };
+    else if (tag === 66) m = { kind: 'snapshotPart', fields: r.nested(readSnapshotPart, m.kind === 'snapshotPart' ? m.fields : undefined) };
+    else if (tag === 74) m = { kind: 'snapshotProgress', fields: r.nested(readSnapshotProgress, m.kind === 'snapshotProgress' ? m.fields : undefined) };
+    else if (tag === 82) m = { kind: 'seatNotice', fields: r.nested(readSeatNotice, m.kind === 'seatNotice' ? m.fields : undefined) };
+    else if (tag === 114) m = { kind: 'readRound', fields: r.nested(readReadRound, m.kind === 'readRound' ? m.fields : undefined) };
+    else if (tag === 122) m = { kind: 'readRoundAnswer', fields: r.nested(readReadRoundAnswer, m.kind === 'readRoundAnswer' ? m.fields : undefined) };
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeCommandBatch(writer: WireWriter, fields: CommandBatch): void {
-  if (fields.Origin) {
-    writer.tag(8).integer(fields.Origin);
-  }
-  if (fields.Serial) {
-    writer.tag(16).integer(fields.Serial);
-  }
-  if (fields.AppliedIndex) {
-    writer.tag(24).integer(fields.AppliedIndex);
-  }
-  if (fields.TimeMs) {
-    writer.tag(32).integer(fields.TimeMs);
-  }
-  for (const each of fields.Commands) {
-    writer.tag(42).bytes(each);
-  }
-}
-
-export interface ReplicaMessage {
-  AppendRequest?: AppendRequest | undefined;
-  Acknowledgement?: Acknowledgement | undefined;
-  Mismatch?: Mismatch | undefined;
-  Proposal?: Proposal | undefined;
-  Refusal?: Refusal | undefined;
-  ReadRequest?: ReadRequest | undefined;
-  ReadAnswer?: ReadAnswer | undefined;
-  SnapshotPart?: SnapshotPart | undefined;
-  SnapshotProgress?: SnapshotProgress | undefined;
-  SeatNotice?: SeatNotice | undefined;
-  ReadRound?: ReadRound | undefined;
-  ReadRoundAnswer?: ReadRoundAnswer | undefined;
-}
-
-function noReplicaMessage(): ReplicaMessage {
-  return { AppendRequest: undefined, Acknowledgement: undefined, Mismatch: undefined, Proposal: undefined, Refusal: undefined, ReadRequest: undefined, ReadAnswer: undefined, SnapshotPart: undefined, SnapshotProgress: undefined, SeatNotice: undefined, ReadRound: undefined, ReadRoundAnswer: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReplicaMessage(reader: WireReader, fields = noReplicaMessage()): ReplicaMessage {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields = { ...noReplicaMessage(), AppendRequest: reader.nested(readAppendRequest, fields.AppendRequest) };
-        break;
-      case 18:
-        fields = { ...noReplicaMessage(), Acknowledgement: reader.nested(readAcknowledgement, fields.Acknowledgement) };
-        break;
-      case 26:
-        fields = { ...noReplicaMessage(), Mismatch: reader.nested(readMismatch, fields.Mismatch) };
-        break;
-      case 34:
-        fields = { ...noReplicaMessage(), Proposal: reader.nested(readProposal, fields.Proposal) };
-        break;
-      case 42:
-        fields = { ...noReplicaMessage(), Refusal: reader.nested(readRefusal, fields.Refusal) };
-        break;
-      case 50:
-        fields = { ...noReplicaMessage(), ReadRequest: reader.nested(readReadRequest, fields.ReadRequest) };
-        break;
-      case 58:
-        fields = { ...noReplicaMessage(), ReadAnswer: reader.nested(readReadAnswer, fields.ReadAnswer) };
-        break;
-      case 66:
-        fields = { ...noReplicaMessage(), SnapshotPart: reader.nested(readSnapshotPart, fields.SnapshotPart) };
-        break;
-      case 74:
-        fields = { ...noReplicaMessage(), SnapshotProgress: reader.nested(readSnapshotProgress, fields.SnapshotProgress) };
-        break;
-      case 82:
-        fields = { ...noReplicaMessage(), SeatNotice: reader.nested(readSeatNotice, fields.SeatNotice) };
-        break;
-      case 114:
-        fields = { ...noReplicaMessage(), ReadRound: reader.nested(readReadRound, fields.ReadRound) };
-        break;
-      case 122:
-        fields = { ...noReplicaMessage(), ReadRoundAnswer: reader.nested(readReadRoundAnswer, fields.ReadRoundAnswer) };
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeReplicaMessage(writer: WireWriter, fields: ReplicaMessage): void {
-  if (fields.AppendRequest !== undefined) {
-    writer.tag(10).fork();
-    writeAppendRequest(writer, fields.AppendRequest);
-    writer.ldelim();
-  }
-  if (fields.Acknowledgement !== undefined) {
-    writer.tag(18).fork();
-    writeAcknowledgement(writer, fields.Acknowledgement);
-    writer.ldelim();
-  }
-  if (fields.Mismatch !== undefined) {
-    writer.tag(26).fork();
-    writeMismatch(writer, fields.Mismatch);
-    writer.ldelim();
-  }
-  if (fields.Proposal !== undefined) {
-    writer.tag(34).fork();
-    writeProposal(writer, fields.Proposal);
-    writer.ldelim();
-  }
-  if (fields.Refusal !== undefined) {
-    writer.tag(42).fork();
-    writeRefusal(writer, fields.Refusal);
-    writer.ldelim();
-  }
-  if (fields.ReadRequest !== undefined) {
-    writer.tag(50).fork();
-    writeReadRequest(writer, fields.ReadRequest);
-    writer.ldelim();
-  }
-  if (fields.ReadAnswer !== undefined) {
-    writer.tag(58).fork();
-    writeReadAnswer(writer, fields.ReadAnswer);
-    writer.ldelim();
-  }
-  if (fields.SnapshotPart !== undefined) {
-    writer.tag(66).fork();
-    writeSnapshotPart(writer, fields.SnapshotPart);
-    writer.ldelim();
-  }
-  if (fields.SnapshotProgress !== undefined) {
-    writer.tag(74).fork();
-    writeSnapshotProgress(writer, fields.SnapshotProgress);
-    writer.ldelim();
-  }
-  if (fields.SeatNotice !== undefined) {
-    writer.tag(82).fork();
-    writeSeatNotice(writer, fields.SeatNotice);
-    writer.ldelim();
-  }
-  if (fields.ReadRound !== undefined) {
-    writer.tag(114).fork();
-    writeReadRound(writer, fields.ReadRound);
-    writer.ldelim();
-  }
-  if (fields.ReadRoundAnswer !== undefined) {
-    writer.tag(122).fork();
-    writeReadRoundAnswer(writer, fields.ReadRoundAnswer);
-    writer.ldelim();
-  }
+export function checkReplicaMessage(what: string, m: RawReplicaMessage) {
+  if (m.kind === 'appendRequest') return checkAppendRequest(m.kind, m.fields);
+  if (m.kind === 'acknowledgement') return checkAcknowledgement(m.kind, m.fields);
+  if (m.kind === 'mismatch') return checkMismatch(m.kind, m.fields);
+  if (m.kind === 'proposal') return checkProposal(m.kind, m.fields);
+  if (m.kind === 'refusal') return checkRefusal(m.kind, m.fields);
+  if (m.kind === 'readRequest') return checkReadRequest(m.kind, m.fields);
+  if (m.kind === 'readAnswer') return checkReadAnswer(m.kind, m.fields);
+  if (m.kind === 'snapshotPart') return checkSnapshotPart(m.kind, m.fields);
+  if (m.kind === 'snapshotProgress') return checkSnapshotProgress(m.kind, m.fields);
+  if (m.kind === 'seatNotice') return checkSeatNotice(m.kind, m.fields);
+  if (m.kind === 'readRound') return checkReadRound(m.kind, m.fields);
+  if (m.kind === 'readRoundAnswer') return checkReadRoundAnswer(m.kind, m.fields);
+  return refuse(what, 'Message', undefined, 'a message of a kind that this version knows');
 }
 
 export interface AppendRequest {
-  Term: WireInteger;
-  Leader: string;
-  PreviousTerm: WireInteger;
-  PreviousIndex: WireInteger;
-  CommitIndex: WireInteger;
-  Entries: AppendedEntry[];
-  AcknowledgedBy: WireInteger;
+  term: number; leader: string; previousTerm: number; previousIndex: number; commitIndex: number;
+  entries: readonly AppendedEntry[]; acknowledgedBy?: number | undefined;
+}
+export interface RawAppendRequest {
+  term: WireInteger; leader: string; previousTerm: WireInteger; previousIndex: WireInteger; commitIndex: WireInteger;
+  entries: RawAppendedEntry[]; acknowledgedBy: WireInteger;
+}
+export function writeAppendRequest(w: WireWriter, m: AppendRequest): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.leader) w.tag(18).string(m.leader);
+  if (m.previousTerm) w.tag(24).integer(m.previousTerm);
+  if (m.previousIndex) w.tag(32).integer(m.previousIndex);
+  if (m.commitIndex) w.tag(40).integer(m.commitIndex);
+  for (const each of m.entries) writeAppendedEntry(w.begin(50), each).ldelim();
+  if (m.acknowledgedBy) w.tag(56).integer(m.acknowledgedBy);
+  return w;
+}
+export function readAppendRequest(r: WireReader, m?: RawAppendRequest): RawAppendRequest {
+  m ??= { term: 0, leader: '', previousTerm: 0, previousIndex: 0, commitIndex: 0, entries: [], acknowledgedBy: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.leader = r.text();
+    else if (tag === 24) m.previousTerm = r.integer();
+    else if (tag === 32) m.previousIndex = r.integer();
+    else if (tag === 40) m.commitIndex = r.integer();
+    else if (tag === 50) m.entries.push(r.nested(readAppendedEntry, undefined));
+    else if (tag === 56) m.acknowledgedBy = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkAppendRequest(what: string, m: RawAppendRequest) {
+  return {
+    kind: 'appendRequest' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+    previousTerm: readInteger(what, 'PreviousTerm', m.previousTerm),
+    previousIndex: readInteger(what, 'PreviousIndex', m.previousIndex),
+    commitIndex: readInteger(what, 'CommitIndex', m.commitIndex),
+    entries: m.entries.map((each) => checkAppendedEntry(what, each)),
+    acknowledgedBy: m.acknowledgedBy ? readInteger(what, 'AcknowledgedBy', m.acknowledgedBy) : undefined,
+  };
 }
 
-function noAppendRequest(): AppendRequest {
-  return { Term: 0, Leader: '', PreviousTerm: 0, PreviousIndex: 0, CommitIndex: 0, Entries: [], AcknowledgedBy: 0 };
+export interface AppendedEntry { term: number; payload: Uint8Array; voters?: SeatList | undefined; version: number }
+export interface RawAppendedEntry {
+  term: WireInteger; payload: Uint8Array | undefined; voters: RawSeatList | undefined; version: number;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readAppendRequest(reader: WireReader, fields = noAppendRequest()): AppendRequest {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Leader = reader.text();
-        break;
-      case 24:
-        fields.PreviousTerm = reader.integer();
-        break;
-      case 32:
-        fields.PreviousIndex = reader.integer();
-        break;
-      case 40:
-        fields.CommitIndex = reader.integer();
-        break;
-      case 50:
-        fields.Entries.push(reader.nested(readAppendedEntry, undefined));
-        break;
-      case 56:
-        fields.AcknowledgedBy = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeAppendedEntry(w: WireWriter, m: AppendedEntry): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.payload?.length) w.tag(18).bytes(m.payload);
+  if (m.voters) writeSeatList(w.begin(26), m.voters).ldelim();
+  if (m.version) w.tag(32).uint32(m.version);
+  return w;
 }
-
-export function writeAppendRequest(writer: WireWriter, fields: AppendRequest): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export function readAppendedEntry(r: WireReader, m?: RawAppendedEntry): RawAppendedEntry {
+  m ??= { term: 0, payload: undefined, voters: undefined, version: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.payload = r.bytes();
+    else if (tag === 26) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 32) m.version = r.uint32();
+    else r.skipField(tag);
   }
-  if (fields.Leader) {
-    writer.tag(18).string(fields.Leader);
-  }
-  if (fields.PreviousTerm) {
-    writer.tag(24).integer(fields.PreviousTerm);
-  }
-  if (fields.PreviousIndex) {
-    writer.tag(32).integer(fields.PreviousIndex);
-  }
-  if (fields.CommitIndex) {
-    writer.tag(40).integer(fields.CommitIndex);
-  }
-  for (const each of fields.Entries) {
-    writer.tag(50).fork();
-    writeAppendedEntry(writer, each);
-    writer.ldelim();
-  }
-  if (fields.AcknowledgedBy) {
-    writer.tag(56).integer(fields.AcknowledgedBy);
-  }
+  return m;
 }
-
-export interface AppendedEntry {
-  Term: WireInteger;
-  Payload: Uint8Array | undefined;
-  Voters?: SeatList | undefined;
-  Version: number;
-}
-
-function noAppendedEntry(): AppendedEntry {
-  return { Term: 0, Payload: undefined, Voters: undefined, Version: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readAppendedEntry(reader: WireReader, fields = noAppendedEntry()): AppendedEntry {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Payload = reader.bytes();
-        break;
-      case 26:
-        fields.Voters = reader.nested(readSeatList, fields.Voters);
-        break;
-      case 32:
-        fields.Version = reader.uint32();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeAppendedEntry(writer: WireWriter, fields: AppendedEntry): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Payload?.length) {
-    writer.tag(18).bytes(fields.Payload);
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(26).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
-  if (fields.Version) {
-    writer.tag(32).uint32(fields.Version);
-  }
+export function checkAppendedEntry(what: string, m: RawAppendedEntry) {
+  return {
+    term: readPositive(what, 'Term', m.term), payload: m.payload ?? new Uint8Array(),
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined, version: m.version,
+  };
 }
 
 export interface Acknowledgement {
-  Term: WireInteger;
-  Voter: string;
-  MatchIndex: WireInteger;
-  CommitIndex: WireInteger;
-  StorageId: WireInteger;
-  Seated: boolean;
+  term: number; voter: string; matchIndex: number; commitIndex: number; storageId: number; isSeated: boolean;
+}
+export interface RawAcknowledgement {
+  term: WireInteger; voter: string; matchIndex: WireInteger; commitIndex: WireInteger; storageId: WireInteger;
+  isSeated: boolean;
+}
+export function writeAcknowledgement(w: WireWriter, m: Acknowledgement): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.matchIndex) w.tag(24).integer(m.matchIndex);
+  if (m.commitIndex) w.tag(32).integer(m.commitIndex);
+  if (m.storageId) w.tag(40).integer(m.storageId);
+  if (m.isSeated) w.tag(48).bool(m.isSeated);
+  return w;
+}
+export function readAcknowledgement(r: WireReader, m?: RawAcknowledgement): RawAcknowledgement {
+  m ??= { term: 0, voter: '', matchIndex: 0, commitIndex: 0, storageId: 0, isSeated: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.matchIndex = r.integer();
+    else if (tag === 32) m.commitIndex = r.integer();
+    else if (tag === 40) m.storageId = r.integer();
+    else if (tag === 48) m.isSeated = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkAcknowledgement(what: string, m: RawAcknowledgement) {
+  return {
+    kind: 'acknowledgement' as const, term: readPositive(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
+    matchIndex: readInteger(what, 'MatchIndex', m.matchIndex),
+    commitIndex: readInteger(what, 'CommitIndex', m.commitIndex),
+    storageId: readInteger(what, 'StorageId', m.storageId), isSeated: m.isSeated,
+  };
 }
 
-function noAcknowledgement(): Acknowledgement {
-  return { Term: 0, Voter: '', MatchIndex: 0, CommitIndex: 0, StorageId: 0, Seated: false };
+export interface Mismatch { term: number; voter: string; previousIndex: number; lastIndex: number; storageId: number }
+export interface RawMismatch {
+  term: WireInteger; voter: string; previousIndex: WireInteger; lastIndex: WireInteger; storageId: WireInteger;
+}
+export function writeMismatch(w: WireWriter, m: Mismatch): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.previousIndex) w.tag(24).integer(m.previousIndex);
+  if (m.lastIndex) w.tag(32).integer(m.lastIndex);
+  if (m.storageId) w.tag(40).integer(m.storageId);
+  return w;
+}
+export function readMismatch(r: WireReader, m?: RawMismatch): RawMismatch {
+  m ??= { term: 0, voter: '', previousIndex: 0, lastIndex: 0, storageId: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.previousIndex = r.integer();
+    else if (tag === 32) m.lastIndex = r.integer();
+    else if (tag === 40) m.storageId = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkMismatch(what: string, m: RawMismatch) {
+  return {
+    kind: 'mismatch' as const, term: readPositive(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
+    previousIndex: readInteger(what, 'PreviousIndex', m.previousIndex),
+    lastIndex: readInteger(what, 'LastIndex', m.lastIndex), storageId: readInteger(what, 'StorageId', m.storageId),
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readAcknowledgement(reader: WireReader, fields = noAcknowledgement()): Acknowledgement {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.MatchIndex = reader.integer();
-        break;
-      case 32:
-        fields.CommitIndex = reader.integer();
-        break;
-      case 40:
-        fields.StorageId = reader.integer();
-        break;
-      case 48:
-        fields.Seated = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface SeatNotice { voter: string; storageId: number; voters?: SeatList | undefined }
+export interface RawSeatNotice { voter: string; storageId: WireInteger; voters: RawSeatList | undefined }
+export function writeSeatNotice(w: WireWriter, m: SeatNotice): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.storageId) w.tag(16).integer(m.storageId);
+  if (m.voters) writeSeatList(w.begin(26), m.voters).ldelim();
+  return w;
+}
+export function readSeatNotice(r: WireReader, m?: RawSeatNotice): RawSeatNotice {
+  m ??= { voter: '', storageId: 0, voters: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.storageId = r.integer();
+    else if (tag === 26) m.voters = r.nested(readSeatList, m.voters);
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkSeatNotice(what: string, m: RawSeatNotice) {
+  return {
+    kind: 'seatNotice' as const, voter: readId(what, 'Voter', m.voter),
+    storageId: readInteger(what, 'StorageId', m.storageId),
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+  };
 }
 
-export function writeAcknowledgement(writer: WireWriter, fields: Acknowledgement): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export interface Proposal { from: string; batch: CommandBatch }
+export interface RawProposal { from: string; batch: RawCommandBatch | undefined }
+export function writeProposal(w: WireWriter, m: Proposal): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.batch) writeCommandBatch(w.begin(26), m.batch).ldelim();
+  return w;
+}
+export function readProposal(r: WireReader, m?: RawProposal): RawProposal {
+  m ??= { from: '', batch: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 26) m.batch = r.nested(readCommandBatch, m.batch);
+    else r.skipField(tag);
   }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.MatchIndex) {
-    writer.tag(24).integer(fields.MatchIndex);
-  }
-  if (fields.CommitIndex) {
-    writer.tag(32).integer(fields.CommitIndex);
-  }
-  if (fields.StorageId) {
-    writer.tag(40).integer(fields.StorageId);
-  }
-  if (fields.Seated) {
-    writer.tag(48).bool(fields.Seated);
-  }
+  return m;
+}
+export function checkProposal(what: string, m: RawProposal) {
+  return {
+    kind: 'proposal' as const, from: readId(what, 'From', m.from),
+    batch: checkCommandBatch(what, m.batch ?? refuse(what, 'Batch', undefined, 'a CommandBatch')),
+  };
 }
 
-export interface Mismatch {
-  Term: WireInteger;
-  Voter: string;
-  PreviousIndex: WireInteger;
-  LastIndex: WireInteger;
-  StorageId: WireInteger;
+export interface Refusal { origin: number; serial: number; longestCommand?: number | undefined }
+export interface RawRefusal { origin: WireInteger; serial: WireInteger; longestCommand: WireInteger }
+export function writeRefusal(w: WireWriter, m: Refusal): WireWriter {
+  if (m.origin) w.tag(8).integer(m.origin);
+  if (m.serial) w.tag(16).integer(m.serial);
+  if (m.longestCommand) w.tag(24).integer(m.longestCommand);
+  return w;
+}
+export function readRefusal(r: WireReader, m?: RawRefusal): RawRefusal {
+  m ??= { origin: 0, serial: 0, longestCommand: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.origin = r.integer();
+    else if (tag === 16) m.serial = r.integer();
+    else if (tag === 24) m.longestCommand = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkRefusal(what: string, m: RawRefusal) {
+  return {
+    kind: 'refusal' as const, origin: readInteger(what, 'Origin', m.origin),
+    serial: readInteger(what, 'Serial', m.serial),
+    longestCommand: m.longestCommand ? readInteger(what, 'LongestCommand', m.longestCommand) : undefined,
+  };
 }
 
-function noMismatch(): Mismatch {
-  return { Term: 0, Voter: '', PreviousIndex: 0, LastIndex: 0, StorageId: 0 };
+export interface ReadRequest { from: string; origin: number; serial: number; byQuorum: boolean }
+export interface RawReadRequest { from: string; origin: WireInteger; serial: WireInteger; byQuorum: boolean }
+export function writeReadRequest(w: WireWriter, m: ReadRequest): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.origin) w.tag(16).integer(m.origin);
+  if (m.serial) w.tag(24).integer(m.serial);
+  if (m.byQuorum) w.tag(32).bool(m.byQuorum);
+  return w;
+}
+export function readReadRequest(r: WireReader, m?: RawReadRequest): RawReadRequest {
+  m ??= { from: '', origin: 0, serial: 0, byQuorum: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 16) m.origin = r.integer();
+    else if (tag === 24) m.serial = r.integer();
+    else if (tag === 32) m.byQuorum = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkReadRequest(what: string, m: RawReadRequest) {
+  return {
+    kind: 'readRequest' as const, from: readId(what, 'From', m.from), origin: readInteger(what, 'Origin', m.origin),
+    serial: readInteger(what, 'Serial', m.serial), byQuorum: m.byQuorum,
+  };
 }
 
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readMismatch(reader: WireReader, fields = noMismatch()): Mismatch {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.PreviousIndex = reader.integer();
-        break;
-      case 32:
-        fields.LastIndex = reader.integer();
-        break;
-      case 40:
-        fields.StorageId = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export interface ReadRound { term: number; leader: string; round: number }
+export interface RawReadRound { term: WireInteger; leader: string; round: WireInteger }
+export function writeReadRound(w: WireWriter, m: ReadRound): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.leader) w.tag(18).string(m.leader);
+  if (m.round) w.tag(24).integer(m.round);
+  return w;
+}
+export function readReadRound(r: WireReader, m?: RawReadRound): RawReadRound {
+  m ??= { term: 0, leader: '', round: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.leader = r.text();
+    else if (tag === 24) m.round = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
+}
+export function checkReadRound(what: string, m: RawReadRound) {
+  return {
+    kind: 'readRound' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+    round: readInteger(what, 'Round', m.round),
+  };
 }
 
-export function writeMismatch(writer: WireWriter, fields: Mismatch): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
+export interface ReadRoundAnswer { term: number; voter: string; round: number; storageId: number }
+export interface RawReadRoundAnswer { term: WireInteger; voter: string; round: WireInteger; storageId: WireInteger }
+export function writeReadRoundAnswer(w: WireWriter, m: ReadRoundAnswer): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.round) w.tag(24).integer(m.round);
+  if (m.storageId) w.tag(32).integer(m.storageId);
+  return w;
+}
+export function readReadRoundAnswer(r: WireReader, m?: RawReadRoundAnswer): RawReadRoundAnswer {
+  m ??= { term: 0, voter: '', round: 0, storageId: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.round = r.integer();
+    else if (tag === 32) m.storageId = r.integer();
+    else r.skipField(tag);
   }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.PreviousIndex) {
-    writer.tag(24).integer(fields.PreviousIndex);
-  }
-  if (fields.LastIndex) {
-    writer.tag(32).integer(fields.LastIndex);
-  }
-  if (fields.StorageId) {
-    writer.tag(40).integer(fields.StorageId);
-  }
+  return m;
+}
+export function checkReadRoundAnswer(what: string, m: RawReadRoundAnswer) {
+  return {
+    kind: 'readRoundAnswer' as const, term: readPositive(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
+    round: readInteger(what, 'Round', m.round), storageId: readInteger(what, 'StorageId', m.storageId),
+  };
 }
 
-export interface SeatNotice {
-  Voter: string;
-  StorageId: WireInteger;
-  Voters?: SeatList | undefined;
+export interface ReadAnswer { origin: number; serial: number; index: number }
+export interface RawReadAnswer { origin: WireInteger; serial: WireInteger; index: WireInteger }
+export function writeReadAnswer(w: WireWriter, m: ReadAnswer): WireWriter {
+  if (m.origin) w.tag(8).integer(m.origin);
+  if (m.serial) w.tag(16).integer(m.serial);
+  if (m.index) w.tag(24).integer(m.index);
+  return w;
 }
-
-function noSeatNotice(): SeatNotice {
-  return { Voter: '', StorageId: 0, Voters: undefined };
+export function readReadAnswer(r: WireReader, m?: RawReadAnswer): RawReadAnswer {
+  m ??= { origin: 0, serial: 0, index: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.origin = r.integer();
+    else if (tag === 16) m.serial = r.integer();
+    else if (tag === 24) m.index = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSeatNotice(reader: WireReader, fields = noSeatNotice()): SeatNotice {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.Voter = reader.text();
-        break;
-      case 16:
-        fields.StorageId = reader.integer();
-        break;
-      case 26:
-        fields.Voters = reader.nested(readSeatList, fields.Voters);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeSeatNotice(writer: WireWriter, fields: SeatNotice): void {
-  if (fields.Voter) {
-    writer.tag(10).string(fields.Voter);
-  }
-  if (fields.StorageId) {
-    writer.tag(16).integer(fields.StorageId);
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(26).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
-}
-
-export interface Proposal {
-  From: string;
-  Batch?: CommandBatch | undefined;
-}
-
-function noProposal(): Proposal {
-  return { From: '', Batch: undefined };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readProposal(reader: WireReader, fields = noProposal()): Proposal {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.From = reader.text();
-        break;
-      case 26:
-        fields.Batch = reader.nested(readCommandBatch, fields.Batch);
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeProposal(writer: WireWriter, fields: Proposal): void {
-  if (fields.From) {
-    writer.tag(10).string(fields.From);
-  }
-  if (fields.Batch !== undefined) {
-    writer.tag(26).fork();
-    writeCommandBatch(writer, fields.Batch);
-    writer.ldelim();
-  }
-}
-
-export interface Refusal {
-  Origin: WireInteger;
-  Serial: WireInteger;
-  LongestCommand: WireInteger;
-}
-
-function noRefusal(): Refusal {
-  return { Origin: 0, Serial: 0, LongestCommand: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readRefusal(reader: WireReader, fields = noRefusal()): Refusal {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Origin = reader.integer();
-        break;
-      case 16:
-        fields.Serial = reader.integer();
-        break;
-      case 24:
-        fields.LongestCommand = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeRefusal(writer: WireWriter, fields: Refusal): void {
-  if (fields.Origin) {
-    writer.tag(8).integer(fields.Origin);
-  }
-  if (fields.Serial) {
-    writer.tag(16).integer(fields.Serial);
-  }
-  if (fields.LongestCommand) {
-    writer.tag(24).integer(fields.LongestCommand);
-  }
-}
-
-export interface ReadRequest {
-  From: string;
-  Origin: WireInteger;
-  Serial: WireInteger;
-  ByQuorum: boolean;
-}
-
-function noReadRequest(): ReadRequest {
-  return { From: '', Origin: 0, Serial: 0, ByQuorum: false };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReadRequest(reader: WireReader, fields = noReadRequest()): ReadRequest {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 10:
-        fields.From = reader.text();
-        break;
-      case 16:
-        fields.Origin = reader.integer();
-        break;
-      case 24:
-        fields.Serial = reader.integer();
-        break;
-      case 32:
-        fields.ByQuorum = reader.bool();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeReadRequest(writer: WireWriter, fields: ReadRequest): void {
-  if (fields.From) {
-    writer.tag(10).string(fields.From);
-  }
-  if (fields.Origin) {
-    writer.tag(16).integer(fields.Origin);
-  }
-  if (fields.Serial) {
-    writer.tag(24).integer(fields.Serial);
-  }
-  if (fields.ByQuorum) {
-    writer.tag(32).bool(fields.ByQuorum);
-  }
-}
-
-export interface ReadRound {
-  Term: WireInteger;
-  Leader: string;
-  Round: WireInteger;
-}
-
-function noReadRound(): ReadRound {
-  return { Term: 0, Leader: '', Round: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReadRound(reader: WireReader, fields = noReadRound()): ReadRound {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Leader = reader.text();
-        break;
-      case 24:
-        fields.Round = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeReadRound(writer: WireWriter, fields: ReadRound): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Leader) {
-    writer.tag(18).string(fields.Leader);
-  }
-  if (fields.Round) {
-    writer.tag(24).integer(fields.Round);
-  }
-}
-
-export interface ReadRoundAnswer {
-  Term: WireInteger;
-  Voter: string;
-  Round: WireInteger;
-  StorageId: WireInteger;
-}
-
-function noReadRoundAnswer(): ReadRoundAnswer {
-  return { Term: 0, Voter: '', Round: 0, StorageId: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReadRoundAnswer(reader: WireReader, fields = noReadRoundAnswer()): ReadRoundAnswer {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.Round = reader.integer();
-        break;
-      case 32:
-        fields.StorageId = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeReadRoundAnswer(writer: WireWriter, fields: ReadRoundAnswer): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.Round) {
-    writer.tag(24).integer(fields.Round);
-  }
-  if (fields.StorageId) {
-    writer.tag(32).integer(fields.StorageId);
-  }
-}
-
-export interface ReadAnswer {
-  Origin: WireInteger;
-  Serial: WireInteger;
-  Index: WireInteger;
-}
-
-function noReadAnswer(): ReadAnswer {
-  return { Origin: 0, Serial: 0, Index: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readReadAnswer(reader: WireReader, fields = noReadAnswer()): ReadAnswer {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Origin = reader.integer();
-        break;
-      case 16:
-        fields.Serial = reader.integer();
-        break;
-      case 24:
-        fields.Index = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeReadAnswer(writer: WireWriter, fields: ReadAnswer): void {
-  if (fields.Origin) {
-    writer.tag(8).integer(fields.Origin);
-  }
-  if (fields.Serial) {
-    writer.tag(16).integer(fields.Serial);
-  }
-  if (fields.Index) {
-    writer.tag(24).integer(fields.Index);
-  }
+export function checkReadAnswer(what: string, m: RawReadAnswer) {
+  return {
+    kind: 'readAnswer' as const, origin: readInteger(what, 'Origin', m.origin),
+    serial: readInteger(what, 'Serial', m.serial), index: readInteger(what, 'Index', m.index),
+  };
 }
 
 export interface SnapshotPart {
-  Term: WireInteger;
-  Leader: string;
-  LastTerm: WireInteger;
-  LastIndex: WireInteger;
-  Length: WireInteger;
-  Offset: WireInteger;
-  Data: Uint8Array | undefined;
+  term: number; leader: string; lastTerm: number; lastIndex: number; length: number; offset: number; data: Uint8Array;
+}
+export interface RawSnapshotPart {
+  term: WireInteger; leader: string; lastTerm: WireInteger; lastIndex: WireInteger; length: WireInteger;
+  offset: WireInteger; data: Uint8Array | undefined;
+}
+export function writeSnapshotPart(w: WireWriter, m: SnapshotPart): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.leader) w.tag(18).string(m.leader);
+  if (m.lastTerm) w.tag(24).integer(m.lastTerm);
+  if (m.lastIndex) w.tag(32).integer(m.lastIndex);
+  if (m.length) w.tag(40).integer(m.length);
+  if (m.offset) w.tag(48).integer(m.offset);
+  if (m.data?.length) w.tag(58).bytes(m.data);
+  return w;
+}
+export function readSnapshotPart(r: WireReader, m?: RawSnapshotPart): RawSnapshotPart {
+  m ??= { term: 0, leader: '', lastTerm: 0, lastIndex: 0, length: 0, offset: 0, data: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.leader = r.text();
+    else if (tag === 24) m.lastTerm = r.integer();
+    else if (tag === 32) m.lastIndex = r.integer();
+    else if (tag === 40) m.length = r.integer();
+    else if (tag === 48) m.offset = r.integer();
+    else if (tag === 58) m.data = r.bytes();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSnapshotPart(what: string, m: RawSnapshotPart) {
+  return {
+    kind: 'snapshotPart' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+    lastTerm: readPositive(what, 'LastTerm', m.lastTerm), lastIndex: readInteger(what, 'LastIndex', m.lastIndex),
+    length: readInteger(what, 'Length', m.length), offset: readInteger(what, 'Offset', m.offset),
+    data: m.data ?? new Uint8Array(),
+  };
 }
 
-function noSnapshotPart(): SnapshotPart {
-  return { Term: 0, Leader: '', LastTerm: 0, LastIndex: 0, Length: 0, Offset: 0, Data: undefined };
+export interface SnapshotProgress { term: number; voter: string; lastIndex: number; offset: number }
+export interface RawSnapshotProgress { term: WireInteger; voter: string; lastIndex: WireInteger; offset: WireInteger }
+export function writeSnapshotProgress(w: WireWriter, m: SnapshotProgress): WireWriter {
+  if (m.term) w.tag(8).integer(m.term);
+  if (m.voter) w.tag(18).string(m.voter);
+  if (m.lastIndex) w.tag(24).integer(m.lastIndex);
+  if (m.offset) w.tag(32).integer(m.offset);
+  return w;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSnapshotPart(reader: WireReader, fields = noSnapshotPart()): SnapshotPart {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Leader = reader.text();
-        break;
-      case 24:
-        fields.LastTerm = reader.integer();
-        break;
-      case 32:
-        fields.LastIndex = reader.integer();
-        break;
-      case 40:
-        fields.Length = reader.integer();
-        break;
-      case 48:
-        fields.Offset = reader.integer();
-        break;
-      case 58:
-        fields.Data = reader.bytes();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readSnapshotProgress(r: WireReader, m?: RawSnapshotProgress): RawSnapshotProgress {
+  m ??= { term: 0, voter: '', lastIndex: 0, offset: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.term = r.integer();
+    else if (tag === 18) m.voter = r.text();
+    else if (tag === 24) m.lastIndex = r.integer();
+    else if (tag === 32) m.offset = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeSnapshotPart(writer: WireWriter, fields: SnapshotPart): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Leader) {
-    writer.tag(18).string(fields.Leader);
-  }
-  if (fields.LastTerm) {
-    writer.tag(24).integer(fields.LastTerm);
-  }
-  if (fields.LastIndex) {
-    writer.tag(32).integer(fields.LastIndex);
-  }
-  if (fields.Length) {
-    writer.tag(40).integer(fields.Length);
-  }
-  if (fields.Offset) {
-    writer.tag(48).integer(fields.Offset);
-  }
-  if (fields.Data?.length) {
-    writer.tag(58).bytes(fields.Data);
-  }
-}
-
-export interface SnapshotProgress {
-  Term: WireInteger;
-  Voter: string;
-  LastIndex: WireInteger;
-  Offset: WireInteger;
-}
-
-function noSnapshotProgress(): SnapshotProgress {
-  return { Term: 0, Voter: '', LastIndex: 0, Offset: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSnapshotProgress(reader: WireReader, fields = noSnapshotProgress()): SnapshotProgress {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Term = reader.integer();
-        break;
-      case 18:
-        fields.Voter = reader.text();
-        break;
-      case 24:
-        fields.LastIndex = reader.integer();
-        break;
-      case 32:
-        fields.Offset = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeSnapshotProgress(writer: WireWriter, fields: SnapshotProgress): void {
-  if (fields.Term) {
-    writer.tag(8).integer(fields.Term);
-  }
-  if (fields.Voter) {
-    writer.tag(18).string(fields.Voter);
-  }
-  if (fields.LastIndex) {
-    writer.tag(24).integer(fields.LastIndex);
-  }
-  if (fields.Offset) {
-    writer.tag(32).integer(fields.Offset);
-  }
+export function checkSnapshotProgress(what: string, m: RawSnapshotProgress) {
+  return {
+    kind: 'snapshotProgress' as const, term: readPositive(what, 'Term', m.term), voter: readId(what, 'Voter', m.voter),
+    lastIndex: readInteger(what, 'LastIndex', m.lastIndex), offset: readInteger(what, 'Offset', m.offset),
+  };
 }
 
 export interface SnapshotFile {
-  Version: number;
-  Cluster: string;
-  LastTerm: WireInteger;
-  LastIndex: WireInteger;
-  State: Uint8Array | undefined;
+  version: number; cluster: string; lastTerm: number; lastIndex: number; state: Uint8Array;
 }
-
-function noSnapshotFile(): SnapshotFile {
-  return { Version: 0, Cluster: '', LastTerm: 0, LastIndex: 0, State: undefined };
+export interface RawSnapshotFile {
+  version: number; cluster: string; lastTerm: WireInteger; lastIndex: WireInteger; state: Uint8Array | undefined;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readSnapshotFile(reader: WireReader, fields = noSnapshotFile()): SnapshotFile {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Version = reader.uint32();
-        break;
-      case 18:
-        fields.Cluster = reader.text();
-        break;
-      case 24:
-        fields.LastTerm = reader.integer();
-        break;
-      case 32:
-        fields.LastIndex = reader.integer();
-        break;
-      case 42:
-        fields.State = reader.bytes();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
+export function writeSnapshotFile(w: WireWriter, m: SnapshotFile): WireWriter {
+  if (m.version) w.tag(8).uint32(m.version);
+  if (m.cluster) w.tag(18).string(m.cluster);
+  if (m.lastTerm) w.tag(24).integer(m.lastTerm);
+  if (m.lastIndex) w.tag(32).integer(m.lastIndex);
+  if (m.state?.length) w.tag(42).bytes(m.state);
+  return w;
 }
-
-export function writeSnapshotFile(writer: WireWriter, fields: SnapshotFile): void {
-  if (fields.Version) {
-    writer.tag(8).uint32(fields.Version);
+export function readSnapshotFile(r: WireReader, m?: RawSnapshotFile): RawSnapshotFile {
+  m ??= { version: 0, cluster: '', lastTerm: 0, lastIndex: 0, state: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.version = r.uint32();
+    else if (tag === 18) m.cluster = r.text();
+    else if (tag === 24) m.lastTerm = r.integer();
+    else if (tag === 32) m.lastIndex = r.integer();
+    else if (tag === 42) m.state = r.bytes();
+    else r.skipField(tag);
   }
-  if (fields.Cluster) {
-    writer.tag(18).string(fields.Cluster);
-  }
-  if (fields.LastTerm) {
-    writer.tag(24).integer(fields.LastTerm);
-  }
-  if (fields.LastIndex) {
-    writer.tag(32).integer(fields.LastIndex);
-  }
-  if (fields.State?.length) {
-    writer.tag(42).bytes(fields.State);
-  }
+  return m;
+}
+export function checkSnapshotFile(what: string, m: RawSnapshotFile) {
+  return {
+    version: m.version, cluster: m.cluster, lastTerm: readPositive(what, 'LastTerm', m.lastTerm),
+    lastIndex: readInteger(what, 'LastIndex', m.lastIndex), state: m.state ?? new Uint8Array(),
+  };
 }
 
 export interface StateHeader {
-  TimeMs: WireInteger;
-  RecentProposals: RecentProposal[];
-  Voters?: SeatList | undefined;
-  CommandIndex: WireInteger;
+  timeMs: number; recentProposals: readonly RecentProposal[]; voters?: SeatList | undefined; commandIndex: number;
+}
+export interface RawStateHeader {
+  timeMs: WireInteger; recentProposals: RawRecentProposal[]; voters: RawSeatList | undefined; commandIndex: WireInteger;
+}
+export function writeStateHeader(w: WireWriter, m: StateHeader): WireWriter {
+  if (m.timeMs) w.tag(8).integer(m.timeMs);
+  for (const each of m.recentProposals) writeRecentProposal(w.begin(18), each).ldelim();
+  if (m.voters) writeSeatList(w.begin(26), m.voters).ldelim();
+  if (m.commandIndex) w.tag(32).integer(m.commandIndex);
+  return w;
+}
+export function readStateHeader(r: WireReader, m?: RawStateHeader): RawStateHeader {
+  m ??= { timeMs: 0, recentProposals: [], voters: undefined, commandIndex: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.timeMs = r.integer();
+    else if (tag === 18) m.recentProposals.push(r.nested(readRecentProposal, undefined));
+    else if (tag === 26) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 32) m.commandIndex = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkStateHeader(what: string, m: RawStateHeader) {
+  return {
+    timeMs: readInteger(what, 'TimeMs', m.timeMs),
+    recentProposals: m.recentProposals.map((each) => checkRecentProposal(what, each)),
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+    commandIndex: readInteger(what, 'CommandIndex', m.commandIndex),
+  };
 }
 
-function noStateHeader(): StateHeader {
-  return { TimeMs: 0, RecentProposals: [], Voters: undefined, CommandIndex: 0 };
+export interface RecentProposal { origin: number; serial: number; index: number }
+export interface RawRecentProposal { origin: WireInteger; serial: WireInteger; index: WireInteger }
+export function writeRecentProposal(w: WireWriter, m: RecentProposal): WireWriter {
+  if (m.origin) w.tag(8).integer(m.origin);
+  if (m.serial) w.tag(16).integer(m.serial);
+  if (m.index) w.tag(24).integer(m.index);
+  return w;
 }
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readStateHeader(reader: WireReader, fields = noStateHeader()): StateHeader {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.TimeMs = reader.integer();
-        break;
-      case 18:
-        fields.RecentProposals.push(reader.nested(readRecentProposal, undefined));
-        break;
-      case 26:
-        fields.Voters = reader.nested(readSeatList, fields.Voters);
-        break;
-      case 32:
-        fields.CommandIndex = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
+export function readRecentProposal(r: WireReader, m?: RawRecentProposal): RawRecentProposal {
+  m ??= { origin: 0, serial: 0, index: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.origin = r.integer();
+    else if (tag === 16) m.serial = r.integer();
+    else if (tag === 24) m.index = r.integer();
+    else r.skipField(tag);
   }
-  return fields;
+  return m;
 }
-
-export function writeStateHeader(writer: WireWriter, fields: StateHeader): void {
-  if (fields.TimeMs) {
-    writer.tag(8).integer(fields.TimeMs);
-  }
-  for (const each of fields.RecentProposals) {
-    writer.tag(18).fork();
-    writeRecentProposal(writer, each);
-    writer.ldelim();
-  }
-  if (fields.Voters !== undefined) {
-    writer.tag(26).fork();
-    writeSeatList(writer, fields.Voters);
-    writer.ldelim();
-  }
-  if (fields.CommandIndex) {
-    writer.tag(32).integer(fields.CommandIndex);
-  }
-}
-
-export interface RecentProposal {
-  Origin: WireInteger;
-  Serial: WireInteger;
-  Index: WireInteger;
-}
-
-function noRecentProposal(): RecentProposal {
-  return { Origin: 0, Serial: 0, Index: 0 };
-}
-
-/** Reads a message. Its fields replace those in `fields`, and unknown ones are skipped. */
-export function readRecentProposal(reader: WireReader, fields = noRecentProposal()): RecentProposal {
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    switch (tag) {
-      case 8:
-        fields.Origin = reader.integer();
-        break;
-      case 16:
-        fields.Serial = reader.integer();
-        break;
-      case 24:
-        fields.Index = reader.integer();
-        break;
-      default:
-        reader.skipType(tag & 7, 0, tag >>> 3);
-    }
-  }
-  return fields;
-}
-
-export function writeRecentProposal(writer: WireWriter, fields: RecentProposal): void {
-  if (fields.Origin) {
-    writer.tag(8).integer(fields.Origin);
-  }
-  if (fields.Serial) {
-    writer.tag(16).integer(fields.Serial);
-  }
-  if (fields.Index) {
-    writer.tag(24).integer(fields.Index);
-  }
+export function checkRecentProposal(what: string, m: RawRecentProposal) {
+  return {
+    origin: readInteger(what, 'Origin', m.origin), serial: readInteger(what, 'Serial', m.serial),
+    index: readInteger(what, 'Index', m.index),
+  };
 }

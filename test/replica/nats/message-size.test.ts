@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
-import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/messages.js';
+import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { Replicas } from './replicas.js';
 

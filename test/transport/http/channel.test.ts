@@ -6,7 +6,7 @@ import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { openPeerChannel } from '../../../src/replica/replica-channel.js';
 import { ChannelQueue } from '../../../src/transport/http/channel-link.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
-import { encodeReplicaMessage } from '../../../src/wire/replica/messages.js';
+import { encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { Authority } from './certificates.js';
 import { HttpCluster, type Member } from './http-cluster.js';
 

@@ -5,7 +5,7 @@ import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
 import { openPeerChannel } from '../../../src/replica/replica-channel.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/wire/replica/messages.js';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { exchange, freePort, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { ApplyQueue } from '../../../src/replica/apply-queue.js';
 import { ReplicaLog } from '../../../src/replica/replica-log.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
-import { decodeStateHeader, encodeStateHeader } from '../../../src/wire/replica/state.js';
+import { decodeStateHeader, encodeStateHeader } from '../../../src/wire/replica/codec.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,7 +1,7 @@
 // The messages that proposals and reads cost. `npm run bench -- replicas` measures the time.
 import { expect, test } from 'vitest';
 import { publishedIn } from '../../../src/testing/network/memory-channel.js';
-import { decodeReplicaMessage } from '../../../src/wire/replica/messages.js';
+import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 /** Starts replicas, and notes the number of entries in each request that one follower is sent from then on. */

@@ -1,12 +1,11 @@
 import fc from 'fast-check';
 import { isNodeId, type NodeId } from '../../../src/base/names.js';
 import { isElectionName, isPoolName } from '../../../src/core/pool/ids.js';
-import type { ClaimKind, PoolMessage, StanceKind } from '../../../src/core/pool/messages.js';
+import type { PoolMessage } from '../../../src/core/pool/messages.js';
 import { MAX_SHARDS } from '../../../src/core/pool/shards.js';
-import type { VoterMembershipKind } from '../../../src/core/pool/status.js';
 import type { JournalRecord } from '../../../src/core/pool/voter/journal.js';
-import type { ControlMessage } from '../../../src/wire/pool/control.js';
-import { CLAIM_NUMBERS, MEMBERSHIP_NUMBERS, STANCE_NUMBERS } from '../../../src/wire/pool/kinds.js';
+import type { ControlMessage } from '../../../src/wire/pool/codec.js';
+import { CLAIM_KINDS, STANCE_KINDS, VOTER_MEMBERSHIPS } from '../../../src/wire/pool/pool.pb.js';
 
 const count = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const number = fc.oneof(fc.constant(0), count);
@@ -43,7 +42,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     claims: several(
       fc.record({
         election,
-        kind: fc.constantFrom(...(Object.keys(CLAIM_NUMBERS) as ClaimKind[])),
+        kind: fc.constantFrom(...CLAIM_KINDS),
         term: number,
       }),
     ),
@@ -66,7 +65,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     stances: several(
       fc.record({
         election,
-        kind: fc.constantFrom(...(Object.keys(STANCE_NUMBERS) as StanceKind[])),
+        kind: fc.constantFrom(...STANCE_KINDS),
         term: number,
       }),
     ),
@@ -116,7 +115,7 @@ export const arbitraryPoolMessages: AnyMessages = {
     foreignVoters: someOrNone(id),
     isDuplicate: optional(fc.constant(true)),
     hasBegun: fc.boolean(),
-    membership: fc.constantFrom(...(Object.keys(MEMBERSHIP_NUMBERS) as VoterMembershipKind[])),
+    membership: fc.constantFrom(...VOTER_MEMBERSHIPS),
     waitsFor: ids,
     votes: fc.boolean(),
     inStepMs: number,

@@ -6,9 +6,8 @@ import { describe, expect, test } from 'vitest';
 import { type StaticType, staticProtobufjs } from '../../../scripts/static-protobufjs.mjs';
 import { GraftError } from '../../../src/base/errors.js';
 import { MAX_CLAIMS } from '../../../src/core/pool/messages.js';
-import { decodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/wire/pool/decode.js';
-import { encodePoolMessage } from '../../../src/wire/pool/encode.js';
-import { CLAIM_NUMBERS, STANCE_NUMBERS } from '../../../src/wire/pool/kinds.js';
+import { decodePoolMessage, encodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/wire/pool/codec.js';
+import { CLAIM_KINDS, STANCE_KINDS } from '../../../src/wire/pool/pool.pb.js';
 import { arbitraryPoolMessages } from './arbitrary-messages.js';
 
 const { PoolMessage } = await staticProtobufjs('pool');
@@ -28,13 +27,13 @@ test.each(Object.entries(arbitraryPoolMessages))('any %s is decoded as it was se
 });
 
 test.each([
-  ['ClaimKind', CLAIM_NUMBERS],
-  ['StanceKind', STANCE_NUMBERS],
-])('each %s has its number in proto/pool.proto', async (name, numbers) => {
+  ['ClaimKind', CLAIM_KINDS],
+  ['StanceKind', STANCE_KINDS],
+])('each %s has its number in proto/pool.proto', async (name, kinds) => {
   const { root } = protobuf.parse(await readFile(new URL('../../../proto/pool.proto', import.meta.url), 'utf8'));
   const asInProto = (kind: string) => kind.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase();
   expect(root.lookupEnum(`graft.pool.${name}`).values).toEqual(
-    Object.fromEntries(Object.entries(numbers).map(([kind, number]) => [asInProto(kind), number])),
+    Object.fromEntries(kinds.map((kind, number) => [asInProto(kind), number])),
   );
 });
 
@@ -56,21 +55,21 @@ describe('is refused with the reason:', () => {
   const claims = (length: number) => Array.from({ length }, () => ({ Election: 'e' }));
   test.each<[what: string, payload: Uint8Array, message: string]>([
     ['nothing', new Uint8Array(), 'malformed pool message: Message is undefined'],
-    ['no protobuf', Buffer.from('hello'), 'malformed pool message: its 5 bytes are no message'],
+    ['no protobuf', Buffer.from('hello'), 'malformed pool message: its 5 bytes are not valid protobuf'],
     ['too long a payload', new Uint8Array(MAX_POOL_PAYLOAD_BYTES + 1), 'payload length is 262145'],
     ['no session', payloadOf({ Frame: { ...frame, Session: 0 } }), 'malformed frame: Session is 0'],
     ['no name', payloadOf({ Frame: { ...frame, Member: '' } }), 'malformed frame: Member is ""'],
     ['a name that is none', payloadOf({ Frame: { ...frame, Member: 'a.b' } }), 'malformed frame: Member is "a.b"'],
     ['an election that is none', payloadOf({ Frame: { ...frame, Claims: [{ Election: '*' }] } }), 'Election is "*"'],
-    ['an unknown claim', payloadOf({ Frame: { ...frame, Claims: [{ Election: 'e', Kind: 4 }] } }), 'a claim is 4'],
-    ['a claim below all', payloadOf({ Frame: { ...frame, Claims: [{ Election: 'e', Kind: -1 }] } }), 'a claim is -1'],
+    ['an unknown claim', payloadOf({ Frame: { ...frame, Claims: [{ Election: 'e', Kind: 4 }] } }), 'ClaimKind is 4'],
+    ['a claim below all', payloadOf({ Frame: { ...frame, Claims: [{ Election: 'e', Kind: -1 }] } }), 'ClaimKind is -1'],
     ['too many claims', payloadOf({ Frame: { ...frame, Claims: claims(MAX_CLAIMS + 1) } }), 'number of claims is 1001'],
     [
       'an unknown stance',
       payloadOf({
         Answer: { Voter: 'v', Session: 1, Frame: 1, List: { Number: 1 }, Stances: [{ Election: 'e', Kind: 9 }] },
       }),
-      'a stance is 9',
+      'StanceKind is 9',
     ],
     ['no journal', payloadOf({ Introduction: { Voter: 'v' } }), 'malformed introduction: Journal is 0'],
     [

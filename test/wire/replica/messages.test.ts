@@ -4,14 +4,14 @@ import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../s
 import type { CommandBatch, ReplicaMessage } from '../../../src/core/replication/messages.js';
 import { openPeerChannel } from '../../../src/replica/replica-channel.js';
 import { decodeWrite } from '../../../src/storage/segments/records.js';
+import { WireWriter } from '../../../src/wire/protobuf.js';
 import {
   decodeCommandBatch,
   decodeReplicaMessage,
   encodeCommandBatches,
   encodeReplicaMessage,
-} from '../../../src/wire/replica/messages.js';
+} from '../../../src/wire/replica/codec.js';
 import { writeLogWrite, writeReplicaMessage } from '../../../src/wire/replica/replica.pb.js';
-import { WireWriter } from '../../../src/wire/writer.js';
 
 const count = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const number = fc.oneof(fc.constant(0), count);
@@ -175,20 +175,12 @@ test.each([
 
 test('an entry of a version that this release does not know is refused, and not skipped', () => {
   const writer = new WireWriter();
-  const Entries = [{ Term: 1, Payload: Uint8Array.of(1), Version: 2 }];
-  const request = {
-    Term: 1,
-    Leader: 'a',
-    PreviousTerm: 0,
-    PreviousIndex: 0,
-    CommitIndex: 0,
-    AcknowledgedBy: 0,
-    Entries,
-  };
-  writeReplicaMessage(writer, { AppendRequest: request });
+  const entry = { term: 1, payload: Uint8Array.of(1), version: 2 };
+  const request = { term: 1, leader: 'a', previousTerm: 0, previousIndex: 0, commitIndex: 0, entries: [entry] };
+  writeReplicaMessage(writer, { kind: 'appendRequest', ...request });
   expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
   const write = new WireWriter();
-  writeLogWrite(write, { StorageId: 1, Records: [{ Entry: { Index: 1, Term: 1, Payload: undefined, Version: 2 } }] });
+  writeLogWrite(write, { storageId: 1, records: [{ kind: 'entry', index: 1, ...entry }] });
   expect(() => decodeWrite(write.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
 });
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { decodeStateHeader, encodeStateHeader, joinChunks, splitChunks } from '../../../src/wire/replica/state.js';
+import { decodeStateHeader, encodeStateHeader, joinChunks, splitChunks } from '../../../src/wire/replica/codec.js';
 
 test('chunks come apart as they were joined', () => {
   fc.assert(

@@ -2,7 +2,7 @@ import type { PoolMessage } from '../../../../src/core/pool/messages.js';
 import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
 import { describeCommonEvent, TraceOf } from '../../../../src/testing/nodes/events.js';
 import type { PoolHearer, PoolWorldEvent } from '../../../../src/testing/pools/events.js';
-import type { ControlMessage } from '../../../../src/wire/pool/control.js';
+import type { ControlMessage } from '../../../../src/wire/pool/codec.js';
 
 /** Writes the events of a world of a pool, one line for each. */
 export class PoolTrace extends TraceOf<PoolWorldEvent> implements PoolHearer {

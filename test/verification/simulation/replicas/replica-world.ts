@@ -10,7 +10,7 @@ import {
   SimulatedClock,
 } from '../../../../src/testing/index.js';
 import { seededRng } from '../../../../src/testing/random.js';
-import { decodeCommandBatch, decodeReplicaMessage } from '../../../../src/wire/replica/messages.js';
+import { decodeCommandBatch, decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
 import { LogWatch } from './log-watch.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
 import { KEYS, ReplicaMachine } from './replica-machine.js';

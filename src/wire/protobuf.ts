@@ -1,18 +1,16 @@
 import protobuf from 'protobufjs/minimal.js';
+import { GraftError } from '../base/errors.js';
 
-/** A uint64. Safe integers are numbers. Greater values are bigints, so that an error can show exactly what was sent. */
+/** A uint64: a number if it is a safe integer, otherwise a bigint, so that an error can show the exact value. */
 export type WireInteger = number | bigint;
 
-/** The number of bytes of a varint that always hold a safe integer: 7 bytes carry 49 bits. */
+/** A varint of up to 7 bytes has 49 bits, so it is always a safe integer. */
 const SAFE_VARINT_BYTES = 7;
 
 /** The longest string whose length takes one byte on the wire. Longer ones, which are rare, are left to protobufjs. */
 const LONGEST_SHORT_STRING = 127;
 
-/**
- * Reads protobuf as protobufjs does, but quicker for the values in every message: safe integers, without an object for
- * each, and short ASCII strings. Everything else is left to protobufjs.
- */
+/** protobufjs's reader, with allocation-free fast paths for safe integers and short ASCII strings. */
 export class WireReader extends protobuf.Reader {
   #memory: ArrayBufferLike | undefined;
 
@@ -32,10 +30,15 @@ export class WireReader extends protobuf.Reader {
     return byte;
   }
 
-  /** Returns a part of the payload, as a plain array. That takes less time than `subarray`. */
+  /** Returns a view of the payload as a plain array, which is faster than `subarray`. */
   override raw(start: number, end: number): Uint8Array {
     this.#memory ??= this.buf.buffer;
     return new Uint8Array(this.#memory, this.buf.byteOffset + start, end - start);
+  }
+
+  /** Skips the value of an unknown field. */
+  skipField(tag: number): void {
+    this.skipType(tag & 7, 0, tag >>> 3);
   }
 
   /** Reads a uint64. */
@@ -59,7 +62,7 @@ export class WireReader extends protobuf.Reader {
     return longInteger(buf.subarray(pos, this.pos));
   }
 
-  /** Reads a string. Bytes that are no UTF-8 are an error. */
+  /** Reads a string. Throws for invalid UTF-8. */
   text(): string {
     const { buf, pos } = this;
     const length = pos < this.len ? (buf[pos] as number) : 0xff;
@@ -92,10 +95,7 @@ export class WireReader extends protobuf.Reader {
     return text;
   }
 
-  /**
-   * Reads a length-prefixed submessage with `read`. `before` is an earlier one of the same field, into which it is
-   * merged.
-   */
+  /** Reads a length-prefixed submessage, merging it into `before`, an earlier occurrence of the same field. */
   nested<Fields>(read: (reader: this, before: Fields | undefined) => Fields, before: Fields | undefined): Fields {
     const length = this.size();
     const end = this.pos + length;
@@ -108,8 +108,85 @@ export class WireReader extends protobuf.Reader {
   }
 }
 
+/**
+ * Reads a whole payload with a generated reader. The error names it as `what`, and ends with `hint`.
+ * @throws GraftError `MALFORMED_MESSAGE` if it is not valid protobuf.
+ */
+export function readPayload<Raw>(what: string, payload: Uint8Array, read: (reader: WireReader) => Raw, hint = ''): Raw {
+  try {
+    return read(new WireReader(payload));
+  } catch (cause) {
+    throw new GraftError(
+      'MALFORMED_MESSAGE',
+      `malformed ${what}: its ${payload.length} bytes are not valid protobuf${hint}`,
+      { cause },
+    );
+  }
+}
+
 function longInteger(varint: Uint8Array): WireInteger {
   const bits = varint.reduceRight((value, byte) => (value << 7n) | BigInt(byte & 0x7f), 0n);
   const value = BigInt.asUintN(64, bits);
   return value > Number.MAX_SAFE_INTEGER ? value : Number(value);
+}
+
+/** A safe integer takes at most 8 bytes as a varint. */
+const MAX_SAFE_VARINT_BYTES = 8;
+
+/** protobufjs's writer, with an allocation-free fast path for safe integers. */
+export class WireWriter extends protobuf.BufferWriter {
+  /** Preallocates the buffer, to avoid repeated doubling and copying. Call it before the first write. */
+  reserve(bytes: number): void {
+    if (bytes > this.buf.length) this.buf = Buffer.allocUnsafe(bytes);
+  }
+
+  /** Writes a tag: a field's number and wire type. */
+  tag(tag: number): this {
+    if (tag > 0x7f || this.pos >= this.buf.length) {
+      this.uint32(tag);
+    } else {
+      this.buf[this.pos++] = tag;
+    }
+    return this;
+  }
+
+  /** Begins a length-prefixed submessage. `ldelim` ends it. */
+  begin(tag: number): this {
+    this.tag(tag).fork();
+    return this;
+  }
+
+  /** Writes a uint64. */
+  integer(value: WireInteger): this {
+    const { buf } = this;
+    let at = this.pos;
+    if (typeof value === 'bigint' || !isSafe(value) || at + MAX_SAFE_VARINT_BYTES > buf.length) {
+      this.raw(varint(BigInt(value)));
+      return this;
+    }
+    let rest = value;
+    // JavaScript shifts 32 bits at most, so greater numbers are divided.
+    for (; rest > 0xffff_ffff; rest = Math.floor(rest / 0x80)) buf[at++] = (rest % 0x80) | 0x80;
+    for (; rest > 0x7f; rest >>>= 7) buf[at++] = (rest & 0x7f) | 0x80;
+    buf[at++] = rest;
+    this.pos = at;
+    return this;
+  }
+
+  /** Returns the bytes written, without copying them. Nothing may be written afterwards. */
+  payload(): Uint8Array {
+    return this.buf.subarray(0, this.pos);
+  }
+}
+
+function isSafe(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
+
+/** The slow path, for any 64 bits. */
+function varint(value: bigint): Uint8Array {
+  const bytes: number[] = [];
+  let rest = BigInt.asUintN(64, value);
+  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
+  return Uint8Array.of(...bytes, Number(rest));
 }

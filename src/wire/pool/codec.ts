@@ -1,0 +1,128 @@
+// Encodes and decodes the messages of a pool with voters, and defines its control messages.
+import type { Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
+import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../../core/pool/messages.js';
+import { MAX_GROUPS, MAX_SHARDS } from '../../core/pool/shards.js';
+import type { ShardSpread, VoterMembershipKind } from '../../core/pool/status.js';
+import { checkPayloadLength, refuse } from '../fields.js';
+import { readPayload, WireWriter } from '../protobuf.js';
+import * as wire from './pool.pb.js';
+
+/**
+ * An operator's query to the voters: about one pool on that pool's subject, about all pools on the subject between
+ * voters.
+ */
+export interface PoolQuestion {
+  readonly kind: 'question';
+  /** A random number that identifies the asker, as a session identifies a member. */
+  readonly asker: Session;
+  /** An election that the report should list, even if it has no room for all. */
+  readonly election?: ElectionName | undefined;
+}
+
+/** A voter's response: its status, and what it knows about the queried pools. */
+export interface Report {
+  readonly kind: 'report';
+  readonly asker: Session;
+  readonly voter: NodeId;
+  /** The version of this library. */
+  readonly version: string;
+  /** All voters, sorted by name. */
+  readonly voters: readonly NodeId[];
+  /** The number of that configuration; 0 before all voters have met. A higher one is newer. */
+  readonly listNumber: number;
+  /** The configuration itself, which identifies the voter set; `undefined` before that, and from earlier releases. */
+  readonly list?: VoterList | undefined;
+  /** Recently seen voters of other sets (rule P13, voter sets); `undefined` if there are none. */
+  readonly foreignVoters?: readonly NodeId[] | undefined;
+  /** True while another process uses a copy of this voter's directory (rule P14, clones). */
+  readonly isDuplicate?: true | undefined;
+  /** True if all voters have met once (rule P9, first start). */
+  readonly hasBegun: boolean;
+  /** This voter's membership status (rule P9, list of voters). */
+  readonly membership: VoterMembershipKind;
+  /** The voters that the first start waits for. */
+  readonly waitsFor: readonly NodeId[];
+  readonly votes: boolean;
+  /** Time since it last rejected a leader, or since it began voting if that was later. 0 while it does not vote. */
+  readonly inStepMs: number;
+  readonly promiseMs: number;
+  readonly pools: readonly PoolReport[];
+}
+
+/** One pool, as one voter sees it. */
+export interface PoolReport {
+  readonly pool: PoolName;
+  readonly memberCount: number;
+  readonly electionCount: number;
+  /** The number of elections that have a leader. */
+  readonly ledCount: number;
+  /** At most {@link MAX_REPORTED} elections. Empty if the query was about all pools. */
+  readonly elections: readonly ElectionReport[];
+  /**
+   * The distribution of each shard group, over at most {@link MAX_REPORTED} members. Empty for a query about all pools.
+   */
+  readonly spreads: readonly ShardSpread[];
+}
+
+export interface ElectionReport {
+  readonly election: ElectionName;
+  readonly term: Term;
+  /** The leader to which this voter has granted a lease; `undefined` if there is none. */
+  readonly leader: LeaderReport | undefined;
+}
+
+export interface LeaderReport {
+  readonly member: NodeId;
+  readonly session: Session;
+  /** The leader's fencing token; `undefined` from a voter of an earlier release. */
+  readonly token?: Term | undefined;
+  /** How long that lease grant lasts unless it is renewed. */
+  readonly promiseLeftMs: number;
+}
+
+/** An operator's request to a member to step down. */
+export interface PoolStepDownRequest {
+  readonly kind: 'stepDown';
+  readonly election: ElectionName;
+}
+
+/** Messages between operators and voters or members. They play no part in elections. */
+export type ControlMessage = PoolQuestion | Report | PoolStepDownRequest;
+
+/** The maximum number of pools in a report, and of elections per pool. A report must fit into one message. */
+export const MAX_REPORTED = 500;
+
+/** The maximum payload size in bytes. It fits {@link MAX_CLAIMS} elections with the longest names. */
+export const MAX_POOL_PAYLOAD_BYTES = 262_144;
+
+/** Encodes a message with its kind. The bytes are not reused, so a transport may keep them. */
+export function encodePoolMessage(message: PoolMessage | ControlMessage): Uint8Array {
+  // Round the grant down: a member must not rely on a longer lease than the voter honours (rule P4, promise).
+  const rounded =
+    message.kind === 'answer'
+      ? { ...message, promiseMs: Math.floor(message.promiseMs), idleMs: Math.round(message.idleMs) }
+      : message;
+  return wire.writePoolMessage(new WireWriter(), rounded).payload();
+}
+
+/**
+ * Decodes the result of {@link encodePoolMessage}.
+ * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for invalid protobuf, an oversized payload, a number that is
+ *   not a safe integer, an invalid name, an unknown kind, or too many claims.
+ */
+export function decodePoolMessage(payload: Uint8Array): PoolMessage | ControlMessage {
+  checkPayloadLength('pool message', payload, MAX_POOL_PAYLOAD_BYTES);
+  const raw = readPayload('pool message', payload, wire.readPoolMessage, '; something else publishes here');
+  if (raw.kind === 'frame') checkFrameLimits(raw.fields);
+  return wire.checkPoolMessage('pool message', raw);
+}
+
+function checkFrameLimits({ claims, groups }: wire.RawFrame): void {
+  if (claims.length > MAX_CLAIMS) refuse('frame', 'number of claims', claims.length, `${MAX_CLAIMS} at most`);
+  if (groups.length > MAX_GROUPS) refuse('frame', 'number of groups', groups.length, `${MAX_GROUPS} at most`);
+  for (const { shards } of groups) {
+    if (shards < 1 || shards > MAX_SHARDS) refuse('frame', 'Shards', shards, `1 to ${MAX_SHARDS}`);
+  }
+}

@@ -1,0 +1,177 @@
+// Encodes and decodes replica messages, the payloads of entries, and the state in a snapshot.
+import { GraftError } from '../../base/errors.js';
+import type { SeatList } from '../../core/membership/seats.js';
+import type { LogEntry } from '../../core/replication/log.js';
+import type { CommandBatch, ReplicaMessage } from '../../core/replication/messages.js';
+import type { RememberedProposal } from '../../core/replication/recent-proposals.js';
+import { refuse } from '../fields.js';
+import { readPayload, WireReader, WireWriter } from '../protobuf.js';
+import * as wire from './replica.pb.js';
+
+// ---------------------------------------------------------------- messages
+
+export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
+  const writer = new WireWriter();
+  if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
+  return wire.writeReplicaMessage(writer, toWire(message)).payload();
+}
+
+/**
+ * Decodes the result of {@link encodeReplicaMessage}. The result shares memory with `payload`.
+ * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, for any other bytes.
+ */
+export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
+  const what = 'replica message';
+  const message = wire.checkReplicaMessage(what, readPayload(what, payload, wire.readReplicaMessage));
+  switch (message.kind) {
+    case 'appendRequest': {
+      const { kind, term, leader, previousTerm, previousIndex, commitIndex, acknowledgedBy } = message;
+      const previous = { term: previousTerm, index: previousIndex };
+      const entries = message.entries.map((entry, at) => fromWireEntry(kind, entry, previousIndex + 1 + at));
+      return { kind, term, leader, previous, commitIndex, acknowledgedBy, entries };
+    }
+    case 'snapshotPart': {
+      const { lastTerm, lastIndex, ...part } = message;
+      return { ...part, last: { term: lastTerm, index: lastIndex } };
+    }
+    case 'proposal':
+      fillEmptyBatch(message.batch);
+      return message;
+    default:
+      return message;
+  }
+}
+
+/** Flattens log positions. All other messages have the shape of their schema. */
+function toWire(message: ReplicaMessage): wire.ReplicaMessage {
+  if (message.kind === 'snapshotPart') {
+    return { ...message, lastTerm: message.last.term, lastIndex: message.last.index };
+  }
+  if (message.kind !== 'appendRequest') return message;
+  const { kind, term, leader, previous, commitIndex, acknowledgedBy } = message;
+  const { term: previousTerm, index: previousIndex } = previous;
+  const entries = message.entries.map(toWireEntry);
+  return { kind, term, leader, previousTerm, previousIndex, commitIndex, entries, acknowledgedBy };
+}
+
+// ---------------------------------------------------------------- entries
+
+/** The latest entry version that this release can read. Version 0 had one command per entry. */
+const ENTRY_VERSION = 1;
+
+/** The overhead of an entry or a command batch in bytes, in nearly all cases. */
+const FIELDS_BYTES = 32;
+
+/** The maximum size of a command's tag and length within a batch. */
+export const COMMAND_FRAME_BYTES = 4;
+
+/** Estimates the encoded size of these entries in a write or a message. */
+export function roomFor(entries: readonly LogEntry[]): number {
+  return entries.reduce((sum, { payload }) => sum + payload.length + FIELDS_BYTES, 2 * FIELDS_BYTES);
+}
+
+/** Converts an entry for the disk or for a message. Messages omit the index. */
+export function toWireEntry({ index, term, payload, voters }: LogEntry): wire.Entry & { readonly kind: 'entry' } {
+  return { kind: 'entry', index, term, payload, voters, version: ENTRY_VERSION };
+}
+
+/** @throws GraftError `MALFORMED_MESSAGE` for an entry of a newer version, which must not be skipped (rule 31, versions). */
+export function fromWireEntry(
+  what: string,
+  { term, payload, voters, version }: ReturnType<typeof wire.checkAppendedEntry>,
+  index: number,
+): LogEntry {
+  if (version > ENTRY_VERSION) {
+    refuse(what, 'the version of an entry', version, `${ENTRY_VERSION}, the newest that this release knows`);
+  }
+  return voters === undefined ? { index, term, payload } : { index, term, payload, voters };
+}
+
+/** The size of these commands in a message, beyond the envelope of a single command. */
+export function bytesOf(commands: readonly Uint8Array[]): number {
+  return commands.reduce((sum, { length }) => sum + length + COMMAND_FRAME_BYTES, -COMMAND_FRAME_BYTES);
+}
+
+/** Encodes batches as the payloads of entries, with the leader's time. They share one block of memory. */
+export function encodeCommandBatches(batches: readonly CommandBatch[], timeMs: number): readonly Uint8Array[] {
+  const writer = new WireWriter();
+  writer.reserve(batches.reduce((sum, { commands }) => sum + bytesOf(commands) + FIELDS_BYTES, 0));
+  const ends = batches.map(({ origin, serial, appliedIndex, commands }) => {
+    return wire.writeCommandBatch(writer, { origin, serial, appliedIndex, timeMs, commands }).pos;
+  });
+  const { buffer, byteOffset } = writer.payload();
+  return ends.map((end, at) => {
+    const start = ends[at - 1] ?? 0;
+    return new Uint8Array(buffer, byteOffset + start, end - start);
+  });
+}
+
+/**
+ * Decodes the payload of an entry. The commands share memory with `payload`.
+ * @throws GraftError `MALFORMED_MESSAGE`.
+ */
+export function decodeCommandBatch(payload: Uint8Array): CommandBatch {
+  const batch = wire.checkCommandBatch('command', readPayload('command', payload, wire.readCommandBatch));
+  fillEmptyBatch(batch);
+  return batch;
+}
+
+/** Entries of version 0 omit the field if their one command is empty. */
+function fillEmptyBatch({ commands }: { readonly commands: Uint8Array[] }): void {
+  if (commands.length === 0) commands.push(new Uint8Array());
+}
+
+// ---------------------------------------------------------------- snapshot state
+
+/** The library's own part of a snapshot. */
+export interface StateHeader {
+  readonly timeMs: number;
+  /** The index that the state machine was given with the last command. */
+  readonly commandIndex: number;
+  readonly recentProposals: readonly RememberedProposal[];
+  /** The latest configuration in the entries up to this point, if there is one. */
+  readonly voters: SeatList | undefined;
+}
+
+/** Encodes the first chunk of a snapshot's state. */
+export function encodeStateHeader(header: StateHeader): Uint8Array {
+  return wire.writeStateHeader(new WireWriter(), header).payload();
+}
+
+export function decodeStateHeader(chunk: Uint8Array): StateHeader {
+  return wire.checkStateHeader('state', wire.readStateHeader(new WireReader(chunk)));
+}
+
+/** Returns the latest configuration in the entries that a snapshot covers, if there is one. */
+export function votersIn(state: Uint8Array): SeatList | undefined {
+  return decodeStateHeader(splitChunks(state).next().value ?? new Uint8Array()).voters;
+}
+
+const LENGTH_BYTES = 4;
+
+/** Concatenates chunks, each prefixed with its length. */
+export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
+  const joined = Buffer.alloc(chunks.reduce((sum, { length }) => sum + LENGTH_BYTES + length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    at = joined.writeUInt32BE(chunk.length, at);
+    joined.set(chunk, at);
+    at += chunk.length;
+  }
+  return joined;
+}
+
+/**
+ * Reverses {@link joinChunks}.
+ * @throws GraftError `MALFORMED_MESSAGE` if the input is truncated.
+ */
+export function* splitChunks(joined: Uint8Array): Generator<Uint8Array, void, void> {
+  const bytes = Buffer.from(joined.buffer, joined.byteOffset, joined.length);
+  for (let at = 0; at < bytes.length; ) {
+    const start = at + LENGTH_BYTES;
+    const end = start <= bytes.length ? start + bytes.readUInt32BE(at) : Number.POSITIVE_INFINITY;
+    if (end > bytes.length) throw new GraftError('MALFORMED_MESSAGE', `malformed state: it is cut at byte ${at}`);
+    yield new Uint8Array(bytes.subarray(start, end));
+    at = end;
+  }
+}
