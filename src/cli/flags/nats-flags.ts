@@ -35,7 +35,7 @@ export const NATS_FLAGS = {
 /**
  * Reads the NATS connection options. Flags and environment variables override the context. The context is the one in
  * `--context` or, if no server is given either, the one chosen with `nats context select`. The selected context is
- * ignored when a server is flags, since its credentials are for other servers.
+ * ignored when a server is given, since its credentials are for other servers.
  *
  * @param name the connection name that the server shows.
  * @returns a function to call before every dial. It rereads the same context, so that rotated credentials take effect.

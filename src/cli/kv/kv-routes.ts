@@ -147,7 +147,7 @@ export class KvStream {
     this.#wake?.();
     if (this.#weight <= MAX_BUFFERED) return;
     this.#buffered = [];
-    this.end({ code: 'CHANGES_MISSED', message: 'too many changes were left unread: reconnect and options over' });
+    this.end({ code: 'CHANGES_MISSED', message: 'too many changes were left unread: reconnect and start over' });
   }
 
   /** Ends the stream after the buffered lines, optionally with an error. */

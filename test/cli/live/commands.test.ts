@@ -79,15 +79,15 @@ describe('graft', () => {
     [['status', '-c', 'jobs', '--frob'], /--frob/],
     [['status', '-c', 'jobs', 'extra'], /"extra" is not an option/],
     [['status', '-c', 'jobs', '--peers', 'a'], /give ID=URL/],
-    [['watch', '-c', 'jobs', '--interval', '0ms'], /--interval is too short: give 50ms at least/],
-    [['dashboard', '-c', 'jobs', '--interval', '49ms'], /--interval is too short: give 50ms at least/],
+    [['watch', '-c', 'jobs', '--interval', '0ms'], /--interval is too short: give at least 50ms/],
+    [['dashboard', '-c', 'jobs', '--interval', '49ms'], /--interval is too short: give at least 50ms/],
     [['log'], /takes one FILE or DIRECTORY/],
     [['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x'], /the program to run is missing/],
     [
       ['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x', '--metrics', 'x', '--', 'true'],
       /--metrics is "x"/,
     ],
-    [['run', '-c', 'jobs', '--', '/nonexistent/program'], /no program "\/nonexistent\/program"/],
+    [['run', '-c', 'jobs', '--', '/nonexistent/program'], /no executable program "\/nonexistent\/program"/],
     [['run', '-c', 'jobs', '--id', 'a', '--log', 'x', '--', 'true'], /--voters IDS is missing/],
     [['run', '--pool', 'jobs', '--', 'true'], /--election NAME is missing; see graft run --pool --help/],
   ])('%j is a usage error: code 2, with advice', async (args, text) => {
