@@ -35,7 +35,7 @@ export interface Command {
   readonly run: (call: CommandCall, program: readonly string[]) => Promise<number>;
 }
 
-export const COMMON_FLAGS = {
+const COMMON_FLAGS = {
   json: { help: 'print JSON, one value per line' },
   'no-color': { help: 'disable colours, as $NO_COLOR does' },
   help: { help: 'show this help', short: 'h' },

@@ -5,7 +5,7 @@ import { parseFlags } from './flags/flags.js';
 import type { Output } from './output/output.js';
 import { Terminal } from './output/terminal.js';
 
-export interface ProgramOptions {
+interface ProgramOptions {
   /** The arguments after `graft`. */
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;

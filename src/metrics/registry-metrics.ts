@@ -1,7 +1,7 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 
 /** The name of a metric, its help text, and its labels besides the common ones. */
-export interface MetricSpec {
+interface MetricSpec {
   readonly name: string;
   readonly help: string;
   readonly labels?: readonly string[];

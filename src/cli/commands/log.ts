@@ -41,7 +41,7 @@ async function readLog(path: string): Promise<ShownLog> {
 }
 
 /** A log that was read and checked, as `graft log` shows it. */
-export interface ShownLog {
+interface ShownLog {
   /** The value for `--json`. */
   readonly content: object;
   /** The table for the terminal. */
@@ -64,7 +64,7 @@ export function unreadable(path: string): (cause: Error) => never {
  *   it.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`, `LOG_TERM_TOO_LARGE`.
  */
-export async function readLogFile(path: string, file: string): Promise<ShownLog> {
+async function readLogFile(path: string, file: string): Promise<ShownLog> {
   const { term, votedFor: vote, nodeId: id, isNew } = decodeLog(await readFile(file).catch(unreadable(path)), path);
   const owner = await lockHolderOf(file);
   return {
@@ -88,7 +88,7 @@ const MAX_READ_ATTEMPTS = 10;
  * @param directory the real path of `path`.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
  */
-export async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
+async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
   const {
     owner: of,
     storageId,
@@ -137,7 +137,7 @@ async function inspect(directory: string): Promise<LogInspection> {
 }
 
 /** The process that has a log open, as far as it can be seen from here. */
-export interface LockHolder {
+interface LockHolder {
   readonly pid: number;
   readonly host: string;
 }
@@ -146,7 +146,7 @@ export interface LockHolder {
  * Returns the process that has locked `file`, a real path. A lock left by a crash has no holder. A process whose state
  * is unknown counts as alive.
  */
-export async function lockHolderOf(file: string): Promise<LockHolder | undefined> {
+async function lockHolderOf(file: string): Promise<LockHolder | undefined> {
   const owner = parseOwner(await readlink(`${file}.lock`).catch(() => ''));
   if (owner === undefined) return undefined;
   const directory = dirname(file);
@@ -156,6 +156,6 @@ export async function lockHolderOf(file: string): Promise<LockHolder | undefined
   return life === 'ended' ? undefined : { pid, host };
 }
 
-export function lockText(holder: LockHolder | undefined): string {
+function lockText(holder: LockHolder | undefined): string {
   return holder === undefined ? 'no' : `by process ${holder.pid} on ${holder.host}`;
 }

@@ -15,7 +15,7 @@ import { type GuardRefusal, RequestGuard } from './request-guard.js';
 /** Each open page has one connection for events, and one for files. */
 const MAX_CONNECTIONS = 2 * MAX_LISTENERS;
 
-export interface DashboardServerOptions {
+interface DashboardServerOptions {
   readonly listen: ListenAddress;
   /** The files of the page, by path. */
   readonly assets: ReadonlyMap<string, Asset>;
@@ -134,7 +134,7 @@ function refuse(response: ServerResponse, { status, message, headers }: GuardRef
 const BODY_LIMITS = { maxBytes: MAX_QUESTION_BYTES, timeoutMs: 5_000 };
 
 /** Handles an authorized step-down request. Its body has the same format as the request that a node receives. */
-export class StepDownRoute {
+class StepDownRoute {
   readonly #client: ClusterClient;
   readonly #signal: AbortSignal;
   #isInProgress = false;
@@ -178,7 +178,7 @@ export class StepDownRoute {
  * The headers of every response. The page loads nothing from other sites, has no inline script or style, cannot be
  * framed, and is not cached. So even if a node reported a string that contains a script, it could not run.
  */
-export const PAGE_HEADERS: Readonly<Record<string, string>> = {
+const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy': [
     "default-src 'none'",
     ...["script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'"],

@@ -116,7 +116,7 @@ function viewOf(node: NodeReport): NodeView {
 const MAX_PERIODS = 64;
 
 /** The history of leaders, as far as it was observed. */
-export class LeaderHistory {
+class LeaderHistory {
   readonly #past: LeaderPeriod[] = [];
 
   get all(): readonly LeaderPeriod[] {

@@ -87,7 +87,7 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
 };
 
 /** Returns the most severe state of the pool. It has no changing numbers, since screen readers announce it. */
-export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
+function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
   const tones = spreads.map(({ state }) => state.tone);
   if (overview.memberCount === 0) return { tone: 'bad', text: 'The pool has no members' };
   if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
@@ -105,7 +105,7 @@ export function poolHeadline(overview: PoolOverview, spreads: readonly SpreadVie
 }
 
 /** Returns the line below the headline. */
-export function poolCounts(overview: PoolOverview): string {
+function poolCounts(overview: PoolOverview): string {
   const { memberCount, electionCount, servers } = overview;
   const keepers = backendRows(overview);
   const inStep = keepers.filter(({ tone }) => tone === 'good').length;
@@ -118,7 +118,7 @@ export function poolCounts(overview: PoolOverview): string {
 }
 
 /** Returns a row for each voter, or for each JetStream server that replicates the bucket. */
-export function backendRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
+function backendRows({ voters, notInStep, servers, missing }: PoolOverview): readonly PoolRow[] {
   if (servers !== undefined) {
     return servers.map(({ server: name, answers, leads }) => {
       return answers
@@ -138,7 +138,7 @@ export function backendRows({ voters, notInStep, servers, missing }: PoolOvervie
 }
 
 /** Returns a row for each election that is not a shard. Those without a leader come first. */
-export function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] {
+function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] {
   return elections
     .filter(({ election }) => !isShardOf(spreads, election))
     .sort((one, other) => Number(one.leader !== undefined) - Number(other.leader !== undefined))
@@ -161,7 +161,7 @@ const ALARM_AFTER_MS = 1_000;
  * Follows the moves in one shard group. A move lasts from one even spread to the next. Voters report only how many shards
  * each member leads, so two members that swap shards are not noticed.
  */
-export class ShardMoves {
+class ShardMoves {
   #spread: SpreadOverview;
   /** The spread before the present or the last move. */
   #before: SpreadOverview;

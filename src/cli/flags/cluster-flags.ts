@@ -7,7 +7,7 @@ import { durationText } from '../text/time-text.js';
 import { type Flag, type Flags, type FlagValues, readableFile } from './flags.js';
 import { NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.js';
 
-export const CLUSTER_FLAGS = {
+const CLUSTER_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
   voters: {
     value: 'IDS',
@@ -49,7 +49,7 @@ export const HTTP_FLAGS = {
 } as const satisfies Flags;
 
 /** Holds paths rather than contents, because the files may be rotated while a command runs. */
-export interface HttpFlagValues {
+interface HttpFlagValues {
   readonly peers: Readonly<Record<string, string>>;
   readonly prefix: string;
   readonly secretFile: string | undefined;

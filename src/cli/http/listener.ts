@@ -6,7 +6,7 @@ import type { ListenAddress } from '../flags/flags.js';
 
 const SERVER_OPTIONS = { maxHeaderSize: 8_192, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
 
-export interface ListenerLimits {
+interface ListenerLimits {
   readonly maxConnections: number;
   /** How long a client may take to send a whole request. */
   readonly requestTimeoutMs?: number;
@@ -14,7 +14,7 @@ export interface ListenerLimits {
   readonly idleTimeoutMs?: number;
 }
 
-export type RequestListener = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
+type RequestListener = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
 /**
  * The HTTP listener under the status, dashboard and kv servers. It bounds what a client can hold, and answers 500 when

@@ -7,7 +7,7 @@ import { answerJson } from '../../transport/http/server.js';
 import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
 import { KvError, type KvRequest, type KvStreamRequest } from './kv-request.js';
 
-export interface KvRoutesOptions {
+interface KvRoutesOptions {
   readonly replica: KvReplica;
   /** The state machine of `replica`. */
   readonly machine: KvMachine;
@@ -128,7 +128,7 @@ const MAX_BUFFERED = 16 * 1_048_576;
 const LINE_WEIGHT = 128;
 
 /** `current` means that the reader has all changes up to a moment ago. `error` is always the last line. */
-export type KvLine =
+type KvLine =
   | KvChange
   | { readonly kind: 'current' }
   | { readonly kind: 'error'; readonly error: string; readonly message: string };

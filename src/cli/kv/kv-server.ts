@@ -102,7 +102,7 @@ function sendError(request: IncomingMessage, response: ServerResponse, { code, m
   answerJson(response, { error: code, message }, KV_STATUS[code]);
 }
 
-export interface KvAccessOptions {
+interface KvAccessOptions {
   /** The host at which the map is served. */
   readonly host: string;
   /** The token file, one token per line. It may be rotated at any time. */

@@ -9,7 +9,7 @@ const FLUSH_GRACE_MS = 1_000;
 /** The errors of a pipe, a socket and a terminal whose reader has gone. */
 const READER_GONE: ReadonlySet<string> = new Set(['EPIPE', 'ECONNRESET', 'EIO']);
 
-export type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
+type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
 
 /**
  * The standard output or error. If the reader is slow, stopped or gone, or the disk is full, output is lost and nothing

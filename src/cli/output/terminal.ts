@@ -4,7 +4,7 @@ import type { Output } from './output.js';
 /** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */
 const MAX_UNREAD_BYTES = 65_536;
 
-export interface TerminalOptions {
+interface TerminalOptions {
   readonly out: Output;
   readonly error: Output;
   readonly env: NodeJS.ProcessEnv;

@@ -168,7 +168,7 @@ const STATUS_CACHE_MS = 10;
  * Caches the leases of this instance. Every supervisor reads its lease many times a second, and the cost of `status()`
  * grows with the number of shards.
  */
-export class PoolLeases {
+class PoolLeases {
   readonly #pool: Pick<Pool, 'status'>;
   #cachedMs = Number.NEGATIVE_INFINITY;
   #leftMs: ReadonlyMap<string, number> = new Map();

@@ -112,12 +112,12 @@ export class ProgramRun {
 /** Above this many programs on one machine, the operator gets a warning. */
 const MANY_PROGRAMS = 100;
 
-export interface ProgramsOptions extends Omit<SupervisorOptions, 'guard' | 'election'> {
+interface ProgramsOptions extends Omit<SupervisorOptions, 'guard' | 'election'> {
   readonly participant: Participant;
 }
 
 /** The programs of one `graft run`: a single one, or one per shard that this instance leads. They share one guard. */
-export class Programs {
+class Programs {
   readonly #options: ProgramsOptions;
   readonly #supervisors = new Map<number | undefined, Supervisor>();
   #guard: GuardProcess | undefined;

@@ -3,7 +3,7 @@ import { withBlockAdvice } from '../output/terminal-logger.js';
 import { clockTime } from '../text/time-text.js';
 
 /** The log entries of `graft run`. They go to the standard error, since the program owns the standard output. */
-export type RunLogEntry =
+type RunLogEntry =
   | { readonly what: 'leader'; readonly leader: string | undefined; readonly term: number }
   | { readonly what: 'lost'; readonly reason: string }
   | { readonly what: 'started'; readonly term: number; readonly pid: number }

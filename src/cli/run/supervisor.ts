@@ -10,7 +10,7 @@ import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.js';
 import type { RunLog } from './run-log.js';
 
 /** A run that lasted this long counts as a success, however it ended. */
-export const HEALTHY_RUN_MS = 10_000;
+const HEALTHY_RUN_MS = 10_000;
 /** After this many failures in a row, another node should try. */
 const MAX_IN_A_ROW = 5;
 /** After this many failures in a row, the program counts as failing. A single failure can happen to any program. */
@@ -44,7 +44,7 @@ export class FailedRuns {
   }
 }
 
-export function isFailure(ending: ProgramEnd): boolean {
+function isFailure(ending: ProgramEnd): boolean {
   return ending.how !== 'exit' || ending.code !== 0;
 }
 
@@ -55,7 +55,7 @@ export interface ProgramLeadership extends Leadership {
 }
 
 /** The election of one program, as its supervisor sees it. */
-export interface ProgramElection {
+interface ProgramElection {
   /** The environment variables for the program, besides `GRAFT_TERM`. */
   readonly env: Readonly<Record<string, string>>;
   /** Returns how long before the end of the lease the program has to end. Called at each start of the program. */

@@ -2,7 +2,7 @@ import { elapsed } from '../../text/time-text.js';
 import type { Greeting } from '../page-protocol.js';
 import { byId, setText } from './elements.js';
 
-export interface SnapshotListener<Shown> {
+interface SnapshotListener<Shown> {
   greet(greeting: Greeting): void;
   /** Renders a snapshot, and returns whether the poll behind it got any response. */
   show(snapshot: Shown): boolean;

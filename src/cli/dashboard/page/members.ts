@@ -1,9 +1,9 @@
 import type { NodeView, Snapshot } from '../page-protocol.js';
 
-export type MemberRole = 'leader' | 'follower' | 'candidate' | 'observer' | 'closed' | 'missing';
+type MemberRole = 'leader' | 'follower' | 'candidate' | 'observer' | 'closed' | 'missing';
 
 /** The link from the leader to a member: `heard`, `silent`, or `none` if nobody leads. */
-export type LinkState = 'heard' | 'silent' | 'none';
+type LinkState = 'heard' | 'silent' | 'none';
 
 /** A member of the cluster, whether it answers or not. */
 export interface ClusterMember {

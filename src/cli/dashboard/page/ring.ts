@@ -88,7 +88,7 @@ function summaryOf(members: readonly ClusterMember[]): string {
 }
 
 /** The lease of the leader: a ring around it that shrinks until the lease is renewed. */
-export class LeaseArc {
+class LeaseArc {
   readonly element = svg('g', { class: 'lease' });
   readonly #arc = svg('circle', { class: 'lease-arc', pathLength: 100, transform: 'rotate(-90)' });
   readonly #track = svg('circle', { class: 'lease-track' });
@@ -130,7 +130,7 @@ export class LeaseArc {
 }
 
 /** A point of the ring, in units of the drawing. The middle is (0, 0). */
-export interface Point {
+interface Point {
   readonly x: number;
   readonly y: number;
 }
@@ -172,7 +172,7 @@ export function nodeRadius(count: number): number {
   return Math.max(SMALLEST_NODE, Math.min(LARGEST_NODE, 0.3 * share));
 }
 
-export function hasNames(count: number): boolean {
+function hasNames(count: number): boolean {
   return count <= MAX_NAMED;
 }
 

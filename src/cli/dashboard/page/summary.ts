@@ -61,7 +61,7 @@ export function hasAnswers({ nodes, obstacle }: Snapshot): boolean {
   return obstacle === null && nodes.length > 0;
 }
 
-export function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'answering' | 'all', number> {
+function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'answering' | 'all', number> {
   const answering = new Set(nodes.filter(({ observer }) => !observer).map(({ id }) => id)).size;
   return { answering, all: answering + missing.length + unnamedMissing };
 }

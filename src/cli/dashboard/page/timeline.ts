@@ -117,7 +117,7 @@ function ticks(lanes: number, windowMs: number): readonly Element[] {
 }
 
 /** The part of a time window that a period fills. 0 is the start of the window, and 1 its end. */
-export interface Span {
+interface Span {
   readonly period: LeaderPeriod;
   readonly from: number;
   readonly to: number;
@@ -141,7 +141,7 @@ export function lanesOf(spans: readonly Span[]): readonly string[] {
   return [...leaders.sort(compare), ...others.map((kind) => LANE_OF[kind])];
 }
 
-export function laneOf({ kind, leader }: LeaderPeriod): string {
+function laneOf({ kind, leader }: LeaderPeriod): string {
   return kind === 'leader' ? (leader ?? '') : LANE_OF[kind];
 }
 

@@ -14,7 +14,7 @@ export interface RunSpec {
 /** Identifies one run of a program, so that one guard can manage many. */
 export type RunNumber = number;
 
-export interface RenewedRun {
+interface RenewedRun {
   readonly run: RunNumber;
   readonly leaseEnd: ProgramLeaseEnd;
 }

@@ -113,7 +113,7 @@ interface Settle {
   readonly reject: (error: Error) => void;
 }
 
-export interface ProgramEvents {
+interface ProgramEvents {
   readonly started: (pid: number) => void;
   /** The program was asked to end. */
   readonly terminated: () => void;

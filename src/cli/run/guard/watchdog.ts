@@ -8,7 +8,7 @@ import {
 /** How often the deadlines are checked. The margins are many times as long. */
 const CHECK_EVERY_MS = 10;
 
-export interface WatchdogOptions {
+interface WatchdogOptions {
   readonly margins: Margins;
   /** How long a program has after SIGTERM, if the lease lasts that long. */
   readonly graceMs: number;
@@ -83,9 +83,9 @@ export interface Margins {
 }
 
 /** The action that is due for a program that runs under a lease. */
-export type DueAction = 'live' | 'terminate' | 'kill';
+type DueAction = 'live' | 'terminate' | 'kill';
 
-export interface ProgramDeadline {
+interface ProgramDeadline {
   readonly leaseEnd: BothClocks;
   readonly margins: Margins;
   /**
@@ -120,7 +120,7 @@ export interface ProgramLeaseEnd extends BothClocks {
 }
 
 /** Reads both clocks, for a comparison with the end of a lease. */
-export function readClocks(comparison: ClockComparison): BothClocks {
+function readClocks(comparison: ClockComparison): BothClocks {
   const monotonicMs = machineClocks.nowMs();
   return { monotonicMs, wallMs: steplessWallMs(comparison, monotonicMs, machineClocks) };
 }

@@ -76,7 +76,7 @@ function number(count: number): string {
 }
 
 /** The number of squares in a row of a stack. */
-export const SQUARES_PER_ROW = 10;
+const SQUARES_PER_ROW = 10;
 /** More squares in a stack would be too small to see. */
 const MAX_SQUARES = 250;
 
