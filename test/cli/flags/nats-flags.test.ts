@@ -4,9 +4,9 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { parseFlags } from '../../src/cli/flags/flags.js';
-import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from '../../src/cli/flags/nats-flags.js';
-import { recordWarnings } from '../support/warnings.js';
+import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
+import { recordWarnings } from '../../support/warnings.js';
 
 let home: string;
 beforeAll(async () => {

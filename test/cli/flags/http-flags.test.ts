@@ -3,9 +3,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { HTTP_FLAGS, readHttpFlags } from '../../src/cli/flags/cluster-flags.js';
-import { parseFlags } from '../../src/cli/flags/flags.js';
-import { TLS_FLAGS } from '../../src/cli/flags/nats-flags.js';
+import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
+import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { TLS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
 
 let folder: string;
 const file = (name: string) => join(folder, name);

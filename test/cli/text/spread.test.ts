@@ -1,13 +1,13 @@
 // The picture of a shard group in `graft status --pool`: a bar for each member, and what still has to move.
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { Output } from '../../src/cli/output/output.js';
-import { Terminal } from '../../src/cli/output/terminal.js';
-import { spreadLines } from '../../src/cli/text/pool-text.js';
-import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
-import { spreadsOf } from '../../src/pool/client/pool-overview.js';
-import type { PoolReport } from '../../src/wire/pool/codec.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { Output } from '../../../src/cli/output/output.js';
+import { Terminal } from '../../../src/cli/output/terminal.js';
+import { spreadLines } from '../../../src/cli/text/pool-text.js';
+import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
+import { spreadsOf } from '../../../src/pool/client/pool-overview.js';
+import type { PoolReport } from '../../../src/wire/pool/codec.js';
 
 /** Makes the report of a voter that sees members `m1`, `m2` and so on lead so many shards. */
 function report(shards: number, led: readonly number[]): PoolReport {

@@ -1,11 +1,11 @@
 /** On Windows, a command that cannot work says so before it joins anything. The others are not refused. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePort } from '../../scripts/free-port.mjs';
-import { EXIT } from '../../src/cli/exit.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { imitatePlatform } from '../support/platform.js';
-import { graftHere } from './graft-here.js';
+import { freePort } from '../../../scripts/free-port.mjs';
+import { EXIT } from '../../../src/cli/exit.js';
+import { scratchDirectory } from '../../storage/scratch.js';
+import { imitatePlatform } from '../../support/platform.js';
+import { graftHere } from '../graft-here.js';
 
 test.each([
   ['in a cluster', ['--cluster', 'reports']],

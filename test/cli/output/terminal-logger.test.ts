@@ -2,12 +2,12 @@
 
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { Output } from '../../src/cli/output/output.js';
-import { Terminal } from '../../src/cli/output/terminal.js';
-import { terminalLogger, withBlockAdvice } from '../../src/cli/output/terminal-logger.js';
-import { RunLog } from '../../src/cli/run/run-log.js';
-import { EventLoopDelay } from '../../src/node/health.js';
-import { describeBlock } from '../../src/pool/member/event-loop-block.js';
+import { Output } from '../../../src/cli/output/output.js';
+import { Terminal } from '../../../src/cli/output/terminal.js';
+import { terminalLogger, withBlockAdvice } from '../../../src/cli/output/terminal-logger.js';
+import { RunLog } from '../../../src/cli/run/run-log.js';
+import { EventLoopDelay } from '../../../src/node/health.js';
+import { describeBlock } from '../../../src/pool/member/event-loop-block.js';
 
 test.each(['', ' (and 2 more since the last report)'])('a report keeps its numbers, and names a flag%s', (more) => {
   const texts: string[] = [];

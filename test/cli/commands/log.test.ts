@@ -2,11 +2,11 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DirectoryLogStorage } from '../../src/storage/segments/directory-log-storage.js';
-import { entry, hardState, LogUser } from '../../src/testing/log-storage-suite/bench.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { BLOCK, flip, killedLog, owner } from '../storage/segments/killed-log.js';
-import { graftHere } from './graft-here.js';
+import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
+import { scratchDirectory } from '../../storage/scratch.js';
+import { BLOCK, flip, killedLog, owner } from '../../storage/segments/killed-log.js';
+import { graftHere } from '../graft-here.js';
 
 test('shows whose log it is, its entries and its snapshot, and that all is whole', async () => {
   const { directory, storage } = await killedLog();
