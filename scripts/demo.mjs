@@ -1,6 +1,5 @@
-// `npm run demo`: three members elect a leader, lose it in every way there is, and have another; then a pool elects
-// among copies without disks. From an empty clone on: nothing but Node's own modules is imported before the
-// dependencies are there.
+// `npm run demo`: three nodes elect a leader and lose it in four ways; then diskless instances elect one in a pool. It
+// runs in a fresh clone, so it imports only Node's own modules until the dependencies are installed.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,9 +19,9 @@ import { ensureNatsServer } from './ensure-nats-server.mjs';
 
 const USAGE = `npm run demo [-- options]
 
-  --interactive, -i   stay, and let a person kill, stop, continue and restart the members
+  --interactive, -i   kill, stop, continue and restart the members yourself
   --memory            an in-memory network within one process instead of a nats-server and three processes
-  --help, -h          this text
+  --help, -h          show this help
 
 NO_COLOR=1 turns colours off. GRAFT_NATS_SERVER=/path/to/nats-server says which server to start.
 Exit code: 0 when everything happened that is shown, 1 when something did not.`;
@@ -47,7 +46,7 @@ async function main() {
   const cleanUp = () => {
     for (const clean of cleanups.splice(0).reverse()) clean();
   };
-  // An error that nobody catches ends the process too, and nothing may keep running after it.
+  // An uncaught error also ends the process, and must leave nothing running.
   process.once('exit', cleanUp);
   let interruptedBy;
   for (const signal of Object.keys(SIGNAL_EXIT_CODES)) {
@@ -64,15 +63,15 @@ async function main() {
     return cluster;
   };
   try {
-    const given = { library: compiledLibrary(), directory, ...(await findServer(options)) };
-    const [Cluster, Pool] = given.server === undefined ? [MemoryCluster, MemoryPool] : [ProcessCluster, ProcessPool];
-    const cluster = run(new Cluster({ ...given, report: (report) => view.take(report) }));
+    const setup = { library: compiledLibrary(), directory, ...(await findServer(options)) };
+    const [Cluster, Pool] = setup.server === undefined ? [MemoryCluster, MemoryPool] : [ProcessCluster, ProcessPool];
+    const cluster = run(new Cluster({ ...setup, report: (report) => view.take(report) }));
     if (options.interactive) {
       await runConsole({ cluster, view, screen });
     } else {
       await tellStory({ cluster, view, screen });
       await cluster.close();
-      const pool = run(new Pool({ ...given, report: (report) => poolView.take(report) }));
+      const pool = run(new Pool({ ...setup, report: (report) => poolView.take(report) }));
       await tellPoolStory({ pool, view: poolView, screen });
       screen.line(screen.style('green', 'Everything happened as shown.'));
     }

@@ -1,10 +1,10 @@
 import { Referee } from './referee.mjs';
 
 /** The longest time to wait for an event. It is generous, since the machine may be busy. */
-const LIMIT_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
-/** The condition of a member after each kind of report. */
-const STANDINGS = {
+/** The state of a member after each kind of report. */
+const STATES_AFTER = {
   starting: 'starting',
   started: 'up',
   paused: 'stopped',
@@ -15,7 +15,7 @@ const STANDINGS = {
   ended: 'down',
 };
 
-/** Everything that the members' reports say about the cluster. Others can wait here for something to happen in it. */
+/** The state of the cluster according to its members' reports, with ways to wait for a condition on it. */
 export class ClusterView {
   /** The first contradiction between the members' answers, if there is one. */
   violation;
@@ -38,17 +38,17 @@ export class ClusterView {
     const { kind, id } = report;
     const member = this.#members.get(id) ?? { id, standing: 'down', latest: undefined };
     this.#members.set(id, member);
-    member.standing = STANDINGS[kind] ?? member.standing;
+    member.standing = STATES_AFTER[kind] ?? member.standing;
     if (kind === 'ended' || kind === 'starting') member.latest = undefined;
     if (report.state !== undefined) this.#takeAnswer(member, report);
     for (const listener of this.#listeners) listener(report);
-    for (const look of this.#waiting) look();
+    for (const probe of this.#waiting) probe();
   }
 
-  /** Ends all waiting, since an error has made the rest worthless. The first error counts. */
+  /** Rejects all waits, now and later, with the first error. */
   fail(error) {
     this.#failure ??= error;
-    for (const look of this.#waiting) look();
+    for (const probe of this.#waiting) probe();
   }
 
   /** The `standing` of one member, and the `latest` answer that it gave about itself. */
@@ -71,11 +71,11 @@ export class ClusterView {
     return up.every(({ latest }) => latest.leader === id && latest.term === term) ? { id, term } : undefined;
   }
 
-  /** Resolves with the result of `look` as soon as it finds something. Rejects when that takes too long. */
-  until(what, look, limitMs = LIMIT_MS) {
+  /** Resolves with the result of `probe` as soon as it finds something. Rejects when that takes too long. */
+  until(what, probe, timeoutMs = TIMEOUT_MS) {
     return this.#wait((resolve, reject) => {
-      const timer = setTimeout(() => reject(this.#tooLate(what, limitMs)), limitMs);
-      return { timer, look: () => look() && resolve(look()) };
+      const timer = setTimeout(() => reject(this.#timeoutError(what, timeoutMs)), timeoutMs);
+      return { timer, probe: () => probe() && resolve(probe()) };
     });
   }
 
@@ -83,23 +83,23 @@ export class ClusterView {
   lasts(what, holds, ms) {
     return this.#wait((resolve, reject) => {
       const timer = setTimeout(resolve, ms);
-      return { timer, look: () => holds() || reject(new Error(`${what}, and that did not last. ${this.describe()}`)) };
+      return { timer, probe: () => holds() || reject(new Error(`${what}, and that did not last. ${this.describe()}`)) };
     });
   }
 
   /** Never resolves. Rejects once something has failed. */
   untilFailed() {
-    return this.#wait(() => ({ timer: undefined, look: () => undefined }));
+    return this.#wait(() => ({ timer: undefined, probe: () => undefined }));
   }
 
   /** Waits for the next report that `matches`. */
-  next(what, matches, limitMs = LIMIT_MS) {
+  next(what, matches, timeoutMs = TIMEOUT_MS) {
     let found;
     const listener = (report) => {
       if (found === undefined && matches(report)) found = report;
     };
     this.#listeners.add(listener);
-    const waiting = this.until(what, () => found, limitMs).finally(() => this.#listeners.delete(listener));
+    const waiting = this.until(what, () => found, timeoutMs).finally(() => this.#listeners.delete(listener));
     waiting.catch(() => undefined);
     return waiting;
   }
@@ -121,8 +121,8 @@ export class ClusterView {
   #wait(begin) {
     let end;
     const waiting = new Promise((resolve, reject) => {
-      const { timer, look } = begin(resolve, reject);
-      const check = () => (this.#failure === undefined ? look() : reject(this.#failure));
+      const { timer, probe } = begin(resolve, reject);
+      const check = () => (this.#failure === undefined ? probe() : reject(this.#failure));
       end = () => {
         clearTimeout(timer);
         this.#waiting.delete(check);
@@ -135,16 +135,17 @@ export class ClusterView {
     return waiting;
   }
 
-  #tooLate(what, limitMs) {
-    return new Error(`${what}: not within ${limitMs} ms. ${this.describe()}`);
+  #timeoutError(what, timeoutMs) {
+    return new Error(`${what}: not within ${timeoutMs} ms. ${this.describe()}`);
   }
 }
 
 function describeMember({ id, standing, latest }) {
   if (latest === undefined || standing === 'down' || standing === 'stopped') return `${id} ${standing}`;
   const note = standing === 'up' ? '' : ` (${standing})`;
-  // A copy of a service in a pool knows only whether it leads itself.
-  if (latest.state === 'COPY') return `${id} ${latest.isLeader ? `LEADS with token ${latest.term}` : 'waits'}${note}`;
+  // A member of a pool knows only whether it leads itself.
+  if (latest.state === 'INSTANCE')
+    return `${id} ${latest.isLeader ? `LEADS with token ${latest.term}` : 'waits'}${note}`;
   if (latest.isLeader) {
     const leaseLeft = Math.round(latest.leaseLeftMs);
     return `${id} LEADS term ${latest.term}, lease left ${leaseLeft} ms, heir ${latest.heir ?? 'not known yet'}${note}`;

@@ -1,17 +1,17 @@
 import { createInterface } from 'node:readline';
-import { narrate } from './narrator.mjs';
-import { nowMs } from './now.mjs';
+import { nowMs } from './reports.mjs';
+import { narrate } from './teller.mjs';
 
-/** Carries out the commands of a person until that person quits. Rejects when the cluster breaks a rule. */
+/** Executes the user's commands until they quit. Rejects if the cluster violates an invariant. */
 export async function runConsole({ cluster, view, screen }) {
   view.onReport((report) => narrate(report, screen));
   await cluster.open();
   for (const line of cluster.introduction) screen.line(line);
   for (const id of cluster.members) cluster.start(id);
 
-  const desk = new Desk({ cluster, view, screen });
-  view.onReport((report) => desk.hear(report));
-  desk.help();
+  const commands = new Commands({ cluster, view, screen });
+  view.onReport((report) => commands.onReport(report));
+  commands.help();
   const input = createInterface({
     input: process.stdin,
     ...(screen.isTerminal && { output: process.stdout, prompt: '> ' }),
@@ -25,7 +25,7 @@ export async function runConsole({ cluster, view, screen }) {
   const left = new Promise((resolve) => input.once('close', resolve));
   input.on('line', async (line) => {
     if (line.trim() === 'q') input.close();
-    else await desk.obey(line.trim()).catch((error) => view.fail(error));
+    else await commands.execute(line.trim()).catch((error) => view.fail(error));
     if (screen.isTerminal) input.prompt(true);
   });
   try {
@@ -39,7 +39,7 @@ export async function runConsole({ cluster, view, screen }) {
   }
 }
 
-class Desk {
+class Commands {
   #cluster;
   #view;
   #screen;
@@ -54,7 +54,7 @@ class Desk {
   help() {
     const { words } = this.#cluster;
     const example = '<id>';
-    const network = `${words.breakNetwork}; again: ${words.mendNetwork}`;
+    const network = `${words.breakNetwork}; again: ${words.repairNetwork}`;
     for (const [command, meaning] of [
       ['k [id]', words.cutOff(example)],
       ['r <id>', words.bringBack(example)],
@@ -63,8 +63,8 @@ class Desk {
       ['t [id]', `${words.retire(example)}: it hands over if it leads, and ends`],
       ['h [id]', 'the leader hands over, to <id> if one is given, and stays'],
       ['n', network],
-      ['l', 'how things are'],
-      ['? or q', 'this list, or the end'],
+      ['l', 'show the state of all members'],
+      ['? or q', 'show this list, or quit'],
     ]) {
       this.#screen.line(`  ${command.padEnd(8)}${meaning}`);
     }
@@ -72,14 +72,14 @@ class Desk {
   }
 
   /** Reports the time from the last command to the new leader. */
-  hear({ kind, id, atMs, change }) {
+  onReport({ kind, id, atMs, change }) {
     if (kind !== 'change' || change.to !== 'LEADER') return;
     const tookMs = (atMs - this.#lastAct.atMs).toFixed(0);
     this.#screen.event(atMs, `=> ${id} leads term ${change.term}, ${tookMs} ms after "${this.#lastAct.text}"`);
   }
 
-  async obey(line) {
-    const [command = '', given] = line.split(/\s+/);
+  async execute(line) {
+    const [command = '', target] = line.split(/\s+/);
     const leader = this.#view.agreedLeader?.id;
     switch (command) {
       case '':
@@ -87,22 +87,22 @@ class Desk {
         this.#screen.line(this.#view.describe());
         return;
       case 'k':
-        this.#to(given ?? leader, ['up', 'stopped', 'ending'], 'cutOff');
+        this.#to(target ?? leader, ['up', 'stopped', 'ending'], 'cutOff');
         return;
       case 'r':
-        this.#to(given, ['down', 'cut off'], 'bringBack');
+        this.#to(target, ['down', 'cut off'], 'bringBack');
         return;
       case 's':
-        this.#to(given ?? leader, ['up'], 'pause');
+        this.#to(target ?? leader, ['up'], 'pause');
         return;
       case 'c':
-        this.#to(given, ['stopped'], 'resume');
+        this.#to(target, ['stopped'], 'resume');
         return;
       case 't':
-        this.#to(given ?? leader, ['up'], 'retire');
+        this.#to(target ?? leader, ['up'], 'retire');
         return;
       case 'h':
-        this.#handOver(leader, given);
+        this.#handOver(leader, target);
         return;
       case 'n':
         await this.#switchNetwork();
@@ -113,7 +113,7 @@ class Desk {
     }
   }
 
-  #to(id, standings, deed) {
+  #to(id, standings, action) {
     if (!this.#cluster.members.includes(id)) {
       this.#screen.line(id === undefined ? 'Nobody leads now: name a member.' : `There is no member ${id}.`);
       return;
@@ -123,8 +123,8 @@ class Desk {
       this.#screen.line(`${id} is ${standing}: that does not apply.`);
       return;
     }
-    this.#act(this.#cluster.words[deed](id));
-    this.#cluster[deed](id);
+    this.#act(this.#cluster.words[action](id));
+    this.#cluster[action](id);
   }
 
   #handOver(leader, to) {
@@ -142,8 +142,8 @@ class Desk {
       this.#act(words.breakNetwork);
       await this.#cluster.breakNetwork();
     } else {
-      this.#act(words.mendNetwork);
-      await this.#cluster.mendNetwork();
+      this.#act(words.repairNetwork);
+      await this.#cluster.repairNetwork();
     }
   }
 

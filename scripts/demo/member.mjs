@@ -1,5 +1,5 @@
 // One member of the demo's cluster, in a process of its own. Reports to its parent in JSON, one line for each report.
-// Takes the commands `transfer` and `transfer <id>`. SIGTERM ends it in good order, and the end of its stdin ends it at
+// Takes the commands `transfer` and `transfer <id>`. SIGTERM shuts it down gracefully, and the end of its stdin ends it at
 // once.
 import { createInterface } from 'node:readline';
 import { reportOn } from './reports.mjs';

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { nowMs } from './now.mjs';
-import { reportOn } from './reports.mjs';
+import { nowMs, reportOn } from './reports.mjs';
 
 const MEMBERS = ['a', 'b', 'c'];
 
@@ -15,7 +14,7 @@ export class MemoryCluster {
     pause: (id) => `${id} is paused, as SIGSTOP does: time goes on, its code does not`,
     resume: (id) => `${id} runs again`,
     breakNetwork: 'the network is cut between all members',
-    mendNetwork: 'the network is whole again',
+    repairNetwork: 'the network is repaired',
   };
 
   #library;
@@ -115,7 +114,7 @@ export class MemoryCluster {
     return atMs;
   }
 
-  async mendNetwork() {
+  async repairNetwork() {
     const atMs = nowMs();
     this.#networkIsUp = true;
     this.#connect();
@@ -154,7 +153,7 @@ export class MemoryCluster {
     this.#report({ kind: 'ended', id, atMs: nowMs(), how: 'closed', wanted: true });
   }
 
-  /** Sets the network to its present state. Cuts can only be undone all together, so they are made anew each time. */
+  /** Applies the current partitions. They can only be healed all at once, so they are recreated each time. */
   #connect() {
     this.#network.heal();
     if (!this.#networkIsUp) this.#network.partition(...MEMBERS.map((id) => [id]));

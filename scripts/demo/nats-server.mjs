@@ -49,7 +49,7 @@ export class NatsServer {
 /** The server prints its address on stderr, and a little later that it is ready. */
 function readPort(server) {
   return new Promise((resolve, reject) => {
-    let said = '';
+    let output = '';
     const limit = setTimeout(() => end(`was not ready within ${READY_LIMIT_MS} ms`), READY_LIMIT_MS);
     const end = (failure, port) => {
       clearTimeout(limit);
@@ -57,14 +57,14 @@ function readPort(server) {
       // Without a reader, the pipe would fill and the server would block.
       server.stderr.off('data', onData).resume();
       if (failure === undefined) resolve(port);
-      else reject(new Error(`nats-server ${failure}; it said:\n${said}`));
+      else reject(new Error(`nats-server ${failure}; it printed:\n${output}`));
     };
     const onError = ({ message }) => end(`did not start: ${message}`);
     const onClose = (code, signal) => end(`ended with ${signal ?? `code ${code}`}`);
     const onData = (text) => {
-      said += text;
-      const port = /Listening for client connections on \S+:(\d+)/.exec(said)?.[1];
-      if (port !== undefined && said.includes('Server is ready')) end(undefined, Number(port));
+      output += text;
+      const port = /Listening for client connections on \S+:(\d+)/.exec(output)?.[1];
+      if (port !== undefined && output.includes('Server is ready')) end(undefined, Number(port));
     };
     server.on('error', onError).on('close', onClose);
     server.stderr.setEncoding('utf8').on('data', onData);

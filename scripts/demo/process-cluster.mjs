@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { NatsServer } from './nats-server.mjs';
-import { nowMs } from './now.mjs';
 import { ReportingProcesses } from './reporting-processes.mjs';
+import { nowMs } from './reports.mjs';
 
 const MEMBERS = ['a', 'b', 'c'];
 const program = fileURLToPath(new URL('member.mjs', import.meta.url));
@@ -17,7 +17,7 @@ export class ProcessCluster {
     pause: (id) => `SIGSTOP to ${id}`,
     resume: (id) => `SIGCONT to ${id}`,
     breakNetwork: 'kill -9 of the nats-server',
-    mendNetwork: 'the nats-server is started again',
+    repairNetwork: 'the nats-server is started again',
   };
 
   #server;
@@ -75,7 +75,7 @@ export class ProcessCluster {
   }
 
   transfer(from, to) {
-    this.#processes.tell(from, to === undefined ? 'transfer' : `transfer ${to}`);
+    this.#processes.send(from, to === undefined ? 'transfer' : `transfer ${to}`);
   }
 
   pause(id) {
@@ -93,7 +93,7 @@ export class ProcessCluster {
     return atMs;
   }
 
-  async mendNetwork() {
+  async repairNetwork() {
     const atMs = nowMs();
     await this.#server.start();
     this.#networkIsUp = true;

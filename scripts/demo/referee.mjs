@@ -21,7 +21,7 @@ export class Referee {
    * @returns a sentence that says what is wrong with it, or undefined.
    */
   take({ id, incarnation, term, isLeader, atMs }) {
-    // Terms are compared within one start of a member. A newer term that it has heard of counts once it is durable, and
+    // Terms are compared within one start of a member. A higher term that it has seen counts once it is durable, and
     // a kill may come before.
     const start = `${id}/${incarnation}`;
     const newestTerm = this.#newestTerms.get(start) ?? 0;

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { nowMs } from './now.mjs';
+import { nowMs } from './reports.mjs';
 
 /**
  * Programs of the demo, each in a process of its own. They report in JSON, one line for each report. The end of a
@@ -36,7 +36,7 @@ export class ReportingProcesses {
   }
 
   /** Writes one line to the stdin of a process. */
-  tell(id, line) {
+  send(id, line) {
     this.#running.get(id)?.child.stdin.write(`${line}\n`);
   }
 

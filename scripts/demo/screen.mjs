@@ -1,4 +1,4 @@
-import { nowMs } from './now.mjs';
+import { nowMs } from './reports.mjs';
 
 const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 };
 /**

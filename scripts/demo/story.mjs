@@ -1,21 +1,14 @@
-import { nowMs } from './now.mjs';
+import { nowMs } from './reports.mjs';
 import { Teller } from './teller.mjs';
 
-/**
- * The time for which a leader must stay in office before the demo says that it did. It is longer than any election
- * timeout.
- */
+/** How long a leader must stay before the demo calls it undisturbed. It is longer than any election timeout. */
 const UNDISTURBED_MS = 1200;
 /**
- * The time that each leader gets before its trouble begins. By then all have heard of it, and of its heir (rule 10,
- * heir).
+ * How long each leader gets before the next fault. By then all members know it and its designated successor (rule 10).
  */
 const SETTLED_MS = 300;
 
-/**
- * Lets the cluster go through all its troubles, beginning with the first election. Rejects as soon as anything does not
- * happen as the demo says.
- */
+/** Runs the cluster through all faults. Rejects as soon as anything does not happen as described. */
 export async function tellStory({ cluster, view, screen }) {
   const teller = new Teller({ view, screen });
   await cluster.open();
@@ -27,7 +20,7 @@ export async function tellStory({ cluster, view, screen }) {
   await story.firstElection();
   await story.leaderIsLost();
   await story.leaderHandsOver();
-  await story.leaderStandsStill();
+  await story.leaderIsPaused();
   await story.networkIsLost();
   screen.showLive(() => undefined);
   teller.end();
@@ -67,7 +60,7 @@ class Story {
   async leaderHandsOver() {
     const { words } = this.#cluster;
     const { id: retired } = await this.#settledLeader();
-    await this.#teller.chapter('The leader ends in order, and hands over');
+    await this.#teller.chapter('The leader shuts down gracefully, and hands over');
     const resigned = this.#view.next(`${retired} gives up its lease`, isLossOf(retired));
     const ended = this.#view.next(`${retired} ends`, ({ kind, id }) => kind === 'ended' && id === retired);
     const election = this.#nextElected({ otherThan: retired });
@@ -82,10 +75,10 @@ class Story {
     await this.#backAndUndisturbed(retired);
   }
 
-  async leaderStandsStill() {
+  async leaderIsPaused() {
     const { words } = this.#cluster;
     const { id: paused } = await this.#settledLeader();
-    await this.#teller.chapter('The leader stands still for longer than its lease, and does not know');
+    await this.#teller.chapter('The leader is paused for longer than its lease, without knowing');
     const election = this.#nextElected({ otherThan: paused });
     const atMs = this.#cluster.pause(paused);
     this.#teller.act(atMs, words.pause(paused));
@@ -93,22 +86,24 @@ class Story {
     this.#teller.result('pause', `${elected.leader} leads term ${elected.term}`, elected.tookMs);
 
     const resumedAtMs = nowMs();
-    const firstWord = this.#view.next(
-      `${paused} speaks again`,
+    const firstReport = this.#view.next(
+      `${paused} reports again`,
       (report) => report.id === paused && report.state !== undefined && report.atMs >= resumedAtMs,
     );
     this.#cluster.resume(paused);
     this.#teller.act(resumedAtMs, words.resume(paused));
-    const { isLeader } = await firstWord;
+    const { isLeader } = await firstReport;
     if (isLeader) throw new Error(`${paused} woke up and said that it leads`);
     await this.#view.until(`all follow ${elected.leader}`, () => this.#everybodyFollows(elected.leader));
-    this.#teller.say(`${paused} woke up, and its first word was that it does not lead; it follows ${elected.leader}.`);
+    this.#teller.say(
+      `${paused} woke up, and its first report was that it does not lead; it follows ${elected.leader}.`,
+    );
   }
 
   async networkIsLost() {
     const { words } = this.#cluster;
     const { id: leader, term } = await this.#settledLeader();
-    await this.#teller.chapter('Nobody reaches anybody');
+    await this.#teller.chapter('The whole network fails');
     const resigned = this.#view.next(`${leader} loses its lease`, isLossOf(leader));
     const brokenAtMs = await this.#cluster.breakNetwork();
     this.#teller.act(brokenAtMs, words.breakNetwork);
@@ -119,8 +114,8 @@ class Story {
     await this.#view.lasts('nobody leads without a quorum', () => !this.#view.up.some(leads), 500);
 
     const election = this.#nextElected({ after: term });
-    const atMs = await this.#cluster.mendNetwork();
-    this.#teller.act(atMs, words.mendNetwork);
+    const atMs = await this.#cluster.repairNetwork();
+    this.#teller.act(atMs, words.repairNetwork);
     const elected = await this.#elected(atMs, election);
     this.#teller.result('network back', `${elected.leader} leads term ${elected.term}`, elected.tookMs);
   }
@@ -161,10 +156,10 @@ class Story {
   }
 
   #everybodyFollows(leader) {
-    return this.#view.agreedLeader?.id === leader && this.#view.up.length >= 2 && !this.#isAnyoneOnTheWay();
+    return this.#view.agreedLeader?.id === leader && this.#view.up.length >= 2 && !this.#isAnyoneStarting();
   }
 
-  #isAnyoneOnTheWay() {
+  #isAnyoneStarting() {
     return this.#cluster.members.some((id) => {
       const { standing, latest } = this.#view.member(id);
       return standing === 'starting' || (standing === 'up' && latest === undefined);

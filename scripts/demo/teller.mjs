@@ -1,5 +1,3 @@
-import { narrate } from './narrator.mjs';
-
 /** Time to read, on a terminal. */
 const READING_MS = 1500;
 
@@ -7,7 +5,7 @@ const READING_MS = 1500;
 export class Teller {
   #view;
   #screen;
-  #stopHearing;
+  #unsubscribe;
   #chapters = 0;
   #times = [];
 
@@ -15,7 +13,7 @@ export class Teller {
   constructor({ view, screen }) {
     this.#view = view;
     this.#screen = screen;
-    this.#stopHearing = view.onReport((report) => {
+    this.#unsubscribe = view.onReport((report) => {
       narrate(report, screen);
       const { kind, id, how, wanted, code, message } = report;
       if (kind === 'ended' && !wanted) view.fail(new Error(`${id} ended, and nobody ended it (${how})`));
@@ -47,7 +45,7 @@ export class Teller {
 
   /** Prints the summary. Later events in the cluster no longer belong to the story. */
   end() {
-    this.#stopHearing();
+    this.#unsubscribe();
     const { answers, leaderships } = this.#view.referee;
     this.#screen.line();
     this.#screen.line(this.#screen.style('bold', 'Summary'));
@@ -58,4 +56,57 @@ export class Teller {
       `  ${leaderships} leaders, one after the other: in ${answers} answers of isLeader(), never two at one instant.`,
     );
   }
+}
+
+const STATE_STYLES = { LEADER: 'green', CANDIDATE: 'yellow', PRE_CANDIDATE: 'yellow', FOLLOWER: 'cyan', CLOSED: 'dim' };
+
+const REASONS = {
+  won: 'won',
+  electionTimeout: 'no heartbeat within the election timeout',
+  asked: 'was asked to campaign',
+  lostElection: 'the votes went elsewhere',
+  heardLeader: 'received a heartbeat',
+  newerTerm: 'saw a higher term',
+  votedForOther: 'voted for another',
+  leaseExpired: 'the lease ran out: no quorum answered',
+  steppedDown: 'handed over',
+};
+
+/** Prints one line for each report that has something new. */
+export function narrate(report, screen) {
+  const text = wordsFor(report, screen);
+  if (text !== undefined) screen.event(report.atMs, `${screen.style('bold', report.id)}  ${text}`);
+}
+
+function wordsFor(report, screen) {
+  if (report.text !== undefined) return report.text;
+  switch (report.kind) {
+    case 'started':
+      return `started, pid ${report.pid}, term ${report.term}, vote ${report.vote ?? 'none'}`;
+    case 'change':
+      return changeInWords(report, screen);
+    case 'leaderChange':
+      // A node that campaigns or closes knows no leader. Its change of state says enough.
+      if (report.leader === undefined && report.state !== 'FOLLOWER') return undefined;
+      if (report.leader === undefined) return screen.style('dim', `knows no leader in term ${report.term}`);
+      return report.leader === report.id ? undefined : `follows ${report.leader} in term ${report.term}`;
+    case 'error':
+      return screen.style('yellow', `${report.code}: ${report.message}`);
+    case 'refused':
+      return screen.style('yellow', `refused: ${report.code ?? ''} ${report.message}`);
+    case 'stderr':
+      return screen.style('yellow', `stderr: ${report.message}`);
+    case 'ended':
+      return report.wanted
+        ? `ended (${report.how})`
+        : screen.style('red', `ENDED, and nobody ended it (${report.how})`);
+    default:
+      return undefined;
+  }
+}
+
+function changeInWords({ change: { from, to, term, reason }, leaseLeftMs, isLeader }, screen) {
+  const states = `${from} -> ${screen.style(STATE_STYLES[to], to)}`;
+  const lease = isLeader ? `, lease ${Math.round(leaseLeftMs)} ms` : '';
+  return `${states}  term ${term}${lease}${to === 'CLOSED' ? '' : `, ${REASONS[reason] ?? reason}`}`;
 }

@@ -4,16 +4,16 @@ import { expect } from 'vitest';
 const CHAPTERS = [
   /1\. Three members start.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\..* ok\n/s,
   /2\. The leader is lost.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\..* ok\n.*is back and follows.*undisturbed/s,
-  /3\. The leader ends in order.*?=> {3}\d+ ms: ([abc]) leads term (\d+); nobody led for [\d.]+ ms of it\./s,
-  /4\. The leader stands still.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\..*its first word was that it does not lead/s,
-  /5\. Nobody reaches anybody.*stopped leading \d+ ms later, by itself.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\./s,
+  /3\. The leader shuts down gracefully.*?=> {3}\d+ ms: ([abc]) leads term (\d+); nobody led for [\d.]+ ms of it\./s,
+  /4\. The leader is paused.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\..*its first report was that it does not lead/s,
+  /5\. The whole network fails.*stopped leading \d+ ms later, by itself.*?=> {3}\d+ ms: ([abc]) leads term (\d+)\./s,
 ];
 
 /** What each chapter about the pool must say of its election, with a greater token each time. */
 const POOL_CHAPTERS = [
   /1\. Three voters start.*?=> {3}\d+ ms: (m\d) leads with token (\d+)\. ok\n/s,
-  /2\. A deployment: a new copy comes.*?=> {3}\d+ ms: (m\d) leads with token (\d+)\. ok\n/s,
-  /3\. The copy that leads is lost.*?=> {3}\d+ ms: (m\d) leads with token (\d+)\. ok\n.*4\. A voter is lost.*led on, undisturbed/s,
+  /2\. A deployment: a new instance joins.*?=> {3}\d+ ms: (m\d) leads with token (\d+)\. ok\n/s,
+  /3\. The leading instance is lost.*?=> {3}\d+ ms: (m\d) leads with token (\d+)\. ok\n.*4\. A voter is lost.*led on, undisturbed/s,
 ];
 
 /** Checks that the demo told its whole story, with a new leader and a greater token each time. */

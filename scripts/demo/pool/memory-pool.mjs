@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { nowMs } from '../now.mjs';
+import { nowMs } from '../reports.mjs';
 import { startPart } from './part.mjs';
 
 const VOTERS = ['v1', 'v2', 'v3'];
 
-/** A pool in this process, on a network in memory. Voters and copies are cut off, and not killed. */
+/** A pool in this process, on a network in memory. Voters and members are cut off, and not killed. */
 export class MemoryPool {
   voters = VOTERS;
   introduction = [];

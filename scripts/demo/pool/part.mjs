@@ -1,10 +1,10 @@
-import { nowMs } from '../now.mjs';
+import { nowMs } from '../reports.mjs';
 
-/** The time between two questions to a copy, in milliseconds. A second leader would be noticed within it. */
+/** How often an instance is asked whether it leads. A second leader would be noticed within this time. */
 const PULSE_MS = 20;
 const ELECTION = 'nightly';
 
-/** Starts a voter or a copy of a service, and reports its events. Both have `close()`. */
+/** Starts a voter or an instance of a service, and reports its events. Both have `close()`. */
 export async function startPart({ id, voters, directory, rpc, library, report }) {
   const { Pool, Voter } = library;
   if (voters.includes(id)) {
@@ -18,23 +18,23 @@ export async function startPart({ id, voters, directory, rpc, library, report })
   return pool;
 }
 
-/** Reports each change when it happens, and again and again whether the copy leads. */
+/** Reports each change when it happens, and periodically whether the instance leads. */
 function reportOn(pool, report) {
   const id = pool.member;
   const { session } = pool.status();
   let term = 0;
-  const tell = (kind, facts = {}) => {
-    // The time is read before the copy is asked. Within one turn of the event loop, leadership can end but not begin.
+  const emit = (kind, facts = {}) => {
+    // The time is read first. Within one turn of the event loop, leadership can end but not begin.
     const atMs = nowMs();
     const isLeader = pool.isLeader(ELECTION);
     term = pool.fencingToken(ELECTION) ?? term;
-    report({ kind, id, atMs, state: 'COPY', incarnation: session, isLeader, term, ...facts });
+    report({ kind, id, atMs, state: 'INSTANCE', incarnation: session, isLeader, term, ...facts });
   };
-  pool.on('elected', (elected) => tell('elected', { term: elected.term, text: `LEADS with token ${elected.term}` }));
-  pool.on('deposed', ({ reason }) => tell('deposed', { text: `leads no more (${reason})` }));
-  pool.on('asyncError', ({ code, message }) => tell('error', { code, message }));
-  tell('started', { text: `has joined, without a disk and without a vote; pid ${process.pid}` });
-  const timer = setInterval(() => tell('pulse'), PULSE_MS);
+  pool.on('elected', (elected) => emit('elected', { term: elected.term, text: `LEADS with token ${elected.term}` }));
+  pool.on('deposed', ({ reason }) => emit('deposed', { text: `lost leadership (${reason})` }));
+  pool.on('asyncError', ({ code, message }) => emit('error', { code, message }));
+  emit('started', { text: `has joined, without a disk and without a vote; pid ${process.pid}` });
+  const timer = setInterval(() => emit('pulse'), PULSE_MS);
   const untilAborted = ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve));
   void pool.lead(ELECTION, untilAborted).finally(() => clearInterval(timer));
 }

@@ -6,7 +6,7 @@ import { ReportingProcesses } from '../reporting-processes.mjs';
 const VOTERS = ['v1', 'v2', 'v3'];
 const program = fileURLToPath(new URL('process.mjs', import.meta.url));
 
-/** Three voters, and copies of a service that come and go, over a real nats-server. Each is a process. */
+/** Three voters, and service instances that come and go, over a real nats-server. Each is a process. */
 export class ProcessPool {
   voters = VOTERS;
   words = {

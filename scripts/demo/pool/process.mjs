@@ -1,5 +1,5 @@
-// One voter of the demo's pool, or one copy of a service that leads through it, in a process of its own. Reports to its
-// parent in JSON, one line for each report. SIGTERM ends it in good order, and the end of its stdin ends it at once.
+// One voter or one service instance of the demo's pool, in its own process. It reports to its parent in JSON lines.
+// SIGTERM shuts it down gracefully, and the end of its stdin ends it at once.
 import { startPart } from './part.mjs';
 
 const { servers, library, ...options } = JSON.parse(process.argv[2]);

@@ -1,26 +1,26 @@
-import { nowMs } from '../now.mjs';
+import { nowMs } from '../reports.mjs';
 import { Teller } from '../teller.mjs';
 
-/** The time for which a leader must stay in office before the demo says that it did. It is longer than any promise. */
+/** How long a leader must stay before the demo calls it undisturbed. It is longer than a lease grant. */
 const UNDISTURBED_MS = 1200;
 
 /**
- * Tells of a service in a pool: its copies come and go, and a leader and a voter are lost. Rejects as soon as anything
- * does not happen as the demo says.
+ * Shows a service in a pool: instances come and go, and a leader and a voter are lost. Rejects as soon as anything does
+ * not happen as described.
  */
 export async function tellPoolStory({ pool, view, screen }) {
   const teller = new Teller({ view, screen });
   await pool.open();
   screen.line();
   screen.line(
-    'A pool: three voters elect for a service in any number of copies, which have no disk, as in a Deployment.',
+    'A pool: three voters elect the leader of a service with any number of diskless instances, as in a Deployment.',
   );
   for (const line of pool.introduction) screen.line(line);
   screen.showLive(() => `  ${view.describe()}`);
 
   const story = new PoolStory({ pool, view, teller });
-  const first = await story.copiesCome();
-  const second = await story.copyIsReplaced(first);
+  const first = await story.instancesJoin();
+  const second = await story.instanceIsReplaced(first);
   const third = await story.leaderIsLost(second);
   await story.voterIsLost(third);
   screen.showLive(() => undefined);
@@ -38,16 +38,16 @@ class PoolStory {
     this.#teller = teller;
   }
 
-  async copiesCome() {
-    await this.#teller.chapter('Three voters start, once for all services; then three copies of one service');
+  async instancesJoin() {
+    await this.#teller.chapter('Three voters start, once for all services; then three instances of one service');
     const startedAtMs = nowMs();
     const election = this.#nextElected();
     for (const id of [...this.#pool.voters, 'm1', 'm2', 'm3']) this.#pool.start(id);
     return await this.#elected('first election', startedAtMs, election);
   }
 
-  async copyIsReplaced(leader) {
-    await this.#teller.chapter('A deployment: a new copy comes, and the one that leads is told to end');
+  async instanceIsReplaced(leader) {
+    await this.#teller.chapter('A deployment: a new instance joins, and the leader shuts down');
     const joined = this.#view.next('m4 joins', ({ kind, id }) => kind === 'started' && id === 'm4');
     this.#pool.start('m4');
     await joined;
@@ -58,7 +58,7 @@ class PoolStory {
   }
 
   async leaderIsLost(leader) {
-    await this.#teller.chapter('The copy that leads is lost');
+    await this.#teller.chapter('The leading instance is lost');
     const election = this.#nextElected();
     const atMs = this.#pool.cutOff(leader);
     this.#teller.act(atMs, this.#pool.words.cutOff(leader));
@@ -79,7 +79,7 @@ class PoolStory {
   }
 
   #nextElected() {
-    return this.#view.next('a copy is elected', ({ kind }) => kind === 'elected');
+    return this.#view.next('an instance is elected', ({ kind }) => kind === 'elected');
   }
 
   async #elected(name, sinceMs, election) {
