@@ -4,7 +4,7 @@ import { parseNodeId } from '../../src/base/names.js';
 import { type ElectionName, parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/pool-overview.js';
 import { VoterReports } from '../../src/pool/client/voter-reports.js';
-import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
+import { QuestionAnswerer } from '../../src/pool/voter/reports.js';
 import { decodeMemberReport, encodeRecord } from '../../src/wire/pool/bucket-json.js';
 import { MAX_REPORTED, type Report } from '../../src/wire/pool/codec.js';
 import { seenSpread, voterReport } from './pool-reports.js';

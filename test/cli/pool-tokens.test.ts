@@ -1,7 +1,7 @@
 // The term that `graft status`, `watch` and the dashboard show for a leader is the fencing token that it holds.
 import { expect, test } from 'vitest';
 import { overviewOf } from '../../src/pool/client/pool-overview.js';
-import { QuestionAnswerer } from '../../src/pool/voter/question-answerer.js';
+import { QuestionAnswerer } from '../../src/pool/voter/reports.js';
 import { decodePoolMessage, encodePoolMessage } from '../../src/wire/pool/codec.js';
 import { POOL, Stage } from '../core/pool/stage.js';
 

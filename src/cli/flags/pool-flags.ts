@@ -3,7 +3,7 @@ import { parsePoolName } from '../../core/pool/ids.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
-import { DEFAULT_BUCKET } from '../../pool/member/keeper.js';
+import { DEFAULT_BUCKET } from '../../pool/member/options.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import type { CommandCall } from '../command.js';

@@ -5,7 +5,7 @@ import type { ElectionName } from '../../core/pool/ids.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { LeaderTasks, type LeaderTasksPorts } from '../../runtime/work/leader-tasks.js';
-import type { Membership } from './membership.js';
+import type { Membership } from './member.js';
 
 /** The functions that connect the work of an election to its member. */
 export interface ElectionWorkPorts extends Pick<LeaderTasksPorts, 'report' | 'nowMs'> {

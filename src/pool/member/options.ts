@@ -4,11 +4,19 @@ import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
+import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
 import { type Clock, steplessClock, systemClock } from '../../runtime/clock.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
-import { type KeeperOptions, type KeeperSettings, parseKeeper } from './keeper.js';
+import { warnIgnored } from '../../runtime/warnings.js';
+import type { BucketDriver } from '../../transport/bucket-driver.js';
+import type { ChannelDriver } from '../../transport/channel-driver.js';
+import { isNatsConnection } from '../../transport/nats/connection-like.js';
+import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
+import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
+import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
+import { parseDriver } from '../channel.js';
 
 /** The options of `Pool.join`. */
 export interface PoolOptions extends KeeperOptions {
@@ -105,4 +113,139 @@ export function defaultMemberName(): NodeId {
 function within(name: string, value: number, most: number): number {
   if (typeof value === 'number' && value >= 0 && value <= most) return value;
   throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is a number from 0 to ${most}`);
+}
+
+/** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */
+export interface KeeperOptions {
+  /**
+   * The driver that carries the messages to and from the voters, for example a `NatsRpcDriver`. Voters and members in
+   * one process may share it.
+   */
+  readonly rpc?: ChannelDriver | undefined;
+  /**
+   * A connection to NATS servers with JetStream, in place of `rpc`: a bucket there keeps the votes, and no voters are
+   * needed. Give an open connection of `nats` 2.x or `@nats-io/transport-node` 3.x, which stays yours, or the options
+   * to open one.
+   */
+  readonly jetstream?: NatsSource | BucketDriver | undefined;
+  /**
+   * The name of that bucket: letters, digits, `_` and `-`. It is created if it does not exist. Any number of pools may
+   * share one. Default `graft-pools`.
+   */
+  readonly bucket?: string | undefined;
+  /**
+   * Milliseconds of silence after which another member takes the place of a leader, on JetStream (rule J3, end of a
+   * session). 250 to 600000, default 3000. In a pool with voters, an option of these decides it.
+   */
+  readonly promiseMs?: number | undefined;
+  /**
+   * The JetStream domain that holds the bucket, for example that of the hub for a member on a leaf node. Default: the
+   * JetStream of the server that this member is connected to.
+   */
+  readonly jetstreamDomain?: string | undefined;
+  /** The prefix under which the JetStream API of another account is imported. Excludes `jetstreamDomain`. */
+  readonly jetstreamApiPrefix?: string | undefined;
+  /**
+   * Milliseconds for which `Pool.join` waits for NATS and the bucket before it rejects. 1 to 2^31 - 1, for which
+   * `Infinity` may be given. Default 5000. In a pool with voters, this is an option of the driver.
+   */
+  readonly initTimeoutMs?: number | undefined;
+}
+
+/** The bucket that keeps the votes of a pool. */
+export interface BucketSettings {
+  readonly kind: 'bucket';
+  readonly driver: BucketDriver;
+  readonly bucket: string;
+  readonly promiseMs: number;
+}
+
+/** {@link KeeperOptions}, checked and complete. */
+export type KeeperSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
+
+export const DEFAULT_BUCKET = 'graft-pools';
+export const DEFAULT_PROMISE_MS = 3_000;
+const SHORTEST_PROMISE_MS = 250;
+const DEFAULT_INIT_TIMEOUT_MS = 5_000;
+const CLOSE_TIMEOUT_MS = 1_000;
+/** The options that configure the JetStream driver. */
+const DRIVER_OPTIONS = ['jetstreamDomain', 'jetstreamApiPrefix', 'initTimeoutMs'] as const;
+/** Names that people put among the connection options, where the NATS clients ignore them, and the options they mean. */
+const MISPLACED = {
+  domain: 'jetstreamDomain',
+  jetstreamDomain: 'jetstreamDomain',
+  apiPrefix: 'jetstreamApiPrefix',
+  jetstreamApiPrefix: 'jetstreamApiPrefix',
+  bucket: 'bucket',
+  promiseMs: 'promiseMs',
+} as const;
+
+/** @throws GraftError `MISSING_DRIVER`, `INVALID_OPTION`, `INVALID_ID`. */
+export function parseKeeper(options: KeeperOptions): KeeperSettings {
+  const { rpc, jetstream, bucket, promiseMs } = options;
+  if (jetstream === undefined) {
+    const unused = (['bucket', 'promiseMs', ...DRIVER_OPTIONS] as const).find((name) => options[name] !== undefined);
+    if (unused === 'initTimeoutMs') {
+      throw new GraftError(
+        'INVALID_OPTION',
+        'initTimeoutMs has no meaning without jetstream: give it to the driver in rpc',
+      );
+    }
+    if (unused !== undefined) throw new GraftError('INVALID_OPTION', `${unused} has no meaning without jetstream`);
+    return { kind: 'voters', driver: parseDriver(rpc) };
+  }
+  if (rpc !== undefined) {
+    throw new GraftError(
+      'INVALID_OPTION',
+      'rpc and jetstream are both given: give rpc if voters elect, jetstream if not',
+    );
+  }
+  return {
+    kind: 'bucket',
+    driver: parseBucketDriver(jetstream, options),
+    bucket: parseNodeId(bucket ?? DEFAULT_BUCKET, 'bucket'),
+    promiseMs: parsePromise(promiseMs ?? DEFAULT_PROMISE_MS),
+  };
+}
+
+function parsePromise(promiseMs: number): number {
+  if (typeof promiseMs === 'number' && promiseMs >= SHORTEST_PROMISE_MS && promiseMs <= MAX_TIMING_MS) return promiseMs;
+  const range = `${SHORTEST_PROMISE_MS} to ${MAX_TIMING_MS}`;
+  throw new GraftError('INVALID_OPTION', `promiseMs is ${describe(promiseMs)}: it is a number from ${range}`);
+}
+
+function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: KeeperOptions): BucketDriver {
+  if (typeof jetstream === 'object' && jetstream !== null && 'openBucket' in jetstream) {
+    const unused = DRIVER_OPTIONS.find((name) => options[name] !== undefined);
+    if (unused === undefined) return jetstream;
+    throw new GraftError('INVALID_OPTION', `${unused} has no meaning when jetstream is a bucket driver`);
+  }
+  const source = checkSource(jetstream);
+  const nestedTimeoutMs = readNestedOptions(source);
+  const { initTimeoutMs = nestedTimeoutMs ?? DEFAULT_INIT_TIMEOUT_MS } = options;
+  const openTimeoutMs =
+    initTimeoutMs === Number.POSITIVE_INFINITY ? MAX_TIMER_MS : checkLimit('initTimeoutMs', initTimeoutMs);
+  const apiPrefix = parseApiPrefix(
+    { name: 'jetstreamDomain', value: options.jetstreamDomain },
+    { name: 'jetstreamApiPrefix', value: options.jetstreamApiPrefix },
+  );
+  return new JetstreamBucketDriver(source, { openTimeoutMs, closeTimeoutMs: CLOSE_TIMEOUT_MS }, apiPrefix);
+}
+
+/**
+ * Looks for options of the pool among the connection options. Release 03c27d7 ignored them there. Those that select a
+ * bucket or a lease only get a warning, because honouring them would split a pool in the middle of an upgrade.
+ * @returns `initTimeoutMs`, if it is there and valid.
+ */
+function readNestedOptions(source: NatsSource): number | undefined {
+  if (typeof source === 'function' || isNatsConnection(source)) return undefined;
+  const ignore = (text: string): void => warnIgnored(new GraftError('INVALID_OPTION', text));
+  for (const [name, meant] of Object.entries(MISPLACED)) {
+    if (Reflect.get(source, name) === undefined) continue;
+    ignore(`jetstream.${name} is not an option of a NATS connection: give ${meant} to Pool.join`);
+  }
+  const timeoutMs: unknown = Reflect.get(source, 'initTimeoutMs');
+  if (typeof timeoutMs === 'number' && timeoutMs >= 1) return Math.min(timeoutMs, MAX_TIMER_MS);
+  if (timeoutMs !== undefined) ignore(`jetstream.initTimeoutMs is ${describe(timeoutMs)}: give milliseconds, from 1`);
+  return undefined;
 }

@@ -1,26 +1,25 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
-import { GraftError } from '../../base/errors.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { OptionNames } from '../../base/options.js';
+import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
-import type { MemberEffect } from '../../core/pool/member-io.js';
+import type { LossReason, MemberEffect } from '../../core/pool/member-io.js';
 import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
+import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 import type { GuardedEvents, Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
-import type { Waiting } from '../../runtime/timeouts.js';
-import { untilAborted } from '../../runtime/timeouts.js';
+import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { VERSION } from '../../version.js';
-import { BucketMembership } from './bucket-membership.js';
+import { BucketMembership } from './bucket-backend.js';
 import { ElectionWork } from './election-work.js';
-import { POOL_EVENTS, type PoolEvents } from './events.js';
-import type { Membership, MembershipPorts } from './membership.js';
+import type { Membership, MembershipPorts } from './member.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
 import { ShardedWork, type ShardWork } from './sharded-work.js';
-import type { MembershipStatus } from './status.js';
-import { VoterMembership } from './voter-membership.js';
+import { VoterMembership } from './voter-backend.js';
 
 /**
  * A member of a pool: one copy of a service among any number of others. It leads elections, and needs neither a disk
@@ -301,4 +300,34 @@ function createMembership(settings: PoolSettings, ports: MembershipPorts): Membe
   const { keeper } = settings;
   if (keeper.kind === 'bucket') return new BucketMembership(settings, keeper, ports);
   return new VoterMembership(settings, keeper.driver, ports);
+}
+
+/** The events of a pool, each with its data. */
+export interface PoolEvents {
+  /** This member leads the election from now on. `term` is the fencing token. */
+  readonly elected: { readonly election: ElectionName; readonly term: Term };
+  /** This member does not lead the election any more. `term` is the one that it led with. */
+  readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
+  /** An error that no call could throw. */
+  readonly asyncError: GraftError;
+}
+
+export const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
+
+/** The status of a member at one instant. */
+export interface MembershipStatus extends MemberStatus {
+  readonly pool: PoolName;
+  readonly elections: readonly LedElectionStatus[];
+  /** Milliseconds that a lease lasts from the sending of its heartbeat. The voters decide this (`promiseMs`). */
+  readonly leaseMs: number;
+  /** The version of this library. */
+  readonly version: string;
+  /** The number of times that each error has occurred. */
+  readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
+}
+
+/** The status of one election in which a member takes part. */
+export interface LedElectionStatus extends MemberElectionStatus {
+  /** The state of the work under `lead()`. */
+  readonly work: WorkState;
 }

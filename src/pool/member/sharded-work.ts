@@ -5,7 +5,7 @@ import { onAbort } from '../../runtime/timeouts.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
 import type { ElectionWork } from './election-work.js';
-import type { Membership } from './membership.js';
+import type { Membership } from './member.js';
 
 /** The leadership of one shard, as the work under `lead()` receives it. */
 export interface ShardLeadership extends Leadership {

@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import type { PoolMessage, VoterPresence } from '../../core/pool/messages.js';
 import { introductionOf } from '../../core/pool/reconfiguration/voter-sets.js';
 import type { VoterStatus } from '../../core/pool/status.js';
+import { DuplicateWatch } from '../../core/pool/voter/clone-detector.js';
 import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
@@ -18,10 +18,8 @@ import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ControlMessage, PoolQuestion } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
-import { DuplicateWatch } from './duplicate-watch.js';
-import { HeldMessages } from './held-messages.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
-import { QuestionAnswerer } from './question-answerer.js';
+import { QuestionAnswerer } from './reports.js';
 
 /** The events of a voter. */
 export interface VoterEvents {
@@ -289,5 +287,43 @@ export class Voter implements AsyncDisposable {
   #retryWrite(error: GraftError): void {
     this.#reporter.report(error);
     this.#loop.timer.setTimer(RETRY_WRITE_MS, () => this.#journal.retry());
+  }
+}
+
+interface HeldMessage {
+  readonly after: WriteNumber;
+  readonly say: () => void;
+}
+
+interface Held {
+  readonly first: HeldMessage;
+  newest: HeldMessage | undefined;
+}
+
+/**
+ * Holds back messages of a voter until the write that they rely on is durable (rule P1, votes). For each subject it
+ * keeps two at most, the first and the newest. While a disk hangs, members keep asking, and the memory must not grow
+ * with that. If only the newest were kept, a member would get no answer at all while one write follows another.
+ */
+export class HeldMessages {
+  readonly #held = new Map<string, Held>();
+
+  /** Holds back a message. `subject` is where it will be published. */
+  hold(subject: string, message: HeldMessage): void {
+    const held = this.#held.get(subject);
+    if (held === undefined) this.#held.set(subject, { first: message, newest: undefined });
+    else held.newest = message;
+  }
+
+  /** Publishes the messages that have waited for the writes up to this one. */
+  release(upTo: WriteNumber): void {
+    for (const [subject, { first, newest }] of this.#held) {
+      if (first.after > upTo) continue;
+      this.#held.delete(subject);
+      first.say();
+      if (newest === undefined) continue;
+      if (newest.after <= upTo) newest.say();
+      else this.#held.set(subject, { first: newest, newest: undefined });
+    }
   }
 }

@@ -7,7 +7,7 @@ import { Terminal } from '../../../src/cli/output/terminal.js';
 import { terminalLogger, withBlockAdvice } from '../../../src/cli/output/terminal-logger.js';
 import { RunLog } from '../../../src/cli/run/run-log.js';
 import { EventLoopDelay } from '../../../src/node/health.js';
-import { describeBlock } from '../../../src/pool/member/event-loop-block.js';
+import { describeBlock } from '../../../src/pool/member/member.js';
 
 test.each(['', ' (and 2 more since the last report)'])('a report keeps its numbers, and names a flag%s', (more) => {
   const texts: string[] = [];

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { Introduction, VoterPresence } from '../../core/pool/messages.js';
-import { intervalsOf, type PoolIntervals, type VoterSettings } from '../../core/pool/options.js';
-import type { Timers } from '../../runtime/clock.js';
+import { GraftError } from '../../../base/errors.js';
+import type { Timers } from '../../../runtime/clock.js';
+import type { Introduction, VoterPresence } from '../messages.js';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 
 /** The time between two reports of a clone that stays. */
 const REPORT_INTERVAL_MS = 60_000;

@@ -29,10 +29,9 @@ import {
   type RollCall,
   sessionKey,
 } from '../../wire/pool/bucket-json.js';
-import { describeBlock } from './event-loop-block.js';
-import type { BucketSettings } from './keeper.js';
-import type { Membership, MembershipPorts } from './membership.js';
-import type { PoolSettings } from './options.js';
+import type { Membership, MembershipPorts } from './member.js';
+import { describeBlock } from './member.js';
+import type { BucketSettings, PoolSettings } from './options.js';
 
 /** The time after which the key of a session may be removed: long after everybody has seen that it is over. */
 const KEEP_SESSION_SECONDS = 7 * 86_400;
