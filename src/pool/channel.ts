@@ -2,6 +2,8 @@ import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
 import type { PoolMessage } from '../core/pool/messages.js';
+import type { Clock } from '../runtime/clock.js';
+import { Host } from '../runtime/host.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import { TypedChannel } from '../transport/typed-channel.js';
 import type { ControlMessage } from '../wire/pool/codec.js';
@@ -74,4 +76,8 @@ export function parseDriver(rpc: ChannelDriver | undefined): ChannelDriver {
     'MISSING_DRIVER',
     `rpc is ${given}: pools need a driver that carries bytes by subject, for example a NatsRpcDriver`,
   );
+}
+
+export function hostOf(clock: Clock | undefined, _driver: object): Host {
+  return Host.of(clock, undefined);
 }

@@ -8,11 +8,10 @@ import { parseVoterSettings } from '../core/pool/options.js';
 import { VoterDurableState } from '../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../core/pool/voter/voter-io.js';
 import { VoterRules } from '../core/pool/voter/voter-rules.js';
-import type { Clock } from '../runtime/clock.js';
-import type { DeadlineTimer } from '../runtime/deadline-timer.js';
+import type { Timers } from '../runtime/clock.js';
+import type { Host } from '../runtime/host.js';
 import { StepLoop } from '../runtime/step-loop.js';
-import { untilAborted } from '../runtime/timeouts.js';
-import { LastWarmUp, SteppedClock, WarmUpSchedule } from '../runtime/warm-up.js';
+import { SteppedClock, type WarmUpSchedule } from '../runtime/warm-up.js';
 import type { ControlMessage } from '../wire/pool/codec.js';
 import { decodePoolMessage, encodePoolMessage } from '../wire/pool/codec.js';
 import { ElectionWork } from './member/election-work.js';
@@ -22,13 +21,13 @@ const ELECTION = parseElectionName('warm-up');
 /** The shortest promise, so that the warm-up has few steps. */
 const PROMISE_MS = 50;
 /** A limit for all steps together. A warm-up needs a fraction of it. */
-const MOST_STEPS = 1_000;
+const MAX_STEPS = 1_000;
 
 interface WarmUpMember {
   readonly session: Session;
   readonly isLeader: () => boolean;
   readonly stepDown: () => void;
-  readonly hear: (message: PoolMessage | ControlMessage) => void;
+  readonly receive: (message: PoolMessage | ControlMessage) => void;
   /** True once it has crashed: nobody hears it any more. */
   isSilent: boolean;
 }
@@ -38,38 +37,21 @@ interface Phase {
   readonly isOver: (leader: WarmUpMember) => boolean;
 }
 
-/** The parts of a process that a warm-up needs. */
-export interface WarmUpProcess {
-  readonly clock: Clock;
+interface WarmUpDeps {
+  readonly host: Host;
   readonly rng: Rng;
-  readonly timer: DeadlineTimer;
   readonly signal: AbortSignal | undefined;
 }
 
-/**
- * Warms up at once and now and then after that, as nodes do. Resolves once the first warm-up is over. Rejects with the
- * reason of `signal` when that aborts.
- * @returns a function that stops it.
- */
-export async function startWarmUps({ clock, rng, timer, signal }: WarmUpProcess): Promise<() => void> {
-  // A simulated clock has no `watchDelay`. Nothing takes any time there, so a warm-up would gain nothing.
-  if (clock.watchDelay === undefined) return () => undefined;
-  const warmUps = new WarmUpSchedule({
-    clock,
-    rng,
-    timers: timer,
-    last: new LastWarmUp(),
-    run: (pause) => new PoolWarmUp().run(pause),
-  });
-  const stop = () => warmUps.stop();
-  try {
-    await untilAborted(warmUps.warmUp(), signal);
-  } catch (reason) {
-    stop();
-    throw reason;
-  }
-  warmUps.goOn();
-  return stop;
+/** Warms up once, then periodically until the schedule is stopped. Rejects with the reason of `signal` if that aborts. */
+export async function startWarmUps(
+  { host, rng, signal }: WarmUpDeps,
+  timers: Timers,
+): Promise<WarmUpSchedule | undefined> {
+  const warmUps = host.warmUps('pool', { rng, timers, run: (pause) => new PoolWarmUp().run(pause) });
+  await warmUps?.start(signal);
+  warmUps?.goOn();
+  return warmUps;
 }
 
 /**
@@ -90,7 +72,7 @@ export class PoolWarmUp {
     const voter = new VoterRules({ settings, incarnation: 1, durable });
     this.#voter = new StepLoop(this.#clock, {
       handle: (input) => voter.handle({ ...input, nowMs: this.#clock.nowMs() }),
-      perform: (effect) => this.#deliver(effect),
+      perform: (effect) => this.#toMembers(effect),
     });
     this.#members = [1, 2].map((session) => this.#makeMember(session));
   }
@@ -116,7 +98,7 @@ export class PoolWarmUp {
           former = leader;
           break;
         }
-        if (steps === MOST_STEPS || !(await pause())) return false;
+        if (steps === MAX_STEPS || !(await pause())) return false;
         steps += 1;
         this.#clock.step();
       }
@@ -137,15 +119,14 @@ export class PoolWarmUp {
       perform: (effect) => {
         if (effect.kind === 'won') work.win(effect.term, () => undefined);
         if (effect.kind === 'lost') work.lose(effect.reason);
-        if (effect.kind === 'broadcast' && !member.isSilent) this.#take(encodePoolMessage(effect.frame));
+        if (effect.kind === 'broadcast' && !member.isSilent) this.#toVoter(encodePoolMessage(effect.frame));
       },
     });
     const work = new ElectionWork(ELECTION, {
-      membership: {
+      member: {
         isLeader: (election) => rules.isLeader(election, now()),
-        join: (election) => loop.post({ kind: 'join', election, ...now() }),
-        leave: (election) => loop.post({ kind: 'leave', election, ...now() }),
-        answered: async () => undefined,
+        post: (call) => loop.post({ ...call, ...now() }),
+        flush: async () => undefined,
         timers: loop.timer,
       },
       drainTimeoutMs: 0,
@@ -157,7 +138,7 @@ export class PoolWarmUp {
       isSilent: false,
       isLeader: () => rules.isLeader(ELECTION, now()),
       stepDown: () => void work.drain().then(() => loop.post({ kind: 'stepDown', election: ELECTION, ...now() })),
-      hear: (message) => {
+      receive: (message) => {
         if (message.kind === 'answer') loop.post({ kind: 'answer', answer: message, ...now() });
         if (message.kind === 'invitation') loop.post({ kind: 'invitation', invitation: message, ...now() });
       },
@@ -168,16 +149,16 @@ export class PoolWarmUp {
   }
 
   /** Hands a frame to the voter, decoded from its bytes as in a real pool. */
-  #take(payload: Uint8Array): void {
+  #toVoter(payload: Uint8Array): void {
     const frame = decodePoolMessage(payload);
     if (frame.kind === 'frame') this.#voter.post({ kind: 'frame', pool: POOL, frame, nowMs: this.#clock.nowMs() });
   }
 
   /** Hands a message of the voter to its members at once, since there is no disk to wait for. */
-  #deliver(effect: VoterEffect): void {
+  #toMembers(effect: VoterEffect): void {
     if (effect.kind !== 'answer' && effect.kind !== 'invite') return;
     const message = decodePoolMessage(encodePoolMessage(effect.kind === 'answer' ? effect.answer : effect.invitation));
-    for (const member of this.#members) if (member.session === effect.to && !member.isSilent) member.hear(message);
+    for (const member of this.#members) if (member.session === effect.to && !member.isSilent) member.receive(message);
   }
 }
 

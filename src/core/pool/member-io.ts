@@ -50,14 +50,13 @@ export interface Broadcast {
   readonly frame: Frame;
 }
 
+/** A message from a voter to this member. */
+export type FromVoter =
+  | { readonly kind: 'answer'; readonly answer: Answer }
+  | { readonly kind: 'invitation'; readonly invitation: Invitation };
+
 /** An input of `MemberRules`. An early `deadline` is harmless. */
-export type MemberInput = Instant &
-  (
-    | MemberCall
-    | { readonly kind: 'answer'; readonly answer: Answer }
-    | { readonly kind: 'invitation'; readonly invitation: Invitation }
-    | { readonly kind: 'deadline' }
-  );
+export type MemberInput = Instant & (MemberCall | FromVoter | { readonly kind: 'deadline' });
 
 export type MemberEffect = LeadershipEffect | Broadcast;
 

@@ -2,15 +2,39 @@ import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import type { ElectionName } from '../../core/pool/ids.js';
+import type { MemberCall } from '../../core/pool/member-io.js';
+import type { Timers } from '../../runtime/clock.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { LeaderTasks, type LeaderTasksPorts } from '../../runtime/work/leader-tasks.js';
-import type { Membership } from './member.js';
 
-/** The functions that connect the work of an election to its member. */
-export interface ElectionWorkPorts extends Pick<LeaderTasksPorts, 'report' | 'nowMs'> {
-  readonly membership: Pick<Membership, 'isLeader' | 'join' | 'leave' | 'answered' | 'timers'>;
+/** The part of `PoolMember` that work needs. The warm-up supplies its own. */
+export interface WorkMember {
+  readonly timers: Timers;
+  isLeader(election: ElectionName): boolean;
+  post(call: MemberCall): void;
+  flush(): Promise<void>;
+}
+
+export interface ElectionWorkDeps extends Pick<LeaderTasksPorts, 'report' | 'nowMs'> {
+  readonly member: WorkMember;
   readonly drainTimeoutMs: number;
+}
+
+/** The work of each election, by name. */
+export class WorkRegistry {
+  readonly all = new Map<string, ElectionWork>();
+  readonly #deps: ElectionWorkDeps;
+
+  constructor(deps: ElectionWorkDeps) {
+    this.#deps = deps;
+  }
+
+  getOrCreate(election: ElectionName): ElectionWork {
+    const work = this.all.get(election) ?? new ElectionWork(election, this.#deps);
+    this.all.set(election, work);
+    return work;
+  }
 }
 
 /**
@@ -19,29 +43,28 @@ export interface ElectionWorkPorts extends Pick<LeaderTasksPorts, 'report' | 'no
  */
 export class ElectionWork {
   readonly #election: ElectionName;
-  readonly #ports: ElectionWorkPorts;
+  readonly #member: WorkMember;
   readonly #leaderTasks: LeaderTasks;
   #ledTerm: Term | undefined;
   #takesPart = false;
   #isClosed = false;
 
-  constructor(election: ElectionName, ports: ElectionWorkPorts) {
+  constructor(election: ElectionName, { member, drainTimeoutMs, report, nowMs }: ElectionWorkDeps) {
     this.#election = election;
-    this.#ports = ports;
-    const { membership, drainTimeoutMs, report, nowMs } = ports;
+    this.#member = member;
     this.#leaderTasks = new LeaderTasks({
-      timers: membership.timers,
+      timers: member.timers,
       drainTimeoutMs,
       report,
       nowMs,
       isLeader: (term) => term === this.term,
-      changed: ({ state }) => this.#note(state),
+      changed: ({ state }) => this.#onStateChange(state),
     });
   }
 
   /** The fencing token while this member leads, by the clock at this instant; `undefined` otherwise. */
   get term(): Term | undefined {
-    return this.#ledTerm !== undefined && this.#ports.membership.isLeader(this.#election) ? this.#ledTerm : undefined;
+    return this.#ledTerm !== undefined && this.#member.isLeader(this.#election) ? this.#ledTerm : undefined;
   }
 
   /** The term that this member has won and was not told to have lost, whatever the clock says. */
@@ -62,18 +85,18 @@ export class ElectionWork {
    * Starts the work, since this member was elected.
    * @param tell is called before any work begins, and may take some time.
    */
-  win(term: Term, tell: () => void): void {
+  win(term: Term, announce: () => void): void {
     this.#ledTerm = term;
     this.#leaderTasks.renew();
-    tell();
+    announce();
     // The lease may have ended in the meantime.
     if (this.term === term) this.#leaderTasks.begin(term);
   }
 
   /** Aborts the work, since this member does not lead any more. Does not wait for its end. */
-  lose(why: string): void {
+  lose(reason: string): void {
     this.#ledTerm = undefined;
-    this.#leaderTasks.abort(why);
+    this.#leaderTasks.abort(reason);
     this.#update();
   }
 
@@ -87,13 +110,13 @@ export class ElectionWork {
    * for the rest of the pool to close.
    * @param failure the error with which every `lead()` rejects, if there is one.
    */
-  async close(why: string, failure: GraftError | undefined): Promise<void> {
-    await this.#leaderTasks.stop(why, failure);
+  async close(reason: string, failure: GraftError | undefined): Promise<void> {
+    await this.#leaderTasks.stop(reason, failure);
     this.#isClosed = true;
     this.#update();
   }
 
-  async #note(state: WorkState): Promise<void> {
+  async #onStateChange(state: WorkState): Promise<void> {
     if (state !== 'failed' || this.#ledTerm === undefined) {
       this.#update();
       return;
@@ -102,15 +125,14 @@ export class ElectionWork {
     await this.#leaderTasks.drain();
     this.#update();
     // The caller of lead() may end the process at once. Another member should lead by then.
-    await this.#ports.membership.answered();
+    await this.#member.flush();
   }
 
   #update(): void {
     const takesPart = this.#couldWork();
     if (takesPart === this.#takesPart) return;
     this.#takesPart = takesPart;
-    if (takesPart) this.#ports.membership.join(this.#election);
-    else this.#ports.membership.leave(this.#election);
+    this.#member.post({ kind: takesPart ? 'join' : 'leave', election: this.#election });
   }
 
   #couldWork(): boolean {

@@ -1,70 +1,226 @@
 import { GraftError } from '../../base/errors.js';
+import type { Instant } from '../../base/instants.js';
+import { leaseDurationMs } from '../../base/lease.js';
+import type { Term } from '../../base/messages.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import type { MemberEffect } from '../../core/pool/member-io.js';
+import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
+import type {
+  Broadcast,
+  FromVoter,
+  LeadershipEffect,
+  LossReason,
+  MemberCall,
+  MemberOutcome,
+} from '../../core/pool/member-io.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
+import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
+import { within } from '../../runtime/timeouts.js';
+import type { PoolSettings } from './options.js';
 
-/** The functions that a membership calls in its pool. None of them may throw. */
-export interface MembershipPorts {
-  readonly won: (effect: Extract<MemberEffect, { kind: 'won' }>) => void;
-  readonly lost: (effect: Extract<MemberEffect, { kind: 'lost' }>) => void;
-  readonly report: (error: GraftError) => void;
-  /** Hears that a person wants another member to lead this election. */
-  readonly stepDownAsked: (election: ElectionName) => void;
-  /** Hears that this member leads more than its share, and should hand this election over (rule P12, fair share). */
-  readonly surplus: (election: ElectionName) => void;
-  /** Hears that the driver will never carry anything again. This member cannot go on. */
-  readonly ended: (error: GraftError) => void;
-  /** Called when the core has thrown. It reports no loss of leadership after that, and its status cannot be trusted. */
-  readonly failed: (error: GraftError) => void;
+/** What a member tells its pool. No method may throw. */
+export interface MemberListener {
+  won(election: ElectionName, term: Term): void;
+  lost(election: ElectionName, term: Term, reason: LossReason): void;
+  /** This member leads more than its share, and should hand this shard over (rule P12, fair share). */
+  handOver(election: ElectionName): void;
+  /** An operator wants another member to lead this election. */
+  stepDownRequested(election: ElectionName): void;
+  report(error: GraftError): void;
+  /** The driver has failed permanently. */
+  ended(error: GraftError): void;
+  /** The core has thrown. It reports no lost leadership after that, and its status cannot be trusted. */
+  failed(error: GraftError): void;
 }
 
-/** The membership of this process in its pool, whoever keeps the votes. */
-export interface Membership {
-  /** Resolves when this member can take part in elections. Rejects if it cannot, and leaves nothing running. */
-  open(): Promise<void>;
-  /** Tells whether this member leads, by the clock at this instant. */
-  isLeader(election: ElectionName): boolean;
-  status(): MemberStatus;
-  /** Milliseconds that a lease lasts from the sending of its heartbeat. */
-  readonly leaseMs: number;
-  /** Takes part in the election. */
-  join(election: ElectionName): void;
-  /** Leaves the election, and gives it up if this member leads it. */
-  leave(election: ElectionName): void;
-  /**
-   * Takes part in the elections of a group, and leads a fair share of them (rule P12, fair share).
-   * @throws GraftError `INVALID_OPTION` if there are more shards than this pool can have.
-   */
-  joinGroup(group: ShardGroup): void;
-  /** Takes no further elections of the group. */
-  leaveGroup(group: ElectionName): void;
-  /** Gives the election up, and takes part again after the others have had their turn. */
-  stepDown(election: ElectionName): void;
-  /** Resolves when others can lead what this member has given up, so that the process may end; or after some time. */
-  answered(): Promise<void>;
-  /** The timers of this member, for the work that it does. */
+/** The member as its backend sees it. */
+export interface BackendOwner<Event> {
+  readonly listener: MemberListener;
   readonly timers: Timers;
-  /** Leaves every election, and ends all listening. Never rejects. */
-  close(): Promise<void>;
+  post(event: Event): void;
+  status(): MemberStatus;
 }
 
 /**
- * Describes a block of a leader's event loop. Its session is renewed from this loop, so a longer block would cost it
- * the lease.
- * @returns `undefined` if the block was short.
+ * An election algorithm with its transport: `VoterBackend` or `BucketBackend`. It feeds what it receives to the member
+ * as an `Event`, and sends each `Message` of its rules.
  */
+export interface PoolBackend<Event, Message> {
+  readonly rules: {
+    handle(input: Instant & (MemberCall | Deadline | Event)): MemberOutcome<LeadershipEffect | Message>;
+    isLeader(election: ElectionName, at: Instant): boolean;
+    status(at: Instant): MemberStatus;
+  };
+  /** How long others wait for a silent leader. */
+  readonly promiseMs: number;
+  /** Where {@link promiseMs} is configured, for error messages. */
+  readonly promiseOption: string;
+  /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
+  open(owner: BackendOwner<Event>): Promise<void>;
+  /** Sees each change of the shard groups first. Throws `INVALID_OPTION` for more shards than it supports. */
+  addGroup?(group: ShardGroup): void;
+  removeGroup?(group: ElectionName): void;
+  send(message: Message): void;
+  /** Returns a test for whether others can take over everything released so far; `undefined` if they already can. */
+  watchReleases(): (() => boolean) | undefined;
+  /** Never rejects. */
+  close(): Promise<void>;
+}
+
+export type AnyPoolMember = PoolMember<FromVoter, Broadcast> | PoolMember<FromBucket, BucketMessage>;
+
+/** Runs a backend's rules on a {@link StepLoop}, and turns their effects into messages and calls of the listener. */
+export class PoolMember<Event extends FromVoter | FromBucket, Message extends Broadcast | BucketMessage>
+  implements BackendOwner<Event>
+{
+  readonly listener: MemberListener;
+  readonly #settings: PoolSettings;
+  readonly #backend: PoolBackend<Event, Message>;
+  readonly #loop: StepLoop<MemberCall | Event, LeadershipEffect | Message>;
+  /** The pending calls of {@link flush}: each one's `resolve`, and its condition. */
+  readonly #flushes = new Map<() => void, () => boolean>();
+  #ledCount = 0;
+  #onClosed: () => void = () => undefined;
+
+  constructor(settings: PoolSettings, backend: PoolBackend<Event, Message>, listener: MemberListener) {
+    const { clock } = settings.host;
+    this.listener = listener;
+    this.#settings = settings;
+    this.#backend = backend;
+    this.#loop = new StepLoop(clock, {
+      handle: (input) => backend.rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...input }),
+      perform: (effect) => this.#perform(effect),
+      afterStep: () => {
+        for (const [resolve, isDone] of this.#flushes) if (isDone()) resolve();
+      },
+      delayed: (delayMs) => this.#checkDelay(delayMs),
+      failureText: "the pool's election has failed in this process, and closes",
+      failed: (error) => {
+        listener.failed(error);
+        this.#onClosed();
+      },
+    });
+  }
+
+  /** Resolves once this member can take part in elections. If it rejects, nothing is left running. */
+  async open(): Promise<void> {
+    try {
+      await this.#backend.open(this);
+    } catch (error) {
+      await this.#release();
+      throw error;
+    }
+    this.post({ kind: 'start' });
+  }
+
+  get timers(): Timers {
+    return this.#loop.timer;
+  }
+
+  /** How long a lease lasts from the sending of its heartbeat. */
+  get leaseMs(): number {
+    return leaseDurationMs(this.#backend.promiseMs, this.#settings.member.maxClockDrift);
+  }
+
+  isLeader(election: ElectionName): boolean {
+    return this.#backend.rules.isLeader(election, this.#now());
+  }
+
+  status(): MemberStatus {
+    return this.#backend.rules.status(this.#now());
+  }
+
+  post(input: MemberCall | Event): void {
+    this.#loop.post(input);
+  }
+
+  /** @throws GraftError `INVALID_OPTION` if the backend does not support this many shards. */
+  joinGroup(group: ShardGroup): void {
+    this.#backend.addGroup?.(group);
+    this.post({ kind: 'joinGroup', group });
+  }
+
+  leaveGroup(group: ElectionName): void {
+    this.#backend.removeGroup?.(group);
+    this.post({ kind: 'leaveGroup', group });
+  }
+
+  /** Resolves once others can take over what this member has released, so that it may exit; or after `promiseMs`. */
+  async flush(): Promise<void> {
+    const isDone = this.#backend.watchReleases();
+    if (isDone === undefined) return;
+    let resolve = (): void => undefined;
+    const done = new Promise<void>((resolveDone) => {
+      resolve = resolveDone;
+    });
+    this.#flushes.set(resolve, isDone);
+    await within(this.timers, this.#backend.promiseMs, done);
+    this.#flushes.delete(resolve);
+  }
+
+  /** Leaves every election, then closes the backend. Never rejects. */
+  async close(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#onClosed = resolve;
+      if (this.#loop.hasFailed) resolve();
+      else this.post({ kind: 'close' });
+    });
+    await this.#release();
+  }
+
+  #release(): Promise<void> {
+    this.#loop.stop();
+    return this.#backend.close();
+  }
+
+  #perform(effect: LeadershipEffect | Message): void {
+    switch (effect.kind) {
+      case 'won':
+        this.#ledCount += 1;
+        this.listener.won(effect.election, effect.term);
+        return;
+      case 'lost':
+        this.#ledCount -= 1;
+        this.listener.lost(effect.election, effect.term, effect.reason);
+        return;
+      case 'handOver':
+        this.listener.handOver(effect.election);
+        return;
+      case 'report':
+        this.listener.report(new GraftError(effect.code, effect.text));
+        return;
+      case 'closed':
+        this.#onClosed();
+        return;
+      default:
+        this.#backend.send(effect);
+    }
+  }
+
+  #checkDelay(delayMs: number): void {
+    if (this.#ledCount === 0) return;
+    const error = describeBlock({ delayMs, leaseMs: this.leaseMs, remedy: `raise ${this.#backend.promiseOption}` });
+    if (error !== undefined) this.listener.report(error);
+  }
+
+  #now(): Instant {
+    const { clock } = this.#settings.host;
+    return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
+  }
+}
+
+interface EventLoopBlock {
+  readonly delayMs: number;
+  readonly leaseMs: number;
+  readonly remedy: string;
+}
+
+/** A leader renews its lease from the event loop, so a long block endangers it. Returns `undefined` for a short one. */
 export function describeBlock({ delayMs, leaseMs, remedy }: EventLoopBlock): GraftError | undefined {
   if (delayMs <= leaseMs / 3) return undefined;
   const text =
     `the event loop was blocked, or the process stopped, for ${Math.round(delayMs)} ms or more, and a lease lasts ` +
     `${Math.round(leaseMs)} ms: break long work up, or ${remedy}`;
   return new GraftError('EVENT_LOOP_BLOCKED', text);
-}
-
-export interface EventLoopBlock {
-  readonly delayMs: number;
-  readonly leaseMs: number;
-  readonly remedy: string;
 }

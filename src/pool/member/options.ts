@@ -7,7 +7,8 @@ import type { Rng } from '../../base/random.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
-import { type Clock, steplessClock, systemClock } from '../../runtime/clock.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { Host } from '../../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
@@ -16,104 +17,7 @@ import { isNatsConnection } from '../../transport/nats/connection-like.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
-import { parseDriver } from '../channel.js';
-
-/** The options of `Pool.join`. */
-export interface PoolOptions extends KeeperOptions {
-  /**
-   * The pool's name, the same in every copy of the service: 1 to 128 letters, digits, `_` and `-`. Elections in
-   * different pools have nothing to do with each other, even if they have the same name.
-   */
-  readonly name: string;
-  /**
-   * The name of this copy, for people: 1 to 128 letters, digits, `_` and `-`. Several copies may have the same name.
-   * Default: the name of the host and the process id. The process id is left out if it is 1, as in a container.
-   */
-  readonly member?: string | undefined;
-  /**
-   * Milliseconds that work has to end before an election is handed over. The lease holds meanwhile (rule P8, handover).
-   * 0 to 2^31 - 1. Default 5000.
-   */
-  readonly drainTimeoutMs?: number | undefined;
-  /** The fraction by which any clock may be fast or slow (rule P5, lease). 0 to 0.25. Default 0.05. */
-  readonly maxClockDrift?: number | undefined;
-  /** A logger for changes of leadership and for errors: `console`, or one like pino's. Default: nothing is logged. */
-  readonly logger?: LoggerLike | undefined;
-  /** Ends joining: `Pool.join` then rejects with the signal's reason, and leaves nothing running. */
-  readonly signal?: AbortSignal | undefined;
-  /** The clock, for simulations. Default: the machine's. */
-  readonly clock?: Clock | undefined;
-  /** The source of randomness, for simulations. Default: `Math.random`. */
-  readonly rng?: Rng | undefined;
-}
-
-/** {@link PoolOptions}, checked and complete. */
-export interface PoolSettings {
-  readonly pool: PoolName;
-  readonly member: MemberSettings;
-  readonly keeper: KeeperSettings;
-  readonly drainTimeoutMs: number;
-  readonly writeLine: WriteLine | undefined;
-  readonly signal: AbortSignal | undefined;
-  readonly clock: Clock;
-  readonly rng: Rng;
-}
-
-const GROUP: OptionGroup = {
-  prefix: '',
-  names: {
-    name: true,
-    rpc: true,
-    jetstream: true,
-    bucket: true,
-    promiseMs: true,
-    jetstreamDomain: true,
-    jetstreamApiPrefix: true,
-    initTimeoutMs: true,
-    member: true,
-    drainTimeoutMs: true,
-    maxClockDrift: true,
-    logger: true,
-    signal: true,
-    clock: true,
-    rng: true,
-  } satisfies OptionNames<PoolOptions>,
-};
-
-/**
- * Checks the options and fills in the defaults.
- * @throws GraftError with a code, and a message that names the wrong value.
- */
-export function parsePoolOptions(options: PoolOptions): PoolSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `join() was given ${describe(options)}: give it an object of options`);
-  }
-  checkOptions(options, GROUP);
-  const { drainTimeoutMs = 5_000, maxClockDrift = 0.05, logger } = options;
-  const name = options.member === undefined ? defaultMemberName() : parseNodeId(options.member, 'member');
-  return {
-    pool: parsePoolName(options.name),
-    member: { name, maxClockDrift: within('maxClockDrift', maxClockDrift, 0.25) },
-    keeper: parseKeeper(options),
-    drainTimeoutMs: within('drainTimeoutMs', drainTimeoutMs, MAX_TIMER_MS),
-    writeLine: logger === undefined ? undefined : lineWriter(logger),
-    signal: options.signal,
-    clock: options.clock ?? steplessClock(systemClock),
-    rng: options.rng ?? { next: Math.random },
-  };
-}
-
-/** Returns the name of the host and the process id. The process id is left out if it is 1, as in a container. */
-export function defaultMemberName(): NodeId {
-  const suffix = process.pid === 1 ? '' : `-${process.pid}`;
-  const host = hostname().replace(/[^A-Za-z0-9_-]/g, '-');
-  return parseNodeId(`${host.slice(0, MAX_NAME_LENGTH - suffix.length)}${suffix}`, 'member');
-}
-
-function within(name: string, value: number, most: number): number {
-  if (typeof value === 'number' && value >= 0 && value <= most) return value;
-  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is a number from 0 to ${most}`);
-}
+import { hostOf, parseDriver } from '../channel.js';
 
 /** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */
 export interface KeeperOptions {
@@ -152,6 +56,105 @@ export interface KeeperOptions {
   readonly initTimeoutMs?: number | undefined;
 }
 
+/** The options of `Pool.join`. */
+export interface PoolOptions extends KeeperOptions {
+  /**
+   * The pool's name, the same in every copy of the service: 1 to 128 letters, digits, `_` and `-`. Elections in
+   * different pools have nothing to do with each other, even if they have the same name.
+   */
+  readonly name: string;
+  /**
+   * The name of this copy, for people: 1 to 128 letters, digits, `_` and `-`. Several copies may have the same name.
+   * Default: the name of the host and the process id. The process id is left out if it is 1, as in a container.
+   */
+  readonly member?: string | undefined;
+  /**
+   * Milliseconds that work has to end before an election is handed over. The lease holds meanwhile (rule P8, handover).
+   * 0 to 2^31 - 1. Default 5000.
+   */
+  readonly drainTimeoutMs?: number | undefined;
+  /** The fraction by which any clock may be fast or slow (rule P5, lease). 0 to 0.25. Default 0.05. */
+  readonly maxClockDrift?: number | undefined;
+  /** A logger for changes of leadership and for errors: `console`, or one like pino's. Default: nothing is logged. */
+  readonly logger?: LoggerLike | undefined;
+  /** Ends joining: `Pool.join` then rejects with the signal's reason, and leaves nothing running. */
+  readonly signal?: AbortSignal | undefined;
+  /** The clock, for simulations. Default: the machine's. */
+  readonly clock?: Clock | undefined;
+  /** The source of randomness, for simulations. Default: `Math.random`. */
+  readonly rng?: Rng | undefined;
+}
+
+/** {@link PoolOptions}, checked and complete. */
+export interface PoolSettings {
+  readonly pool: PoolName;
+  readonly member: MemberSettings;
+  readonly backend: BackendSettings;
+  readonly drainTimeoutMs: number;
+  readonly writeLine: WriteLine | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly host: Host;
+  readonly rng: Rng;
+}
+
+const GROUP: OptionGroup = {
+  prefix: '',
+  names: {
+    name: true,
+    rpc: true,
+    jetstream: true,
+    bucket: true,
+    promiseMs: true,
+    jetstreamDomain: true,
+    jetstreamApiPrefix: true,
+    initTimeoutMs: true,
+    member: true,
+    drainTimeoutMs: true,
+    maxClockDrift: true,
+    logger: true,
+    signal: true,
+    clock: true,
+    rng: true,
+  } satisfies OptionNames<PoolOptions>,
+};
+
+/**
+ * Checks the options and fills in the defaults.
+ * @throws GraftError with a code, and a message that names the wrong value.
+ */
+export function parsePoolOptions(options: PoolOptions): PoolSettings {
+  if (typeof options !== 'object' || options === null) {
+    throw new GraftError('INVALID_OPTION', `join() was given ${describe(options)}: give it an object of options`);
+  }
+  checkOptions(options, GROUP);
+  const { drainTimeoutMs = 5_000, maxClockDrift = 0.05, logger } = options;
+  const name = options.member === undefined ? defaultMemberName() : parseNodeId(options.member, 'member');
+  const pool = parsePoolName(options.name);
+  const backend = parseBackend(options);
+  return {
+    pool,
+    member: { name, maxClockDrift: within('maxClockDrift', maxClockDrift, 0.25) },
+    backend,
+    drainTimeoutMs: within('drainTimeoutMs', drainTimeoutMs, MAX_TIMER_MS),
+    writeLine: logger === undefined ? undefined : lineWriter(logger),
+    signal: options.signal,
+    host: hostOf(options.clock, backend.driver),
+    rng: options.rng ?? { next: Math.random },
+  };
+}
+
+/** Returns the name of the host and the process id. The process id is left out if it is 1, as in a container. */
+export function defaultMemberName(): NodeId {
+  const suffix = process.pid === 1 ? '' : `-${process.pid}`;
+  const host = hostname().replace(/[^A-Za-z0-9_-]/g, '-');
+  return parseNodeId(`${host.slice(0, MAX_NAME_LENGTH - suffix.length)}${suffix}`, 'member');
+}
+
+function within(name: string, value: number, most: number): number {
+  if (typeof value === 'number' && value >= 0 && value <= most) return value;
+  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is a number from 0 to ${most}`);
+}
+
 /** The bucket that keeps the votes of a pool. */
 export interface BucketSettings {
   readonly kind: 'bucket';
@@ -161,7 +164,7 @@ export interface BucketSettings {
 }
 
 /** {@link KeeperOptions}, checked and complete. */
-export type KeeperSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
+export type BackendSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
 
 export const DEFAULT_BUCKET = 'graft-pools';
 export const DEFAULT_PROMISE_MS = 3_000;
@@ -181,7 +184,7 @@ const MISPLACED = {
 } as const;
 
 /** @throws GraftError `MISSING_DRIVER`, `INVALID_OPTION`, `INVALID_ID`. */
-export function parseKeeper(options: KeeperOptions): KeeperSettings {
+export function parseBackend(options: KeeperOptions): BackendSettings {
   const { rpc, jetstream, bucket, promiseMs } = options;
   if (jetstream === undefined) {
     const unused = (['bucket', 'promiseMs', ...DRIVER_OPTIONS] as const).find((name) => options[name] !== undefined);

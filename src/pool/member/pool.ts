@@ -5,21 +5,51 @@ import type { NodeId } from '../../base/names.js';
 import type { OptionNames } from '../../base/options.js';
 import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
-import type { LossReason, MemberEffect } from '../../core/pool/member-io.js';
+import type { LossReason } from '../../core/pool/member-io.js';
 import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
 import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
-import type { GuardedEvents, Listener } from '../../runtime/events.js';
+import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { VERSION } from '../../version.js';
-import { BucketMembership } from './bucket-backend.js';
-import { ElectionWork } from './election-work.js';
-import type { Membership, MembershipPorts } from './member.js';
+import { BucketBackend } from './bucket-backend.js';
+import { WorkRegistry } from './election-work.js';
+import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
 import { ShardedWork, type ShardWork } from './sharded-work.js';
-import { VoterMembership } from './voter-backend.js';
+import { VoterBackend } from './voter-backend.js';
+
+/** The events of a pool, each with its data. */
+export interface PoolEvents {
+  /** This member leads the election from now on. `term` is the fencing token. */
+  readonly elected: { readonly election: ElectionName; readonly term: Term };
+  /** This member does not lead the election any more. `term` is the one that it led with. */
+  readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
+  /** An error that no call could throw. */
+  readonly asyncError: GraftError;
+}
+
+const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
+
+/** The status of a member at one instant. */
+export interface MembershipStatus extends MemberStatus {
+  readonly pool: PoolName;
+  readonly elections: readonly LedElectionStatus[];
+  /** Milliseconds that a lease lasts from the sending of its heartbeat. The voters decide this (`promiseMs`). */
+  readonly leaseMs: number;
+  /** The version of this library. */
+  readonly version: string;
+  /** The number of times that each error has occurred. */
+  readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
+}
+
+/** The status of one election in which a member takes part. */
+export interface LedElectionStatus extends MemberElectionStatus {
+  /** The state of the work under `lead()`. */
+  readonly work: WorkState;
+}
 
 /**
  * A member of a pool: one copy of a service among any number of others. It leads elections, and needs neither a disk
@@ -32,11 +62,9 @@ export class Pool implements AsyncDisposable {
   readonly name: PoolName;
   /** The name of this copy, for people. */
   readonly member: NodeId;
-  readonly #settings: PoolSettings;
-  readonly #membership: Membership;
+  readonly #member: AnyPoolMember;
   readonly #reporter: Reporter<PoolEvents>;
-  readonly #events: GuardedEvents<PoolEvents>;
-  readonly #elections = new Map<string, ElectionWork>();
+  readonly #works: WorkRegistry;
   readonly #shardGroups = new Map<string, ShardedWork>();
   /** Elections that were won without work. Listeners have not heard of the gain, so they do not hear of the loss. */
   readonly #unwanted = new Set<ElectionName>();
@@ -54,15 +82,15 @@ export class Pool implements AsyncDisposable {
     const settings = parsePoolOptions(options);
     settings.signal?.throwIfAborted();
     const pool = new Pool(settings);
-    await pool.#membership.open();
+    await pool.#member.open();
     return pool;
   }
 
   private constructor(settings: PoolSettings) {
-    const { pool, member, clock, writeLine } = settings;
+    const { pool, member, host, writeLine, drainTimeoutMs } = settings;
+    const { clock } = host;
     this.name = pool;
     this.member = member.name;
-    this.#settings = settings;
     this.#reporter = new Reporter<PoolEvents>({
       clock,
       writeLine,
@@ -70,22 +98,23 @@ export class Pool implements AsyncDisposable {
       fields: { pool, member: member.name },
       events: POOL_EVENTS,
     });
-    this.#events = this.#reporter.events;
-    this.#membership = createMembership(settings, {
-      won: (effect) => this.#win(effect),
-      lost: (effect) => this.#lose(effect),
+    this.#member = createMember(settings, {
+      won: (election, term) => this.#onWon(election, term),
+      lost: (election, term, reason) => this.#onLost(election, term, reason),
       report: this.#reporter.report,
-      stepDownAsked: (election) => {
+      stepDownRequested: (election) => {
         this.#reporter.log('info', `was asked to let another member lead ${election}`, { election });
         void this.stepDown(election);
       },
-      surplus: (election) => void this.stepDown(election),
-      ended: (error) => this.#endBy(error),
+      handOver: (election) => void this.stepDown(election),
+      ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
     });
+    const { report } = this.#reporter;
+    this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });
   }
 
-  // ---------------------------------------------------------------- what is known
+  // ---------------------------------------------------------------- queries
 
   /**
    * Tells whether this member leads the election now, by the clock at the time of the call and not by the last event
@@ -101,36 +130,36 @@ export class Pool implements AsyncDisposable {
    * compared.
    */
   fencingToken(election: string): Term | undefined {
-    return this.#elections.get(election)?.term;
+    return this.#works.all.get(election)?.term;
   }
 
   /** Returns everything that this member knows at this instant. */
   status(): MembershipStatus {
-    const status = this.#membership.status();
+    const status = this.#member.status();
     const elections = (this.#hasFailed ? [] : status.elections).map((each) => {
-      return { ...each, work: this.#elections.get(each.election)?.state ?? 'none' };
+      return { ...each, work: this.#works.all.get(each.election)?.state ?? 'none' };
     });
-    const { leaseMs } = this.#membership;
+    const { leaseMs } = this.#member;
     return { ...status, pool: this.name, elections, leaseMs, version: VERSION, errors: this.#reporter.errorCounts };
   }
 
-  // ---------------------------------------------------------------- what can be done
+  // ---------------------------------------------------------------- commands
 
   /** Calls `listener` at every event of that name. If it throws, that is reported as `HANDLER_FAILED`. */
   on<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
-    this.#events.on(name, listener);
+    this.#reporter.events.on(name, listener);
     return this;
   }
 
   /** Does the same as {@link Pool.on}, for the next event only. */
   once<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
-    this.#events.once(name, listener);
+    this.#reporter.events.once(name, listener);
     return this;
   }
 
   /** Removes a listener. */
   off<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
-    this.#events.off(name, listener);
+    this.#reporter.events.off(name, listener);
     return this;
   }
 
@@ -168,12 +197,12 @@ export class Pool implements AsyncDisposable {
   }
 
   async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {
-    const ofElection = this.#workOf(name);
+    const electionWork = this.#works.getOrCreate(name);
     try {
-      await ofElection.run(work, settings);
+      await electionWork.run(work, settings);
     } finally {
       // Forgets the election. Otherwise a service that keeps making up new names would fill the memory.
-      if (ofElection.state === 'none') this.#elections.delete(name);
+      if (electionWork.state === 'none') this.#works.all.delete(name);
       // The caller may end the process as soon as this settles. That must not cut the handover short.
       await this.#closing;
     }
@@ -187,15 +216,10 @@ export class Pool implements AsyncDisposable {
         `shards ${name} are led already: call lead() once for each group of shards`,
       );
     }
-    const sharded = new ShardedWork(group, work, {
-      membership: this.#membership,
-      workOf: (election) => this.#workOf(election),
-      forget: (election) => this.#elections.delete(election),
-      settings: () => ({ signal: undefined, pauses: parseLead(work, options).pauses }),
-    });
+    const sharded = new ShardedWork(group, work, options, { member: this.#member, works: this.#works });
     this.#shardGroups.set(name, sharded);
     try {
-      await sharded.run(options.signal);
+      await sharded.run();
     } finally {
       this.#shardGroups.delete(name);
       await this.#closing;
@@ -210,15 +234,15 @@ export class Pool implements AsyncDisposable {
   async stepDown(election: string, { signal }: Waiting = {}): Promise<void> {
     signal?.throwIfAborted();
     const name = parseElectionName(election);
-    const work = this.#elections.get(name);
+    const work = this.#works.all.get(name);
     const term = work?.term;
     if (work === undefined || term === undefined) return;
-    const putDown = async (): Promise<void> => {
+    const handOver = async (): Promise<void> => {
       await work.drain();
-      if (work.term === term) this.#membership.stepDown(name);
-      await this.#membership.answered();
+      if (work.term === term) this.#member.post({ kind: 'stepDown', election: name });
+      await this.#member.flush();
     };
-    await untilAborted(putDown(), signal);
+    await untilAborted(handOver(), signal);
   }
 
   /**
@@ -237,7 +261,7 @@ export class Pool implements AsyncDisposable {
   }
 
   /** Closes the pool because its driver will never carry anything again. */
-  #endBy(failure: GraftError): void {
+  #closeWithError(failure: GraftError): void {
     if (this.#closing !== undefined) return;
     this.#reporter.report(failure);
     this.#closing ??= this.#close(failure);
@@ -246,88 +270,44 @@ export class Pool implements AsyncDisposable {
   /** Ends all leadership at once, without a handover, and closes the pool. */
   #fail(failure: GraftError): void {
     this.#hasFailed = true;
-    for (const [name, { wonTerm: term }] of this.#elections) {
-      if (term !== undefined)
-        this.#lose({ kind: 'lost', election: parseElectionName(name), term, reason: 'leaseExpired' });
+    for (const [name, { wonTerm: term }] of this.#works.all) {
+      if (term !== undefined) this.#onLost(parseElectionName(name), term, 'leaseExpired');
     }
     this.#reporter.report(failure);
     this.#closing ??= this.#close(failure);
   }
 
   async #close(failure: GraftError | undefined): Promise<void> {
-    const why = `pool ${this.name} is closing`;
-    const sharded = [...this.#shardGroups.values()].map((group) => group.stop(why, failure));
-    await Promise.all([...sharded, ...[...this.#elections.values()].map((work) => work.close(why, failure))]);
-    await this.#membership.close();
+    const reason = `pool ${this.name} is closing`;
+    const sharded = [...this.#shardGroups.values()].map((group) => group.stop(reason, failure));
+    await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);
+    await this.#member.close();
   }
 
-  #workOf(election: ElectionName): ElectionWork {
-    const known = this.#elections.get(election);
-    if (known !== undefined) return known;
-    const work = new ElectionWork(election, {
-      membership: this.#membership,
-      drainTimeoutMs: this.#settings.drainTimeoutMs,
-      report: this.#reporter.report,
-      nowMs: () => this.#settings.clock.nowMs(),
-    });
-    this.#elections.set(election, work);
-    return work;
-  }
-
-  #win({ election, term }: Extract<MemberEffect, { kind: 'won' }>): void {
-    const work = this.#elections.get(election) ?? this.#shardGroups.get(groupOf(election))?.workFor(election);
+  #onWon(election: ElectionName, term: Term): void {
+    const work = this.#works.all.get(election) ?? this.#shardGroups.get(groupOf(election))?.workFor(election);
     // The work was given up while this copy stood for election. Another copy has to lead.
     if (work === undefined) {
       this.#unwanted.add(election);
-      this.#membership.leave(election);
+      this.#member.post({ kind: 'leave', election });
     }
     work?.win(term, () => {
-      this.#events.emit('elected', { election, term });
+      this.#reporter.events.emit('elected', { election, term });
       this.#reporter.log('info', `leads ${election} with token ${term}`, { election, term });
     });
   }
 
-  #lose({ election, term, reason }: Extract<MemberEffect, { kind: 'lost' }>): void {
-    this.#elections.get(election)?.lose(`leadership of ${election} is over: ${reason}`);
+  #onLost(election: ElectionName, term: Term, reason: LossReason): void {
+    this.#works.all.get(election)?.lose(`leadership of ${election} is over: ${reason}`);
     if (this.#unwanted.delete(election)) return;
-    this.#events.emit('deposed', { election, term, reason });
+    this.#reporter.events.emit('deposed', { election, term, reason });
     const level = reason === 'leaseExpired' ? 'warn' : 'info';
     this.#reporter.log(level, `leads ${election} no more (${reason})`, { election, term, reason });
   }
 }
 
-function createMembership(settings: PoolSettings, ports: MembershipPorts): Membership {
-  const { keeper } = settings;
-  if (keeper.kind === 'bucket') return new BucketMembership(settings, keeper, ports);
-  return new VoterMembership(settings, keeper.driver, ports);
-}
-
-/** The events of a pool, each with its data. */
-export interface PoolEvents {
-  /** This member leads the election from now on. `term` is the fencing token. */
-  readonly elected: { readonly election: ElectionName; readonly term: Term };
-  /** This member does not lead the election any more. `term` is the one that it led with. */
-  readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
-  /** An error that no call could throw. */
-  readonly asyncError: GraftError;
-}
-
-export const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
-
-/** The status of a member at one instant. */
-export interface MembershipStatus extends MemberStatus {
-  readonly pool: PoolName;
-  readonly elections: readonly LedElectionStatus[];
-  /** Milliseconds that a lease lasts from the sending of its heartbeat. The voters decide this (`promiseMs`). */
-  readonly leaseMs: number;
-  /** The version of this library. */
-  readonly version: string;
-  /** The number of times that each error has occurred. */
-  readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
-}
-
-/** The status of one election in which a member takes part. */
-export interface LedElectionStatus extends MemberElectionStatus {
-  /** The state of the work under `lead()`. */
-  readonly work: WorkState;
+function createMember(settings: PoolSettings, listener: MemberListener): AnyPoolMember {
+  const { backend } = settings;
+  if (backend.kind === 'bucket') return new PoolMember(settings, new BucketBackend(settings, backend), listener);
+  return new PoolMember(settings, new VoterBackend(settings, backend.driver), listener);
 }

@@ -4,11 +4,12 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import type { Rng } from '../../base/random.js';
 import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
+import type { Host } from '../../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
 import { DirectoryJournal } from '../../storage/journal/directory-journal.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { parseDriver } from '../channel.js';
+import { hostOf, parseDriver } from '../channel.js';
 
 /** The options of `Voter.start`. */
 export interface VoterStartOptions extends VoterOptions {
@@ -36,7 +37,9 @@ export interface VoterStartSettings {
   readonly rpc: ChannelDriver;
   readonly writeLine: WriteLine | undefined;
   readonly signal: AbortSignal | undefined;
-  readonly clock: Clock;
+  readonly host: Host;
+  /** Dates a new journal. Unlike the host's clock, it follows corrections of the system time. */
+  readonly wallClock: Pick<Clock, 'wallMs'>;
   readonly rng: Rng;
 }
 
@@ -59,10 +62,12 @@ export function parseVoterOptions(options: VoterStartOptions): VoterStartSetting
     throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
   }
   checkOptions(options, GROUP);
-  const { directory, rpc, logger, signal, clock = systemClock, rng = { next: Math.random }, ...rules } = options;
+  const { directory, rpc, logger, signal, clock, rng = { next: Math.random }, ...rules } = options;
   const settings = parseVoterSettings(rules);
   const writeLine = logger === undefined ? undefined : lineWriter(logger);
-  return { settings, journal: parseJournal(directory), rpc: parseDriver(rpc), writeLine, signal, clock, rng };
+  const journal = parseJournal(directory);
+  const host = hostOf(clock, parseDriver(rpc));
+  return { settings, journal, rpc, writeLine, signal, host, wallClock: clock ?? systemClock, rng };
 }
 
 function parseJournal(directory: string | VoterJournal): VoterJournal {

@@ -3,6 +3,7 @@ import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import type { PoolMessage, VoterPresence } from '../../core/pool/messages.js';
+import { intervalsOf } from '../../core/pool/options.js';
 import { introductionOf } from '../../core/pool/reconfiguration/voter-sets.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import { DuplicateWatch } from '../../core/pool/voter/clone-detector.js';
@@ -10,10 +11,11 @@ import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/jou
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { GuardedEvents, Listener } from '../../runtime/events.js';
+import type { Listener } from '../../runtime/events.js';
 import { drawIncarnation } from '../../runtime/host.js';
 import { Reporter } from '../../runtime/reporter.js';
 import { StepLoop } from '../../runtime/step-loop.js';
+import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { VoterJournal } from '../../storage/journal/voter-journal.js';
 import type { ControlMessage, PoolQuestion } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
@@ -45,7 +47,6 @@ export class Voter implements AsyncDisposable {
   readonly #durable: VoterDurableState;
   readonly #loop: StepLoop<Happening, VoterEffect>;
   readonly #reporter: Reporter<VoterEvents>;
-  readonly #events: GuardedEvents<VoterEvents>;
   readonly #held = new HeldMessages();
   readonly #questions: QuestionAnswerer;
   readonly #duplicates: DuplicateWatch;
@@ -54,7 +55,7 @@ export class Voter implements AsyncDisposable {
   #channel: PoolChannel | undefined;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
-  #stopWarmUps: () => void = () => undefined;
+  #warmUps: WarmUpSchedule | undefined;
 
   /**
    * Opens the directory, connects, and votes as soon as it may. A first start waits until all voters have met. After
@@ -68,9 +69,9 @@ export class Voter implements AsyncDisposable {
   static async start(options: VoterStartOptions): Promise<Voter> {
     const start = parseVoterOptions(options);
     start.signal?.throwIfAborted();
-    const { journal, clock, rng } = start;
+    const { journal, wallClock, rng } = start;
     const durable = await journal.open({
-      create: () => ({ id: drawIncarnation(rng), createdMs: Math.floor(clock.wallMs()) }),
+      create: () => ({ id: drawIncarnation(rng), createdMs: Math.floor(wallClock.wallMs()) }),
       written: (upTo) => voter.#held.release(upTo),
       failed: (error) => voter.#retryWrite(error),
     });
@@ -79,7 +80,9 @@ export class Voter implements AsyncDisposable {
     return voter;
   }
 
-  private constructor({ settings, journal, clock, rng, writeLine }: VoterStartSettings, durable: VoterDurableState) {
+  private constructor({ settings, journal, host, rng, writeLine }: VoterStartSettings, durable: VoterDurableState) {
+    const { clock } = host;
+    host.keepPaceWith(intervalsOf(settings.promiseMs).heartbeatMs);
     this.id = settings.id;
     this.#clock = clock;
     this.#journal = journal;
@@ -102,7 +105,6 @@ export class Voter implements AsyncDisposable {
       fields: { voter: settings.id },
       events: { asyncError: true },
     });
-    this.#events = this.#reporter.events;
     this.#loop = new StepLoop(clock, {
       handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
       perform: (effect) => this.#perform(effect),
@@ -131,13 +133,13 @@ export class Voter implements AsyncDisposable {
 
   /** Calls `listener` at every event of that name. If it throws, that is reported as `HANDLER_FAILED`. */
   on<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
-    this.#events.on(name, listener);
+    this.#reporter.events.on(name, listener);
     return this;
   }
 
   /** Removes a listener. */
   off<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
-    this.#events.off(name, listener);
+    this.#reporter.events.off(name, listener);
     return this;
   }
 
@@ -152,9 +154,10 @@ export class Voter implements AsyncDisposable {
     return this.close();
   }
 
-  async #join({ rpc, clock, rng, signal }: VoterStartSettings): Promise<void> {
+  async #join(start: VoterStartSettings): Promise<void> {
+    const { rpc, signal } = start;
     try {
-      this.#stopWarmUps = await startWarmUps({ clock, rng, timer: this.#loop.timer, signal });
+      this.#warmUps = await startWarmUps(start, this.#loop.timer);
       this.#channel = await openPoolChannel({
         driver: rpc,
         id: this.id,
@@ -180,7 +183,7 @@ export class Voter implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#stopWarmUps();
+    this.#warmUps?.stop();
     this.#loop.stop();
     await this.#channel?.close();
     await this.#journal.close().catch((error: unknown) => {

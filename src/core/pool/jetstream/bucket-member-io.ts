@@ -15,12 +15,12 @@ export interface BucketMemberSettings {
 export type RequestNumber = number;
 
 /** A message to this member, from the bucket or from another member. */
-export type BucketEvent =
+export type FromBucket =
   | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
   | { readonly kind: 'observed'; readonly write: HeardWrite }
   | { readonly kind: 'notice'; readonly notice: Notice };
 
-export type BucketMemberInput = Instant & (MemberCall | BucketEvent | { readonly kind: 'deadline' });
+export type BucketMemberInput = Instant & (MemberCall | FromBucket | { readonly kind: 'deadline' });
 
 /** A request to the bucket, or a notice to all members. Either may be lost; the member retries where it matters. */
 export type BucketMessage =
