@@ -3,7 +3,7 @@ import { describe } from '../base/names.js';
 import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
 import type { PoolMessage } from '../core/pool/messages.js';
 import type { Clock } from '../runtime/clock.js';
-import { Host } from '../runtime/host.js';
+import { Host, SharedParts } from '../runtime/host.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import { TypedChannel } from '../transport/typed-channel.js';
 import type { ControlMessage } from '../wire/pool/codec.js';
@@ -78,6 +78,7 @@ export function parseDriver(rpc: ChannelDriver | undefined): ChannelDriver {
   );
 }
 
-export function hostOf(clock: Clock | undefined, _driver: object): Host {
-  return Host.of(clock, undefined);
+/** Members and voters whose drivers share a `NatsLink` share its host, as nodes do. */
+export function hostOf(clock: Clock | undefined, driver: object): Host {
+  return Host.of(clock, 'shared' in driver && driver.shared instanceof SharedParts ? driver.shared : undefined);
 }
