@@ -2,11 +2,11 @@
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
-import type { PoolMessage, VoterPresence } from '../../core/pool/messages.js';
+import type { Introduction, PoolMessage, VoterPresence } from '../../core/pool/messages.js';
 import { intervalsOf } from '../../core/pool/options.js';
 import { introductionOf } from '../../core/pool/reconfiguration/voter-sets.js';
 import type { VoterStatus } from '../../core/pool/status.js';
-import { DuplicateWatch } from '../../core/pool/voter/clone-detector.js';
+import { CloneDetector } from '../../core/pool/voter/clone-detector.js';
 import type { JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { VoterEffect, VoterInput } from '../../core/pool/voter/voter-io.js';
 import { VoterRules } from '../../core/pool/voter/voter-rules.js';
@@ -49,7 +49,7 @@ export class Voter implements AsyncDisposable {
   readonly #reporter: Reporter<VoterEvents>;
   readonly #held = new HeldMessages();
   readonly #questions: QuestionAnswerer;
-  readonly #duplicates: DuplicateWatch;
+  readonly #clones: CloneDetector;
   /** The write that says that this voter has begun; 0 if it had begun before this start. */
   #begunWrite: WriteNumber = 0;
   #channel: PoolChannel | undefined;
@@ -95,7 +95,7 @@ export class Voter implements AsyncDisposable {
       nowMs: () => clock.nowMs(),
       conflicts: () => ({
         foreignVoters: this.#rules.foreignVoters(clock.nowMs()),
-        isDuplicate: this.#duplicates.isSuspended || undefined,
+        isDuplicate: this.#isSuspended || undefined,
       }),
     });
     this.#reporter = new Reporter<VoterEvents>({
@@ -111,14 +111,7 @@ export class Voter implements AsyncDisposable {
       failureText: "the pool's election has failed in this process, and closes",
       failed: (error) => this.#endBy(error),
     });
-    this.#duplicates = new DuplicateWatch({
-      settings,
-      incarnation,
-      timers: this.#loop.timer,
-      nowMs: () => clock.nowMs(),
-      announce: (presence) => this.#announce(presence),
-      report: (error) => this.#report(error),
-    });
+    this.#clones = new CloneDetector(settings, incarnation);
   }
 
   /** Returns everything that this voter knows at this instant. */
@@ -126,7 +119,7 @@ export class Voter implements AsyncDisposable {
     const status = { ...this.#rules.status(this.#clock.nowMs()), errors: this.#reporter.errorCounts };
     if (this.#loop.hasFailed) return { ...status, votes: false, inStepMs: undefined };
     if (status.inStepMs === undefined) return status;
-    const { resumedForMs } = this.#duplicates;
+    const resumedForMs = this.#clones.resumedForMs(this.#clock.nowMs());
     if (resumedForMs < 0) return { ...status, votes: false, inStepMs: undefined };
     return { ...status, inStepMs: Math.min(status.inStepMs, resumedForMs) };
   }
@@ -173,7 +166,7 @@ export class Voter implements AsyncDisposable {
       throw error;
     }
     this.#loop.post({ kind: 'start' });
-    this.#duplicates.start();
+    this.#announcePeriodically();
     this.#hasStarted = true;
   }
 
@@ -198,19 +191,35 @@ export class Voter implements AsyncDisposable {
     // The answer of another voter to a person who has asked all voters. It is published where all voters hear it.
     if (message.kind === 'report') return subject === AMONG_VOTERS;
     if (message.kind === 'introduction' && subject === AMONG_VOTERS) {
-      if (message.journal === this.#durable.journal.id) this.#duplicates.hear(message);
+      if (message.journal === this.#durable.journal.id) this.#checkForClone(message);
       this.#loop.post({ kind: 'introduction', introduction: message });
       return true;
     }
     if ((message.kind === 'listRequest' || message.kind === 'listReply') && subject === AMONG_VOTERS) {
-      if (!this.#duplicates.isSuspended) this.#loop.post({ kind: 'listMessage', message });
+      if (!this.#isSuspended) this.#loop.post({ kind: 'listMessage', message });
       return true;
     }
     const pool = poolOf(subject);
     if (message.kind !== 'frame' || pool === undefined) return false;
     // To the rules, a suspension is a network partition: promises run out, and members get new epochs afterwards.
-    if (!this.#duplicates.isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
+    if (!this.#isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
     return true;
+  }
+
+  get #isSuspended(): boolean {
+    return this.#clones.isSuspended(this.#clock.nowMs());
+  }
+
+  #checkForClone(introduction: Introduction): void {
+    const { report, reply } = this.#clones.receive(introduction, this.#clock.nowMs());
+    if (report !== undefined) this.#report(new GraftError('DUPLICATE_ID', report));
+    if (reply !== undefined) this.#announce(reply);
+  }
+
+  #announcePeriodically(): void {
+    const nowMs = this.#clock.nowMs();
+    if (this.#announce(this.#clones.announcement(nowMs))) this.#clones.announced(nowMs);
+    this.#loop.timer.setTimer(this.#clones.announceAfterMs(nowMs), () => this.#announcePeriodically());
   }
 
   /**

@@ -1,100 +1,99 @@
-import { GraftError } from '../../../base/errors.js';
-import type { Timers } from '../../../runtime/clock.js';
 import type { Introduction, VoterPresence } from '../messages.js';
 import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
 
-/** The time between two reports of a clone that stays. */
+/** The interval between reports of a clone that keeps running. */
 const REPORT_INTERVAL_MS = 60_000;
 
-export interface DuplicateWatchStart {
-  readonly settings: VoterSettings;
-  /** A random number that is different in each life of the voter. */
-  readonly incarnation: number;
-  readonly timers: Timers;
-  readonly nowMs: () => number;
-  /** Publishes an introduction with this presence. Returns false if the voter has no seat to announce. */
-  readonly announce: (presence: VoterPresence) => boolean;
-  readonly report: (error: GraftError) => void;
+/** What to do after an introduction, in this order. */
+export interface CloneVerdict {
+  /** The message of a `DUPLICATE_ID` error. */
+  readonly report?: string | undefined;
+  /** To announce immediately. */
+  readonly reply?: VoterPresence;
 }
 
 /**
- * Finds out whether another live process uses a copy of this voter's directory (rule P14, clones). The two would have one seat,
- * and could stand by different members with it.
+ * Detects another live process that runs on a copy of this voter's directory (rule P14, clones). The two would count as
+ * one voter, and could grant leases to different members.
  *
- * A message of another incarnation of this journal is only a suspicion: this voter may have sent it before a restart. A message
- * that repeats the present incarnation is proof, since only a process that is alive now can know it. Nodes do the same (rule 4,
- * identity). A voter also announces itself at rest, so that clones which were started across a partition meet when it heals.
+ * A message from another incarnation of this journal is only a suspicion: this voter may have sent it before a restart.
+ * A message that echoes the current incarnation is proof, since only a live process can know it. Nodes do the same
+ * (rule 4, identity). An idle voter announces itself too, so that clones on two sides of a partition meet when it heals.
  */
-export class DuplicateWatch {
-  readonly #start: DuplicateWatchStart;
-  readonly #rhythm: PoolIntervals;
+export class CloneDetector {
+  readonly #settings: VoterSettings;
+  readonly #incarnation: number;
+  readonly #intervals: PoolIntervals;
   /** The incarnation of the proven clone; 0 if there has been none. */
   #clone = 0;
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
   /** The end of the frequent announcements after a start. */
-  #hurriesUntilMs: number | undefined;
+  #frequentUntilMs: number | undefined;
   #nextReplyMs = Number.NEGATIVE_INFINITY;
   #nextReportMs = Number.NEGATIVE_INFINITY;
 
-  constructor(start: DuplicateWatchStart) {
-    this.#start = start;
-    this.#rhythm = intervalsOf(start.settings.promiseMs);
+  constructor(settings: VoterSettings, incarnation: number) {
+    this.#settings = settings;
+    this.#incarnation = incarnation;
+    this.#intervals = intervalsOf(settings.promiseMs);
   }
 
-  /** Milliseconds since the voter was last suspended: negative while it is, `Infinity` if it never was. */
-  get resumedForMs(): number {
-    return this.#start.nowMs() - this.#suspendedUntilMs;
+  /** The time since the last suspension ended: negative during one, `Infinity` if there has been none. */
+  resumedForMs(nowMs: number): number {
+    return nowMs - this.#suspendedUntilMs;
   }
 
-  /** True while the voter must not answer members or proposers. */
-  get isSuspended(): boolean {
-    return this.#clone !== 0 && this.resumedForMs < 0;
+  /** While suspended, the voter must not respond to members or proposers. */
+  isSuspended(nowMs: number): boolean {
+    return nowMs < this.#suspendedUntilMs;
   }
 
-  /** Announces this process until the timers stop: often during the wait after its start, so that one lost message is harmless. */
-  start(): void {
-    const { settings, timers, nowMs } = this.#start;
-    if (this.#announce(this.isSuspended ? this.#clone : 0)) this.#hurriesUntilMs ??= nowMs() + settings.promiseMs;
-    const hurries = this.isSuspended || nowMs() < (this.#hurriesUntilMs ?? Number.POSITIVE_INFINITY);
-    timers.setTimer(hurries ? this.#rhythm.heartbeatMs : this.#rhythm.presenceMs, () => this.start());
+  /** The content of the next periodic announcement. */
+  announcement(nowMs: number): VoterPresence {
+    return this.#presence(this.isSuspended(nowMs) ? this.#clone : 0);
   }
 
-  /** Takes an introduction that names this voter's own journal. */
-  hear({ voter, presence }: Introduction): void {
-    if (presence === undefined || presence.incarnation === this.#start.incarnation) return;
-    const nowMs = this.#start.nowMs();
-    const isProof = presence.heard === this.#start.incarnation;
-    const isNews = isProof && !this.isSuspended;
+  announced(nowMs: number): void {
+    this.#frequentUntilMs ??= nowMs + this.#settings.promiseMs;
+  }
+
+  /** Announcements are frequent during the wait after a start, so that one lost message is harmless. */
+  announceAfterMs(nowMs: number): number {
+    const isFrequent = this.isSuspended(nowMs) || nowMs < (this.#frequentUntilMs ?? Number.POSITIVE_INFINITY);
+    return isFrequent ? this.#intervals.heartbeatMs : this.#intervals.presenceMs;
+  }
+
+  /** Handles an introduction that names this voter's own journal. */
+  receive({ voter, presence }: Introduction, nowMs: number): CloneVerdict {
+    if (presence === undefined || presence.incarnation === this.#incarnation) return {};
+    const isProof = presence.heard === this.#incarnation;
+    const isNewProof = isProof && !this.isSuspended(nowMs);
     if (isProof) this.#clone = presence.incarnation;
-    if (presence.incarnation === this.#clone) this.#suspend(voter, presence, nowMs);
-    // Replies are rate-limited. Otherwise two processes would answer each other without end.
-    if (!isNews && (isProof || nowMs < this.#nextReplyMs)) return;
-    this.#nextReplyMs = nowMs + this.#rhythm.heartbeatMs;
-    this.#announce(presence.incarnation);
+    const report = presence.incarnation === this.#clone ? this.#suspend(voter, presence, nowMs) : undefined;
+    // Replies are rate-limited, or two processes would reply to each other forever.
+    if (!isNewProof && (isProof || nowMs < this.#nextReplyMs)) return { report };
+    this.#nextReplyMs = nowMs + this.#intervals.heartbeatMs;
+    return { report, reply: this.#presence(presence.incarnation) };
   }
 
   /**
-   * A clone that does not hear this process may go on making promises until its next announcement is due. The suspension
-   * outlasts those, with one more promise for delays and clock drift.
+   * A clone that receives nothing from this process may keep granting leases until its next announcement is due. The
+   * suspension outlasts those grants, plus one more `promiseMs` for delays and clock drift.
    */
-  #suspend(voter: string, presence: VoterPresence, nowMs: number): void {
-    const { settings, report } = this.#start;
-    const isNew = this.resumedForMs >= 0;
-    const promiseMs = Math.max(settings.promiseMs, presence.promiseMs);
-    this.#suspendedUntilMs = Math.max(
-      this.#suspendedUntilMs,
-      nowMs + intervalsOf(promiseMs).presenceMs + 2 * promiseMs,
-    );
-    if (!isNew && nowMs < this.#nextReportMs) return;
+  #suspend(voter: string, presence: VoterPresence, nowMs: number): string | undefined {
+    const wasSuspended = this.isSuspended(nowMs);
+    const promiseMs = Math.max(this.#settings.promiseMs, presence.promiseMs);
+    const untilMs = nowMs + intervalsOf(promiseMs).presenceMs + 2 * promiseMs;
+    this.#suspendedUntilMs = Math.max(this.#suspendedUntilMs, untilMs);
+    if (wasSuspended && nowMs < this.#nextReportMs) return undefined;
     this.#nextReportMs = nowMs + REPORT_INTERVAL_MS;
-    const text =
-      `another live process, started as ${voter}, uses a copy of the directory of voter ${settings.id}. Neither votes until one ` +
-      'has stopped: stop the copy and delete its directory. To move a voter, start it with an empty directory and --replace';
-    report(new GraftError('DUPLICATE_ID', text));
+    return (
+      `another live process, started as ${voter}, uses a copy of the directory of voter ${this.#settings.id}. Neither votes until one ` +
+      'has stopped: stop the copy and delete its directory. To move a voter, start it with an empty directory and --replace'
+    );
   }
 
-  #announce(heard: number): boolean {
-    const { settings, incarnation, announce } = this.#start;
-    return announce({ incarnation, heard, promiseMs: Math.ceil(settings.promiseMs) });
+  #presence(heard: number): VoterPresence {
+    return { incarnation: this.#incarnation, heard, promiseMs: Math.ceil(this.#settings.promiseMs) };
   }
 }
