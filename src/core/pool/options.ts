@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, milliseconds, numberIn, type OptionTable, oneOf, orNull } from '../../base/options.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 
 /** The options of a voter. Members need no timings: they learn them from the voters' responses. */
@@ -41,35 +41,30 @@ export interface VoterSettings {
   readonly forgetAfterMs: number;
 }
 
-export const VOTER_OPTIONS: OptionGroup = {
-  prefix: '',
-  names: {
-    id: true,
-    voters: true,
-    replace: true,
-    add: true,
-    promiseMs: true,
-    maxSessions: true,
-    maxElections: true,
-    forgetAfterMs: true,
-  } satisfies OptionNames<VoterOptions>,
+export const VOTER_OPTIONS: OptionTable<VoterOptions> = {
+  id: true,
+  voters: true,
+  replace: oneOf(true, false),
+  add: oneOf(true, false),
+  promiseMs: orNull(milliseconds(50, MAX_TIMING_MS)),
+  maxSessions: orNull(numberIn(1, 1_000_000)),
+  maxElections: orNull(numberIn(1, 10_000_000)),
+  forgetAfterMs: orNull(milliseconds(1, Number.MAX_SAFE_INTEGER)),
 };
-
-const DAY_MS = 86_400_000;
 
 export const DEFAULT_VOTER_OPTIONS = Object.freeze({
   promiseMs: 500,
   maxSessions: 10_000,
   maxElections: 100_000,
-  forgetAfterMs: DAY_MS,
+  forgetAfterMs: 86_400_000,
 });
 
 /** @throws GraftError `INVALID_ID`, `INVALID_OPTION`. */
 export function parseVoterSettings(options: VoterOptions): VoterSettings {
-  checkOptions(options, VOTER_OPTIONS);
+  checkOptions(options, { prefix: '', names: VOTER_OPTIONS });
   const id = parseNodeId(options.id);
   if (!Array.isArray(options.voters) || options.voters.length === 0) {
-    throw new GraftError('INVALID_OPTION', 'voters is no list of names, or an empty one: name every voter');
+    throw new GraftError('INVALID_OPTION', 'voters must be a non-empty list: name every voter');
   }
   const voters = Array.from(options.voters, (voter, index) => parseNodeId(voter, `voters[${index}]`)).sort();
   const twice = voters.find((voter, index) => voters.indexOf(voter) !== index);
@@ -83,12 +78,12 @@ export function parseVoterSettings(options: VoterOptions): VoterSettings {
   return Object.freeze({
     id,
     voters: Object.freeze(voters),
-    replace: flag('replace', options.replace),
-    add: flag('add', options.add),
-    promiseMs: within('promiseMs', options.promiseMs ?? promiseMs, 50, MAX_TIMING_MS),
-    maxSessions: within('maxSessions', options.maxSessions ?? maxSessions, 1, 1_000_000),
-    maxElections: within('maxElections', options.maxElections ?? maxElections, 1, 10_000_000),
-    forgetAfterMs: within('forgetAfterMs', options.forgetAfterMs ?? forgetAfterMs, 1, Number.MAX_SAFE_INTEGER),
+    replace: options.replace ?? false,
+    add: options.add ?? false,
+    promiseMs: options.promiseMs ?? promiseMs,
+    maxSessions: options.maxSessions ?? maxSessions,
+    maxElections: options.maxElections ?? maxElections,
+    forgetAfterMs: options.forgetAfterMs ?? forgetAfterMs,
   });
 }
 
@@ -119,14 +114,4 @@ export function intervalsOf(promiseMs: number): PoolIntervals {
     idleMs: heartbeatMs * 3,
     presenceMs: promiseMs * 2,
   });
-}
-
-function flag(name: string, value: boolean | undefined): boolean {
-  if (value === undefined || typeof value === 'boolean') return value ?? false;
-  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is true or false`);
-}
-
-function within(name: string, value: number, least: number, most: number): number {
-  if (typeof value === 'number' && value >= least && value <= most) return value;
-  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is a number from ${least} to ${most}`);
 }

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, integerIn, type OptionTable, required } from '../../base/options.js';
 import { type ElectionName, isElectionName, parseElectionName } from './ids.js';
 
 /** A group of elections, `<group>.0`, `<group>.1` and so on, of which a member wants a fair share (rule P12). */
@@ -38,25 +38,17 @@ export interface Shards {
   readonly name?: string | undefined;
 }
 
-const SHARDS_GROUP: OptionGroup = {
-  prefix: '',
-  names: { shards: true, name: true } satisfies OptionNames<Shards>,
-};
+const SHARDS_OPTIONS: OptionTable<Shards> = { shards: required(integerIn(1, MAX_SHARDS)), name: true };
 
 export function parseShards(given: Shards): ShardGroup {
   if (typeof given !== 'object' || given === null) {
     const text = `lead() was given ${describe(given)}: give the name of an election, or { shards: 1000 }`;
     throw new GraftError('INVALID_OPTION', text);
   }
-  checkOptions(given, SHARDS_GROUP);
+  checkOptions(given, { prefix: '', names: SHARDS_OPTIONS });
   const { shards, name = 'shard' } = given;
-  if (!Number.isInteger(shards) || shards < 1 || shards > MAX_SHARDS) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `shards is ${describe(shards)}: it is a whole number from 1 to ${MAX_SHARDS}`,
-    );
-  }
   const group = parseElectionName(name);
+  // Throws if the shards' names would be too long.
   electionOf(group, shards);
   return { group, shards };
 }

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, milliseconds, numberIn, type OptionTable, orNull } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
@@ -97,25 +97,22 @@ export interface PoolSettings {
   readonly rng: Rng;
 }
 
-const GROUP: OptionGroup = {
-  prefix: '',
-  names: {
-    name: true,
-    rpc: true,
-    jetstream: true,
-    bucket: true,
-    promiseMs: true,
-    jetstreamDomain: true,
-    jetstreamApiPrefix: true,
-    initTimeoutMs: true,
-    member: true,
-    drainTimeoutMs: true,
-    maxClockDrift: true,
-    logger: true,
-    signal: true,
-    clock: true,
-    rng: true,
-  } satisfies OptionNames<PoolOptions>,
+const POOL_OPTIONS: OptionTable<PoolOptions> = {
+  name: true,
+  rpc: true,
+  jetstream: true,
+  bucket: true,
+  promiseMs: orNull(milliseconds(250, MAX_TIMING_MS)),
+  jetstreamDomain: true,
+  jetstreamApiPrefix: true,
+  initTimeoutMs: true,
+  member: true,
+  drainTimeoutMs: milliseconds(0),
+  maxClockDrift: numberIn(0, 0.25),
+  logger: true,
+  signal: true,
+  clock: true,
+  rng: true,
 };
 
 /**
@@ -123,19 +120,16 @@ const GROUP: OptionGroup = {
  * @throws GraftError with a code, and a message that names the wrong value.
  */
 export function parsePoolOptions(options: PoolOptions): PoolSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `join() was given ${describe(options)}: give it an object of options`);
-  }
-  checkOptions(options, GROUP);
+  checkOptions(options, { call: 'join', prefix: '', names: POOL_OPTIONS });
   const { drainTimeoutMs = 5_000, maxClockDrift = 0.05, logger } = options;
   const name = options.member === undefined ? defaultMemberName() : parseNodeId(options.member, 'member');
   const pool = parsePoolName(options.name);
   const backend = parseBackend(options);
   return {
     pool,
-    member: { name, maxClockDrift: within('maxClockDrift', maxClockDrift, 0.25) },
+    member: { name, maxClockDrift },
     backend,
-    drainTimeoutMs: within('drainTimeoutMs', drainTimeoutMs, MAX_TIMER_MS),
+    drainTimeoutMs,
     writeLine: logger === undefined ? undefined : lineWriter(logger),
     signal: options.signal,
     host: hostOf(options.clock, backend.driver),
@@ -150,11 +144,6 @@ export function defaultMemberName(): NodeId {
   return parseNodeId(`${host.slice(0, MAX_NAME_LENGTH - suffix.length)}${suffix}`, 'member');
 }
 
-function within(name: string, value: number, most: number): number {
-  if (typeof value === 'number' && value >= 0 && value <= most) return value;
-  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: it is a number from 0 to ${most}`);
-}
-
 /** The bucket that keeps the votes of a pool. */
 export interface BucketSettings {
   readonly kind: 'bucket';
@@ -164,11 +153,10 @@ export interface BucketSettings {
 }
 
 /** {@link KeeperOptions}, checked and complete. */
-export type BackendSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
+type BackendSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
 
 export const DEFAULT_BUCKET = 'graft-pools';
 export const DEFAULT_PROMISE_MS = 3_000;
-const SHORTEST_PROMISE_MS = 250;
 const DEFAULT_INIT_TIMEOUT_MS = 5_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 /** The options that configure the JetStream driver. */
@@ -184,17 +172,13 @@ const MISPLACED = {
 } as const;
 
 /** @throws GraftError `MISSING_DRIVER`, `INVALID_OPTION`, `INVALID_ID`. */
-export function parseBackend(options: KeeperOptions): BackendSettings {
+function parseBackend(options: KeeperOptions): BackendSettings {
   const { rpc, jetstream, bucket, promiseMs } = options;
   if (jetstream === undefined) {
     const unused = (['bucket', 'promiseMs', ...DRIVER_OPTIONS] as const).find((name) => options[name] !== undefined);
-    if (unused === 'initTimeoutMs') {
-      throw new GraftError(
-        'INVALID_OPTION',
-        'initTimeoutMs has no meaning without jetstream: give it to the driver in rpc',
-      );
-    }
-    if (unused !== undefined) throw new GraftError('INVALID_OPTION', `${unused} has no meaning without jetstream`);
+    const advice = unused === 'initTimeoutMs' ? ': give it to the driver in rpc' : '';
+    if (unused !== undefined)
+      throw new GraftError('INVALID_OPTION', `${unused} has no meaning without jetstream${advice}`);
     return { kind: 'voters', driver: parseDriver(rpc) };
   }
   if (rpc !== undefined) {
@@ -207,14 +191,8 @@ export function parseBackend(options: KeeperOptions): BackendSettings {
     kind: 'bucket',
     driver: parseBucketDriver(jetstream, options),
     bucket: parseNodeId(bucket ?? DEFAULT_BUCKET, 'bucket'),
-    promiseMs: parsePromise(promiseMs ?? DEFAULT_PROMISE_MS),
+    promiseMs: promiseMs ?? DEFAULT_PROMISE_MS,
   };
-}
-
-function parsePromise(promiseMs: number): number {
-  if (typeof promiseMs === 'number' && promiseMs >= SHORTEST_PROMISE_MS && promiseMs <= MAX_TIMING_MS) return promiseMs;
-  const range = `${SHORTEST_PROMISE_MS} to ${MAX_TIMING_MS}`;
-  throw new GraftError('INVALID_OPTION', `promiseMs is ${describe(promiseMs)}: it is a number from ${range}`);
 }
 
 function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: KeeperOptions): BucketDriver {

@@ -1,6 +1,4 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, invalidOption, type OptionTable } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../../core/pool/options.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
@@ -43,25 +41,22 @@ export interface VoterStartSettings {
   readonly rng: Rng;
 }
 
-const RUNTIME_OPTIONS = {
+const START_OPTIONS: OptionTable<VoterStartOptions> = {
+  ...VOTER_OPTIONS,
   directory: true,
   rpc: true,
   logger: true,
   signal: true,
   clock: true,
   rng: true,
-} satisfies OptionNames<Omit<VoterStartOptions, keyof VoterOptions>>;
-const GROUP: OptionGroup = { prefix: '', names: { ...VOTER_OPTIONS.names, ...RUNTIME_OPTIONS } };
+};
 
 /**
  * Checks the options and fills in the defaults.
  * @throws GraftError with a code, and a message that names the wrong value.
  */
 export function parseVoterOptions(options: VoterStartOptions): VoterStartSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
-  }
-  checkOptions(options, GROUP);
+  checkOptions(options, { call: 'start', prefix: '', names: START_OPTIONS });
   const { directory, rpc, logger, signal, clock, rng = { next: Math.random }, ...rules } = options;
   const settings = parseVoterSettings(rules);
   const writeLine = logger === undefined ? undefined : lineWriter(logger);
@@ -73,8 +68,6 @@ export function parseVoterOptions(options: VoterStartOptions): VoterStartSetting
 function parseJournal(directory: string | VoterJournal): VoterJournal {
   if (typeof directory === 'string' && directory !== '') return new DirectoryJournal(directory);
   if (typeof directory === 'object' && directory !== null && typeof directory.open === 'function') return directory;
-  throw new GraftError(
-    'MISSING_LOG',
-    `directory is ${describe(directory)}: give a directory that survives restarts; without it a vote could be given twice`,
-  );
+  const advice = 'give a directory that survives restarts; without it a vote could be given twice';
+  throw invalidOption('directory', directory, advice, 'MISSING_LOG');
 }

@@ -174,7 +174,7 @@ test('lead() with a signal gives the shards up when that aborts, and may be call
 });
 
 test.each([
-  [{ shards: 0 }, 'shards is 0: it is a whole number from 1 to 1000000'],
+  [{ shards: 0 }, 'shards is 0: a whole number from 1 to 1000000'],
   [{ shards: 3, name: 'a b' }, 'election is "a b"'],
   [{ shards: 3, of: 'a' }, 'of'],
 ])('lead(%o) is refused', async (wanted, text) => {
