@@ -4,7 +4,7 @@ import { parseNodeId } from '../../src/base/names.js';
 import { type ElectionName, parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/pool-overview.js';
 import { VoterReports } from '../../src/pool/client/voter-reports.js';
-import { QuestionAnswerer } from '../../src/pool/voter/reports.js';
+import { ReportBuilder } from '../../src/pool/voter/reports.js';
 import { decodeMemberReport, encodeRecord } from '../../src/wire/pool/bucket-json.js';
 import { MAX_REPORTED, type Report } from '../../src/wire/pool/codec.js';
 import { seenSpread, voterReport } from './pool-reports.js';
@@ -51,7 +51,7 @@ describe('with more elections than a report can list', () => {
     const pools = [{ pool, sessions: 1, elections, spreads: EVEN.spreads }];
     const own = { id: parseNodeId('v1'), list: undefined, membership: 'listed', votes: true, inStepMs: 1 } as const;
     const status = () => ({ ...own, waitsFor: [], pools });
-    const answerer = new QuestionAnswerer({ voters: [], promiseMs: 500, status, nowMs: () => 0 });
+    const answerer = new ReportBuilder({ voters: [], promiseMs: 500, status, nowMs: () => 0 });
     const listed = (wanted?: ElectionName) =>
       answerer.answer(1, pool, wanted)?.pools[0]?.elections.map(({ election }) => election);
     expect([listed()?.length, listed()?.[0]]).toEqual([MAX_REPORTED, 'nightly']);

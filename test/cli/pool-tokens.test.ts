@@ -1,14 +1,14 @@
 // The term that `graft status`, `watch` and the dashboard show for a leader is the fencing token that it holds.
 import { expect, test } from 'vitest';
 import { overviewOf } from '../../src/pool/client/pool-overview.js';
-import { QuestionAnswerer } from '../../src/pool/voter/reports.js';
+import { ReportBuilder } from '../../src/pool/voter/reports.js';
 import { decodePoolMessage, encodePoolMessage } from '../../src/wire/pool/codec.js';
 import { POOL, Stage } from '../core/pool/stage.js';
 
 function shown(stage, voters) {
   const reports = voters.map((id) => {
     const status = () => stage.voter(id).status(stage.nowMs);
-    const report = new QuestionAnswerer({ voters, promiseMs: 500, status, nowMs: () => 0 }).answer(1, POOL);
+    const report = new ReportBuilder({ voters, promiseMs: 500, status, nowMs: () => 0 }).answer(1, POOL);
     return decodePoolMessage(encodePoolMessage(report));
   });
   return overviewOf(POOL, reports).elections.map(({ leader, term }) => `${leader} leads ${term}`);

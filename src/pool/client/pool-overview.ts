@@ -46,7 +46,7 @@ export interface ElectionOverview {
 
 export function overviewOf(pool: string, reports: readonly Report[]): PoolOverview {
   const ofPool = reports.flatMap((report) => report.pools);
-  const most = (count: (one: Report['pools'][number]) => number) => Math.max(0, ...ofPool.map(count));
+  const max = (count: (one: Report['pools'][number]) => number) => Math.max(0, ...ofPool.map(count));
   const names = new Set(ofPool.flatMap(({ elections }) => elections.map(({ election }) => election)));
   const quorum = quorumSize(votersOf(reports).length);
   const seen = [...names].sort().flatMap((election) => {
@@ -63,12 +63,12 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
     return overview.leader === undefined && isUnsure ? [] : [overview];
   });
   const spreads = spreadsOf(ofPool, quorum);
-  const memberCount = most((each) => each.memberCount);
+  const memberCount = max((each) => each.memberCount);
   const noMembers = `the voters hear no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
   return {
     pool,
     memberCount,
-    electionCount: most(({ electionCount }) => electionCount),
+    electionCount: max(({ electionCount }) => electionCount),
     elections: seen,
     spreads,
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
@@ -142,7 +142,7 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   if (waiting.size > 0 && meeting.length === reports.length) {
     return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected before`];
   }
-  const seats = [...reports.flatMap(seatTroubleOf), ...conflictsOf(reports)];
+  const seats = [...reports.flatMap(voterProblemsOf), ...conflictsOf(reports)];
   if (voting < quorum)
     return [`${voting} of ${voters.length} voters vote: nobody can be elected, in any pool`, ...seats];
   if (voting === quorum && voters.length > 1) {
@@ -152,15 +152,15 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
 }
 
 /** Says in words what is wrong with the seat of a voter (rule P9, list of voters). */
-function seatTroubleOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
+function voterProblemsOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
   if (membership === 'replaced') return [`${voter} runs with a directory that was replaced or removed: stop it`];
   if (membership !== 'joining') return votes ? [] : [`${voter} does not vote yet`];
   const silent = waitsFor.length > 0 ? `, and has not heard ${waitsFor.join(', ')}` : '';
   return [`${voter} takes its seat with a new directory${silent}`];
 }
 
-function electionOf(election: ElectionName, said: readonly ElectionReport[], quorum: number): ElectionOverview {
-  const leaders = said.flatMap(({ leader }) => leader ?? []);
+function electionOf(election: ElectionName, listed: readonly ElectionReport[], quorum: number): ElectionOverview {
+  const leaders = listed.flatMap(({ leader }) => leader ?? []);
   const standingBy = (session: number) => leaders.filter((other) => other.session === session);
   const leader = leaders.find(({ session }) => standingBy(session).length >= quorum);
   const followed = leader === undefined ? [] : standingBy(leader.session);
@@ -170,7 +170,7 @@ function electionOf(election: ElectionName, said: readonly ElectionReport[], quo
     leader: leader?.member,
     session: leader?.session,
     // The voters' newest term is above the leader's token after a change of voters, or after a candidate has lost.
-    term: followed.find(({ token }) => token !== undefined)?.token ?? Math.max(...said.map(({ term }) => term)),
+    term: followed.find(({ token }) => token !== undefined)?.token ?? Math.max(...listed.map(({ term }) => term)),
     promiseLeftMs: leftMs[quorum - 1] ?? 0,
     standingBy: followed.length,
   };
@@ -265,9 +265,9 @@ export function spreadsOf(reports: readonly PoolReport[], quorum: number): reado
   const all = reports.flatMap(({ spreads }) => spreads);
   const groups = [...new Set(all.map(({ group }) => group))].sort();
   return groups.map((group) => {
-    const said = all.filter((each) => each.group === group);
-    const shards = Math.max(...said.map((each) => each.shards));
-    return spreadOf({ group, shards, holders: holdersOf(said, quorum) });
+    const listed = all.filter((each) => each.group === group);
+    const shards = Math.max(...listed.map((each) => each.shards));
+    return spreadOf({ group, shards, holders: holdersOf(listed, quorum) });
   });
 }
 
@@ -296,9 +296,9 @@ export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], elec
 }
 
 /** A member leads as many shards as a quorum says. One voter alone may have just restarted. */
-function holdersOf(said: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
+function holdersOf(listed: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
   const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
-  for (const { member, session, led } of said.flatMap(({ holders }) => holders)) {
+  for (const { member, session, led } of listed.flatMap(({ holders }) => holders)) {
     const known = counts.get(session) ?? { member, led: [] };
     known.led.push(led);
     counts.set(session, known);
@@ -312,10 +312,10 @@ function spreadOf({ group, shards, holders: unsorted }: ShardSpread): SpreadOver
   const sorted = unsorted.toSorted(
     (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
   );
-  const least = Math.floor(shards / sorted.length);
+  const base = Math.floor(shards / sorted.length);
   // Some members lead one more than the others. It is for those that lead most already.
-  const fuller = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
-  const holders = sorted.map((holder) => ({ ...holder, share: fuller.has(holder) ? least + 1 : least }));
+  const withExtra = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
+  const holders = sorted.map((holder) => ({ ...holder, share: withExtra.has(holder) ? base + 1 : base }));
   const allLed = holders.reduce((sum, { led }) => sum + led, 0);
   const toMove = holders.reduce((sum, { led, share }) => sum + Math.max(0, led - share), 0);
   return { group, shards, holders, leaderless: Math.max(0, shards - allLed), toMove };

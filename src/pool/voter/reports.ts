@@ -8,10 +8,10 @@ import { type ElectionReport, MAX_REPORTED, type PoolReport, type Report } from 
 /**
  * The share of a voter's time that questions may take, and the most time that they may take at once, in milliseconds.
  */
-const SHARE = 0.05;
+const TIME_SHARE = 0.05;
 const BURST_MS = 50;
 
-export interface QuestionAnswererStart {
+export interface ReportBuilderDeps {
   readonly voters: readonly NodeId[];
   readonly promiseMs: number;
   readonly status: () => VoterStatus;
@@ -24,13 +24,13 @@ export interface QuestionAnswererStart {
  * Answers the questions of people about a voter. Questions get only a small share of the voter's time, so that they
  * cannot cost a leader its lease (rule P11, limits).
  */
-export class QuestionAnswerer {
-  readonly #start: QuestionAnswererStart;
+export class ReportBuilder {
+  readonly #deps: ReportBuilderDeps;
   #spentMs = 0;
-  #lookedMs = 0;
+  #updatedMs = 0;
 
-  constructor(start: QuestionAnswererStart) {
-    this.#start = start;
+  constructor(deps: ReportBuilderDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -40,10 +40,10 @@ export class QuestionAnswerer {
    * @returns `undefined` if people have asked too much.
    */
   answer(asker: Session, pool: PoolName | undefined, wanted?: ElectionName): Report | undefined {
-    const { voters, promiseMs, status, nowMs, conflicts } = this.#start;
-    const begunMs = nowMs();
-    this.#spentMs = Math.max(0, this.#spentMs - (begunMs - this.#lookedMs) * SHARE);
-    this.#lookedMs = begunMs;
+    const { voters, promiseMs, status, nowMs, conflicts } = this.#deps;
+    const startMs = nowMs();
+    this.#spentMs = Math.max(0, this.#spentMs - (startMs - this.#updatedMs) * TIME_SHARE);
+    this.#updatedMs = startMs;
     if (this.#spentMs >= BURST_MS) return undefined;
     const { id, list, membership, waitsFor, votes, inStepMs = 0, pools } = status();
     const asked = pool === undefined ? pools.slice(0, MAX_REPORTED) : pools.filter((each) => each.pool === pool);
@@ -58,7 +58,7 @@ export class QuestionAnswerer {
       inStepMs: Math.max(0, Math.floor(inStepMs)),
       pools: asked.map((each) => poolReport(each, { withElections: pool !== undefined, wanted })),
     };
-    this.#spentMs += nowMs() - begunMs;
+    this.#spentMs += nowMs() - startMs;
     return report;
   }
 }

@@ -21,7 +21,7 @@ import type { ControlMessage, PoolQuestion } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
 import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
-import { QuestionAnswerer } from './reports.js';
+import { ReportBuilder } from './reports.js';
 
 /** The events of a voter. */
 export interface VoterEvents {
@@ -29,7 +29,7 @@ export interface VoterEvents {
   readonly asyncError: GraftError;
 }
 
-type Happening = WithoutInstant<VoterInput>;
+type Input = WithoutInstant<VoterInput>;
 type WithoutInstant<T> = T extends VoterInput ? Omit<T, 'nowMs'> : never;
 
 /** Milliseconds from a failed write to the next try. */
@@ -45,10 +45,10 @@ export class Voter implements AsyncDisposable {
   readonly #rules: VoterRules;
   readonly #journal: VoterJournal;
   readonly #durable: VoterDurableState;
-  readonly #loop: StepLoop<Happening, VoterEffect>;
+  readonly #loop: StepLoop<Input, VoterEffect>;
   readonly #reporter: Reporter<VoterEvents>;
   readonly #held = new HeldMessages();
-  readonly #questions: QuestionAnswerer;
+  readonly #reports: ReportBuilder;
   readonly #clones: CloneDetector;
   /** The write that says that this voter has begun; 0 if it had begun before this start. */
   #begunWrite: WriteNumber = 0;
@@ -89,7 +89,7 @@ export class Voter implements AsyncDisposable {
     this.#durable = durable;
     const incarnation = drawIncarnation(rng);
     this.#rules = new VoterRules({ settings, incarnation, durable });
-    this.#questions = new QuestionAnswerer({
+    this.#reports = new ReportBuilder({
       ...settings,
       status: () => this.status(),
       nowMs: () => clock.nowMs(),
@@ -106,10 +106,10 @@ export class Voter implements AsyncDisposable {
       events: { asyncError: true },
     });
     this.#loop = new StepLoop(clock, {
-      handle: (happening) => this.#rules.handle({ nowMs: clock.nowMs(), ...happening }),
+      handle: (input) => this.#rules.handle({ nowMs: clock.nowMs(), ...input }),
       perform: (effect) => this.#perform(effect),
       failureText: "the pool's election has failed in this process, and closes",
-      failed: (error) => this.#endBy(error),
+      failed: (error) => this.#closeWithError(error),
     });
     this.#clones = new CloneDetector(settings, incarnation);
   }
@@ -157,7 +157,7 @@ export class Voter implements AsyncDisposable {
         subjects: [OF_ALL_POOLS, AMONG_VOTERS],
         receive: (message, subject) => this.#receive(message, subject),
         report: this.#reporter.report,
-        ended: (error) => this.#endBy(error),
+        ended: (error) => this.#closeWithError(error),
         signal,
       });
       signal?.throwIfAborted();
@@ -170,7 +170,7 @@ export class Voter implements AsyncDisposable {
     this.#hasStarted = true;
   }
 
-  #endBy(error: GraftError): void {
+  #closeWithError(error: GraftError): void {
     this.#reporter.report(error);
     void this.close();
   }
@@ -187,7 +187,7 @@ export class Voter implements AsyncDisposable {
   }
 
   #receive(message: PoolMessage | ControlMessage, subject: string): boolean {
-    if (message.kind === 'question') return this.#hearQuestion(message, subject);
+    if (message.kind === 'question') return this.#onQuestion(message, subject);
     // The answer of another voter to a person who has asked all voters. It is published where all voters hear it.
     if (message.kind === 'report') return subject === AMONG_VOTERS;
     if (message.kind === 'introduction' && subject === AMONG_VOTERS) {
@@ -229,14 +229,14 @@ export class Voter implements AsyncDisposable {
   #announce(presence: VoterPresence): boolean {
     const { hasBegun, isListed } = this.#durable;
     if (!hasBegun || !isListed || this.#journal.written < this.#begunWrite) return false;
-    this.#say(AMONG_VOTERS, { ...introductionOf(this.id, this.#durable), presence });
+    this.#send(AMONG_VOTERS, { ...introductionOf(this.id, this.#durable), presence });
     return true;
   }
 
-  #hearQuestion({ asker, election }: PoolQuestion, subject: string): boolean {
+  #onQuestion({ asker, election }: PoolQuestion, subject: string): boolean {
     const pool = poolOf(subject);
-    const report = this.#questions.answer(asker, pool, election);
-    if (report !== undefined) this.#say(pool === undefined ? AMONG_VOTERS : toMember(pool, asker), report);
+    const report = this.#reports.answer(asker, pool, election);
+    if (report !== undefined) this.#send(pool === undefined ? AMONG_VOTERS : toMember(pool, asker), report);
     return true;
   }
 
@@ -251,16 +251,16 @@ export class Voter implements AsyncDisposable {
         this.#logProgress(effect.records);
         return;
       case 'invite':
-        this.#say(toMember(effect.pool, effect.to), effect.invitation);
+        this.#send(toMember(effect.pool, effect.to), effect.invitation);
         return;
       case 'answer':
-        this.#sayAfter(effect.after, toMember(effect.pool, effect.to), effect.answer);
+        this.#sendAfter(effect.after, toMember(effect.pool, effect.to), effect.answer);
         return;
       case 'introduce':
-        this.#sayAfter(effect.after, AMONG_VOTERS, effect.introduction);
+        this.#sendAfter(effect.after, AMONG_VOTERS, effect.introduction);
         return;
       case 'sendToVoters':
-        this.#sayAfter(effect.after, AMONG_VOTERS, effect.message);
+        this.#sendAfter(effect.after, AMONG_VOTERS, effect.message);
         return;
       default:
         effect satisfies never;
@@ -283,12 +283,12 @@ export class Voter implements AsyncDisposable {
     else if (kinds.has('list') && this.#durable.hasBegun) this.#reporter.log('info', `the voters are ${names} now`);
   }
 
-  #sayAfter(after: number, subject: string, message: PoolMessage): void {
-    if (after <= this.#journal.written) this.#say(subject, message);
-    else this.#held.hold(subject, { after, say: () => this.#say(subject, message) });
+  #sendAfter(after: number, subject: string, message: PoolMessage): void {
+    if (after <= this.#journal.written) this.#send(subject, message);
+    else this.#held.hold(subject, { after, send: () => this.#send(subject, message) });
   }
 
-  #say(subject: string, message: PoolMessage | ControlMessage): void {
+  #send(subject: string, message: PoolMessage | ControlMessage): void {
     this.#channel?.send(subject, message);
   }
 
@@ -304,7 +304,7 @@ export class Voter implements AsyncDisposable {
 
 interface HeldMessage {
   readonly after: WriteNumber;
-  readonly say: () => void;
+  readonly send: () => void;
 }
 
 interface Held {
@@ -317,7 +317,7 @@ interface Held {
  * keeps two at most, the first and the newest. While a disk hangs, members keep asking, and the memory must not grow
  * with that. If only the newest were kept, a member would get no answer at all while one write follows another.
  */
-export class HeldMessages {
+class HeldMessages {
   readonly #held = new Map<string, Held>();
 
   /** Holds back a message. `subject` is where it will be published. */
@@ -332,9 +332,9 @@ export class HeldMessages {
     for (const [subject, { first, newest }] of this.#held) {
       if (first.after > upTo) continue;
       this.#held.delete(subject);
-      first.say();
+      first.send();
       if (newest === undefined) continue;
-      if (newest.after <= upTo) newest.say();
+      if (newest.after <= upTo) newest.send();
       else this.#held.set(subject, { first: newest, newest: undefined });
     }
   }

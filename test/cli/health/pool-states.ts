@@ -6,7 +6,7 @@ import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js'
 import { exitCodeOf } from '../../../src/cli/exit.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
-import { QuestionAnswerer } from '../../../src/pool/voter/reports.js';
+import { ReportBuilder } from '../../../src/pool/voter/reports.js';
 import { readBucketServers } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import type { HealthState } from './table.js';
 
@@ -67,7 +67,7 @@ function onVoters(
   const ask = (statuses) => {
     const answerers = statuses.map(
       (status) =>
-        new QuestionAnswerer({
+        new ReportBuilder({
           voters: [],
           promiseMs: 500,
           status: () => status,
