@@ -31,11 +31,10 @@ export function openPoolChannel({ driver, receive, signal, ...context }: PoolCha
 }
 
 /**
- * The subjects for members and voters. All subjects of a service begin with `graft-pool.` and the name of its pool. So
- * one permission is enough for it to take part in elections, and gives it no access to other pools. Voters have a
- * separate subject for messages to each other.
+ * All subjects of a service start with `graft-pool.` and its pool's name, so one NATS permission lets it take part in
+ * its own elections and no others.
  *
- * | subject | who publishes | who listens |
+ * | subject | publisher | subscriber |
  * |---|---|---|
  * | `graft-pool.<pool>.voters` | a member | every voter |
  * | `graft-pool.<pool>.member.<session>` | a voter | the member |
@@ -43,32 +42,25 @@ export function openPoolChannel({ driver, receive, signal, ...context }: PoolCha
  */
 const POOL_PREFIX = 'graft-pool';
 
-/** The subject for messages between voters. */
 export const AMONG_VOTERS = 'graft-voters';
 
-/** The subjects on which voters listen to the members of all pools. */
 export const OF_ALL_POOLS = `${POOL_PREFIX}.*.voters`;
 
-/** Returns the subject for messages of a pool's members to all voters. */
 export function toVoters(pool: PoolName): string {
   return `${POOL_PREFIX}.${pool}.voters`;
 }
 
-/** Returns the subject for messages of voters to one member. */
 export function toMember(pool: PoolName, session: Session): string {
   return `${POOL_PREFIX}.${pool}.member.${session}`;
 }
 
-/** Returns the pool of a {@link toVoters} subject; `undefined` for any other subject. */
+/** The inverse of {@link toVoters}; `undefined` for any other subject. */
 export function poolOf(subject: string): PoolName | undefined {
   const [prefix, pool, audience, ...rest] = subject.split('.');
   return prefix === POOL_PREFIX && audience === 'voters' && rest.length === 0 && isPoolName(pool) ? pool : undefined;
 }
 
-/**
- * Checks the driver.
- * @throws GraftError `MISSING_DRIVER` when `rpc` has no `openChannel()`.
- */
+/** @throws GraftError `MISSING_DRIVER` if `rpc` has no `openChannel()`. */
 export function parseDriver(rpc: ChannelDriver | undefined): ChannelDriver {
   if (typeof rpc === 'object' && rpc !== null && typeof rpc.openChannel === 'function') return rpc;
   const given = typeof rpc === 'object' && rpc !== null ? 'a driver without openChannel()' : describe(rpc);

@@ -1,6 +1,7 @@
 /**
- * Elections for services that run in any number of copies, without disks or fixed names (`graft-election/pool`). The
- * copies are members, and one of them leads. A few voters elect it. docs/internals/pools.md has the rules.
+ * Leader election and sharding for services with any number of instances and no disks or fixed names
+ * (`graft-election/pool`). The instances are members; a few voters, or a JetStream bucket, elect their leaders. The
+ * rules are in docs/internals/pools.md.
  */
 
 export { GraftError, type GraftErrorCode } from '../base/errors.js';

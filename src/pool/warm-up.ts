@@ -18,9 +18,9 @@ import { ElectionWork } from './member/election-work.js';
 
 const POOL = parsePoolName('warm-up');
 const ELECTION = parseElectionName('warm-up');
-/** The shortest promise, so that the warm-up has few steps. */
+/** The minimum, so that the warm-up has few steps. */
 const PROMISE_MS = 50;
-/** A limit for all steps together. A warm-up needs a fraction of it. */
+/** A safety limit. A warm-up needs a fraction of it. */
 const MAX_STEPS = 1_000;
 
 interface WarmUpMember {
@@ -28,7 +28,7 @@ interface WarmUpMember {
   readonly isLeader: () => boolean;
   readonly stepDown: () => void;
   readonly receive: (message: PoolMessage | ControlMessage) => void;
-  /** True once it has crashed: nobody hears it any more. */
+  /** Simulates a crash. */
   isSilent: boolean;
 }
 
@@ -55,11 +55,8 @@ export async function startWarmUps(
 }
 
 /**
- * Runs the code of a pool's elections, so that V8 has compiled it when a real one comes. See {@link WarmUpSchedule} for
- * the reason.
- *
- * Two members and one voter of its own elect a leader, hand leadership over, and elect again after a crash. They run in
- * memory and on a clock of their own. Nothing is written, sent or reported.
+ * Runs the pool's election code so that V8 has compiled it before a real election; see {@link WarmUpSchedule}. Two
+ * members and a voter elect a leader, hand over, and elect again after a crash, in memory and on their own clock.
  */
 export class PoolWarmUp {
   readonly #clock = new SteppedClock();
@@ -77,11 +74,7 @@ export class PoolWarmUp {
     this.#members = [1, 2].map((session) => this.#makeMember(session));
   }
 
-  /**
-   * Runs the warm-up. May be called once.
-   * @param pause is awaited between two steps, and resolves with false to break off.
-   * @returns whether the warm-up came to its end.
-   */
+  /** Call it once. `pause` is awaited between steps, and resolves with false to abort. Returns whether it completed. */
   async run(pause: () => Promise<boolean>): Promise<boolean> {
     let former: WarmUpMember | undefined;
     const phases: readonly Phase[] = [
@@ -148,13 +141,13 @@ export class PoolWarmUp {
     return member;
   }
 
-  /** Hands a frame to the voter, decoded from its bytes as in a real pool. */
+  /** Goes through the codec, as in a real pool. */
   #toVoter(payload: Uint8Array): void {
     const frame = decodePoolMessage(payload);
     if (frame.kind === 'frame') this.#voter.post({ kind: 'frame', pool: POOL, frame, nowMs: this.#clock.nowMs() });
   }
 
-  /** Hands a message of the voter to its members at once, since there is no disk to wait for. */
+  /** Delivers immediately, since there is no disk to wait for. */
   #toMembers(effect: VoterEffect): void {
     if (effect.kind !== 'answer' && effect.kind !== 'invite') return;
     const message = decodePoolMessage(encodePoolMessage(effect.kind === 'answer' ? effect.answer : effect.invitation));

@@ -8,39 +8,35 @@ import type { BucketServer, BucketServers } from '../../transport/nats/jetstream
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
 import type { ElectionReport, PoolReport, Report } from '../../wire/pool/codec.js';
 
-/** The state of a pool, put together from the answers of all voters; or, on JetStream, of all members. */
+/** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
 export interface PoolOverview {
   readonly pool: string;
   readonly memberCount: number;
   readonly electionCount: number;
-  /** The elections that the voters have listed, sorted by name. */
+  /** Sorted by name. May omit some if there are too many. */
   readonly elections: readonly ElectionOverview[];
-  /** The spread of each shard group over its members. */
   readonly spreads: readonly SpreadOverview[];
   readonly voters: readonly Omit<Report, 'kind' | 'asker' | 'pools'>[];
   readonly notInStep: readonly VoterLag[];
-  /** The servers that keep the bucket of a pool on JetStream; `undefined` if voters elect. */
+  /** The servers that hold the bucket. JetStream only. */
   readonly servers?: readonly BucketServer[];
-  /** True if neither a member nor JetStream has answered, so that nothing is known. Absent if voters elect. */
+  /** True if neither a member nor JetStream has responded, so that nothing is known. JetStream only. */
   readonly isUnreachable?: boolean;
-  /** The voters, or servers, that have not answered. */
+  /** The voters or servers that have not responded. */
   readonly missing: readonly string[];
-  /** Problems, in words. */
+  /** Descriptions of problems, for operators. */
   readonly troubles: readonly string[];
 }
 
 export interface ElectionOverview {
   readonly election: ElectionName;
-  /** The member that leads: a majority of all voters stands by it. `undefined` if there is none. */
+  /** The member that holds a lease from a majority of all voters, if any. */
   readonly leader: string | undefined;
   readonly session: number | undefined;
   readonly term: number;
-  /**
-   * Milliseconds for which a majority will stand by the leader if nothing more is heard of it. On JetStream, the rest
-   * of the leader's lease.
-   */
+  /** How long a majority's grants last without a further heartbeat. On JetStream, the rest of the leader's lease. */
   readonly promiseLeftMs: number;
-  /** The number of voters that stand by the leader; 0 on JetStream. */
+  /** The number of voters that grant the leader's lease; 0 on JetStream. */
   readonly standingBy: number;
 }
 
@@ -56,7 +52,7 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
       listed.filter((each) => each !== undefined),
       quorum,
     );
-    // A voter that had no room to list the election may well stand by its leader.
+    // A voter that had no room to list the election may still grant its leader a lease.
     const isUnsure = ofPool.some(
       (each, index) => listed[index] === undefined && each.elections.length < each.electionCount,
     );
@@ -78,7 +74,6 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
   };
 }
 
-/** Puts together what members on JetStream have answered. */
 export function overviewOfMembers(
   pool: string,
   reports: readonly MemberReport[],
@@ -87,7 +82,7 @@ export function overviewOfMembers(
   const newest = new Map<ElectionName, ElectionOverview>();
   for (const { member, session, elections: all } of reports) {
     for (const { election, term = 0, leaseLeftMs: promiseLeftMs } of all) {
-      // During a handover, both may have said that they lead, one after the other.
+      // During a handover, two members may have reported that they lead, one after the other.
       if (term <= (newest.get(election)?.term ?? -1)) continue;
       const who = term > 0 ? { leader: member, session } : { leader: undefined, session: undefined };
       newest.set(election, { election, ...who, term, promiseLeftMs, standingBy: 0 });
@@ -116,12 +111,11 @@ export function overviewOfMembers(
   };
 }
 
-/** Tells whether every election and every shard has a leader. */
 export function isAllLed({ elections, spreads }: PoolOverview): boolean {
   return elections.every(({ leader }) => leader !== undefined) && spreads.every(({ leaderless }) => leaderless === 0);
 }
 
-/** Returns the names on the newest list that a voter has reported. */
+/** The names on the latest list that any voter has reported. */
 export function votersOf(reports: readonly Report[]): readonly string[] {
   let newest = reports[0];
   for (const report of reports) if (report.listNumber > (newest?.listNumber ?? 0)) newest = report;
@@ -132,7 +126,7 @@ export function missingOf(reports: readonly Report[]): readonly string[] {
   return votersOf(reports).filter((voter) => !reports.some((report) => report.voter === voter));
 }
 
-/** Lists the problems that a person should solve. */
+/** The problems that need an operator. */
 export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   const voters = votersOf(reports);
   const voting = reports.filter(({ voter, votes }) => votes && voters.includes(voter)).length;
@@ -151,7 +145,6 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   return seats;
 }
 
-/** Says in words what is wrong with the seat of a voter (rule P9, list of voters). */
 function voterProblemsOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
   if (membership === 'replaced') return [`${voter} runs with a directory that was replaced or removed: stop it`];
   if (membership !== 'joining') return votes ? [] : [`${voter} does not vote yet`];
@@ -169,19 +162,19 @@ function electionOf(election: ElectionName, listed: readonly ElectionReport[], q
     election,
     leader: leader?.member,
     session: leader?.session,
-    // The voters' newest term is above the leader's token after a change of voters, or after a candidate has lost.
+    // The voters' term is above the leader's token after a change of voters, or after a candidate has lost.
     term: followed.find(({ token }) => token !== undefined)?.token ?? Math.max(...listed.map(({ term }) => term)),
     promiseLeftMs: leftMs[quorum - 1] ?? 0,
     standingBy: followed.length,
   };
 }
 
-/** Tells whether some work of the pool has no leader. A pool without members has no elections to show for that. */
+/** A pool without members lacks a leader too, although it lists no elections. */
 export function lacksLeader(overview: PoolOverview): boolean {
   return overview.memberCount === 0 || !isAllLed(overview);
 }
 
-/** Tells whether something needs an operator, even if every election has a leader. */
+/** Whether something needs an operator, even if every election has a leader. */
 export function isDegraded({ missing, troubles, notInStep }: PoolOverview): boolean {
   return missing.length + troubles.length + notInStep.length > 0;
 }
@@ -206,11 +199,11 @@ export function conflictsOf(reports: readonly Report[]): readonly string[] {
   ];
 }
 
-/** Returns one problem that members have with their bucket, if there is any. Usually all of them have the same. */
+/** At most one problem, since the members usually all report the same. */
 export function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
   const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
   if (reported !== undefined) return [reported];
-  // Members report a second bucket only after a promise.
+  // Members only report a second bucket after `promiseMs`, so compare their buckets here too.
   const users = reports.flatMap(({ member, bucket }) => (bucket === undefined ? [] : [{ member, bucket }]));
   const [one] = users.sort((a, b) => a.bucket.id - b.bucket.id);
   const other = one && users.find(({ bucket }) => !isSameBucket(bucket, one.bucket));
@@ -221,13 +214,13 @@ export function bucketTroubleOf(reports: readonly MemberReport[]): readonly stri
   ];
 }
 
-/** A voter that answers and votes, and yet knows less than the others. */
+/** A voter that responds and votes, but knows less than the others. */
 export interface VoterLag {
   readonly voter: string;
   readonly reason: string;
 }
 
-/** Finds the voters that are not in step. A leader that one of them does not stand by has one voter less to lose. */
+/** Each leader that a lagging voter does not know can tolerate one failure fewer. */
 export function notInStepOf(
   reports: readonly Report[],
   spreads: readonly SpreadOverview[],
@@ -236,7 +229,7 @@ export function notInStepOf(
   const ledOf = ({ pools }: Report) => pools.reduce((sum, { ledCount }) => sum + ledCount, 0);
   const led = reports.map(ledOf).sort((one, other) => other - one)[quorum - 1] ?? 0;
   const newest = Math.max(...reports.map(({ listNumber }) => listNumber));
-  // Voters answer at slightly different instants, so they may differ by the shards that are on their way.
+  // Voters respond at slightly different times, so they may differ by the shards that are moving.
   const moving = spreads.reduce((sum, { leaderless, toMove }) => sum + leaderless + toMove, 0);
   return reports.flatMap((report) => {
     const { voter, votes, listNumber } = report;
@@ -250,17 +243,15 @@ export function notInStepOf(
   });
 }
 
-/** The spread of a shard group over its members, put together from the answers of all voters or members. */
+/** The distribution of a shard group over its members, merged from all reports. */
 export interface SpreadOverview extends ShardSpread {
-  /** The members, sorted by name. `share` is the number that each leads once the spread is even. */
+  /** Sorted by name. `share` is the number of shards that each leads once the group is balanced. */
   readonly holders: readonly (ShardHolder & { readonly share: number })[];
-  /** The number of shards that nobody leads. */
   readonly leaderless: number;
-  /** The number of shards that still have to change their leader until the spread is even. */
+  /** How many shards must still move until the group is balanced. */
   readonly toMove: number;
 }
 
-/** @param quorum the number of voters that have to stand by a leader. */
 export function spreadsOf(reports: readonly PoolReport[], quorum: number): readonly SpreadOverview[] {
   const all = reports.flatMap(({ spreads }) => spreads);
   const groups = [...new Set(all.map(({ group }) => group))].sort();
@@ -271,7 +262,7 @@ export function spreadsOf(reports: readonly PoolReport[], quorum: number): reado
   });
 }
 
-/** Counts the shards of members on JetStream, by the session that leads each election. */
+/** The equivalent of {@link spreadsOf} on JetStream. */
 export function spreadsOfMembers(
   reports: readonly MemberReport[],
   elections: readonly { readonly election: ElectionName; readonly session: Session | undefined }[],
@@ -282,7 +273,7 @@ export function spreadsOfMembers(
     const ofGroup = elections.filter(({ election }) => isShardOf([{ group, shards }], election));
     const holders = reports.flatMap(({ member, session, groups }) => {
       const led = ofGroup.filter((each) => each.session === session).length;
-      // A member that has left the group leads its shards until their work has ended.
+      // A member that has left the group leads its shards until their work has drained.
       return led > 0 || groups.some((each) => each.group === group) ? [{ member, session, led }] : [];
     });
     return spreadOf({ group, shards, holders });
@@ -295,7 +286,7 @@ export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], elec
   return spreads.some(({ group, shards }) => place?.group === group && place.shard < shards);
 }
 
-/** A member leads as many shards as a quorum says. One voter alone may have just restarted. */
+/** A member leads as many shards as a quorum reports. A single voter may have just restarted. */
 function holdersOf(listed: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
   const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
   for (const { member, session, led } of listed.flatMap(({ holders }) => holders)) {
@@ -313,7 +304,7 @@ function spreadOf({ group, shards, holders: unsorted }: ShardSpread): SpreadOver
     (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
   );
   const base = Math.floor(shards / sorted.length);
-  // Some members lead one more than the others. It is for those that lead most already.
+  // The remainder goes to the members that already lead the most.
   const withExtra = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
   const holders = sorted.map((holder) => ({ ...holder, share: withExtra.has(holder) ? base + 1 : base }));
   const allLed = holders.reduce((sum, { led }) => sum + led, 0);

@@ -7,22 +7,22 @@ import { foreignVotersOf, votersOf } from './pool-overview.js';
 const MAX_REPORTS = 1_000;
 
 /**
- * The answers to one question, one for each name. A replaced voter may still run beside the one that has its seat, and
- * may not even know that it was replaced. Voters of another set may answer too (rule P13, voter sets).
+ * The reports for one query, one per voter name. A replaced voter may still be running beside its successor without
+ * knowing that it was replaced. Voters of another set may respond too (rule P13, voter sets).
  */
 export class VoterReports {
   readonly #reports: Report[] = [];
 
   /**
-   * The reports of one voter set, sorted by name. If several sets answer, it is the one that stands by the most leaders,
-   * and the voters of the others are listed in `foreignVoters`.
+   * The reports of one voter set, sorted by name. If several sets respond, it is the one with the most leaders, and the
+   * others' voters are listed in `foreignVoters`.
    */
   get all(): readonly Report[] {
     const [own = [], ...others] = this.#sets();
     const fresh = this.#reports.filter(({ hasBegun }) => !hasBegun);
     if (own.length === 0) return onePerName(fresh);
-    // A voter that has not begun has no set, so its view of who is foreign does not count. One that waits for a first start
-    // with quite other names is itself the stranger.
+    // A voter that has not bootstrapped has no set, so its view of who is foreign does not count. One that is
+    // bootstrapping with entirely different names is itself foreign.
     const strangers = fresh.filter(
       (report) => report.membership === 'meeting' && !own.some((each) => isOfOneSet(report, each)),
     );
@@ -33,8 +33,8 @@ export class VoterReports {
   }
 
   /**
-   * True if every voter on the newest list has answered, and no answer may be that of an old machine. A stray single voter
-   * may answer first, so the voters that it has named as foreign have to answer too.
+   * Whether every voter on the latest list has responded, and no report can be from a replaced machine. A stray single
+   * voter may respond first, so the voters that it calls foreign have to respond too.
    */
   get isComplete(): boolean {
     const { all } = this;
@@ -52,10 +52,10 @@ export class VoterReports {
     if (this.#reports.length < MAX_REPORTS) this.#reports.push(report);
   }
 
-  /** Groups the voters that have begun by their set. The set that is most likely in use comes first. */
+  /** Groups the bootstrapped voters by set. The set that is most likely in use comes first. */
   #sets(): readonly (readonly Report[])[] {
     const sets: Report[][] = [];
-    // Reports without a list come last: they are only matched by names, and must not join two sets into one.
+    // Reports without a list come last: they are matched by name only, and must not merge two sets.
     const begun = this.#reports.filter(({ hasBegun }) => hasBegun);
     for (const report of [...begun.filter(({ list }) => list), ...begun.filter(({ list }) => !list)]) {
       const set =
@@ -71,7 +71,7 @@ export class VoterReports {
   }
 }
 
-/** A voter of an earlier release reports no list, so only the names on it can tell. */
+/** A voter of an earlier release reports no list, so only the names can be compared. */
 function isOfOneSet(one: Report, other: Report): boolean {
   if (one.list !== undefined && other.list !== undefined) return isSameSet(one.list, other.list);
   return one.voters.some((voter) => other.voters.includes(voter));

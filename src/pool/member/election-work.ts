@@ -38,8 +38,8 @@ export class WorkRegistry {
 }
 
 /**
- * The work that a member does when it leads one election. The member takes part in the election only as long as it has
- * work to do. Otherwise it would be elected and do nothing, while a member that could work would have to wait.
+ * The work that a member runs while it leads one election. The member takes part only while it has work to run.
+ * Otherwise it could be elected and do nothing, while a member that could work has to wait.
  */
 export class ElectionWork {
   readonly #election: ElectionName;
@@ -62,12 +62,12 @@ export class ElectionWork {
     });
   }
 
-  /** The fencing token while this member leads, by the clock at this instant; `undefined` otherwise. */
+  /** The fencing token while this member leads, checked against the clock. */
   get term(): Term | undefined {
     return this.#ledTerm !== undefined && this.#member.isLeader(this.#election) ? this.#ledTerm : undefined;
   }
 
-  /** The term that this member has won and was not told to have lost, whatever the clock says. */
+  /** The term that this member has won and not yet been told it lost, whatever the clock says. */
   get wonTerm(): Term | undefined {
     return this.#ledTerm;
   }
@@ -81,34 +81,30 @@ export class ElectionWork {
     return this.#leaderTasks.run(work, this.term, settings);
   }
 
-  /**
-   * Starts the work, since this member was elected.
-   * @param tell is called before any work begins, and may take some time.
-   */
+  /** Starts the work. `announce` is called first, and may take some time. */
   win(term: Term, announce: () => void): void {
     this.#ledTerm = term;
     this.#leaderTasks.renew();
     announce();
-    // The lease may have ended in the meantime.
+    // The lease may have expired meanwhile.
     if (this.term === term) this.#leaderTasks.begin(term);
   }
 
-  /** Aborts the work, since this member does not lead any more. Does not wait for its end. */
+  /** Aborts the work without waiting for it. */
   lose(reason: string): void {
     this.#ledTerm = undefined;
     this.#leaderTasks.abort(reason);
     this.#update();
   }
 
-  /** Lets work end while the lease still holds, for a limited time (rule P8, handover). */
+  /** Stops the work while the lease still holds, and waits up to `drainTimeoutMs` (rule P8, handover). */
   drain(): Promise<void> {
     return this.#leaderTasks.drain();
   }
 
   /**
-   * Lets work end as {@link drain} does, for good. Then it gives the election up, so that the next leader need not wait
-   * for the rest of the pool to close.
-   * @param failure the error with which every `lead()` rejects, if there is one.
+   * Drains the work for good and releases the election, so that the next leader need not wait for the rest of the pool
+   * to close. Every `lead()` rejects with `failure`, if it is given.
    */
   async close(reason: string, failure: GraftError | undefined): Promise<void> {
     await this.#leaderTasks.stop(reason, failure);
@@ -121,10 +117,10 @@ export class ElectionWork {
       this.#update();
       return;
     }
-    // Other work for this election may end before it is given up.
+    // Let other work on this election drain before releasing it.
     await this.#leaderTasks.drain();
     this.#update();
-    // The caller of lead() may end the process at once. Another member should lead by then.
+    // The caller of lead() may exit immediately. Another member should be able to take over by then.
     await this.#member.flush();
   }
 
@@ -138,8 +134,7 @@ export class ElectionWork {
   #couldWork(): boolean {
     const { state } = this;
     if (this.#isClosed || state === 'none' || state === 'failed') return false;
-    // During a handover, work is expected to end. After it, work that has not ended yet would keep new work from
-    // beginning.
+    // Work is expected to be stopping during a handover. After it, work that is still running would block new work.
     return state !== 'stopping' || this.#ledTerm !== undefined;
   }
 }

@@ -19,17 +19,13 @@ import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-
 import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
 import { hostOf, parseDriver } from '../channel.js';
 
-/** The options of `Pool.join` that say who keeps the votes: voters, or a bucket of JetStream. */
+/** The options of `Pool.join` that choose the backend: voters, or a JetStream bucket. */
 export interface KeeperOptions {
-  /**
-   * The driver that carries the messages to and from the voters, for example a `NatsRpcDriver`. Voters and members in
-   * one process may share it.
-   */
+  /** The transport to the voters, such as a `NatsRpcDriver`. Voters and members in one process may share it. */
   readonly rpc?: ChannelDriver | undefined;
   /**
-   * A connection to NATS servers with JetStream, in place of `rpc`: a bucket there keeps the votes, and no voters are
-   * needed. Give an open connection of `nats` 2.x or `@nats-io/transport-node` 3.x, which stays yours, or the options
-   * to open one.
+   * Runs the pool on a JetStream bucket instead of voters; excludes `rpc`. Either an open connection of `nats` 2.x or
+   * `@nats-io/transport-node` 3.x, which you keep owning, or the options to open one.
    */
   readonly jetstream?: NatsSource | BucketDriver | undefined;
   /**
@@ -38,8 +34,8 @@ export interface KeeperOptions {
    */
   readonly bucket?: string | undefined;
   /**
-   * Milliseconds of silence after which another member takes the place of a leader, on JetStream (rule J3, end of a
-   * session). 250 to 600000, default 3000. In a pool with voters, an option of these decides it.
+   * On JetStream, how long a leader may be silent before another member takes over (rule J3, end of a session). 250 to
+   * 600000, default 3000. With voters, this is an option of the voters.
    */
   readonly promiseMs?: number | undefined;
   /**
@@ -50,8 +46,8 @@ export interface KeeperOptions {
   /** The prefix under which the JetStream API of another account is imported. Excludes `jetstreamDomain`. */
   readonly jetstreamApiPrefix?: string | undefined;
   /**
-   * Milliseconds for which `Pool.join` waits for NATS and the bucket before it rejects. 1 to 2^31 - 1, for which
-   * `Infinity` may be given. Default 5000. In a pool with voters, this is an option of the driver.
+   * How long `Pool.join` waits for NATS and the bucket before it rejects. 1 to 2^31 - 1, or `Infinity`. Default 5000.
+   * With voters, this is an option of the driver.
    */
   readonly initTimeoutMs?: number | undefined;
 }
@@ -59,25 +55,25 @@ export interface KeeperOptions {
 /** The options of `Pool.join`. */
 export interface PoolOptions extends KeeperOptions {
   /**
-   * The pool's name, the same in every copy of the service: 1 to 128 letters, digits, `_` and `-`. Elections in
-   * different pools have nothing to do with each other, even if they have the same name.
+   * The pool's name, the same in every instance of the service: 1 to 128 letters, digits, `_` and `-`. Elections in
+   * different pools are independent, even if they have the same name.
    */
   readonly name: string;
   /**
-   * The name of this copy, for people: 1 to 128 letters, digits, `_` and `-`. Several copies may have the same name.
-   * Default: the name of the host and the process id. The process id is left out if it is 1, as in a container.
+   * This instance's name, for operators: 1 to 128 letters, digits, `_` and `-`. It need not be unique. Default: the
+   * host name and the process id, which is omitted if it is 1, as in a container.
    */
   readonly member?: string | undefined;
   /**
-   * Milliseconds that work has to end before an election is handed over. The lease holds meanwhile (rule P8, handover).
-   * 0 to 2^31 - 1. Default 5000.
+   * How long work may take to stop before an election is handed over. The lease holds meanwhile (rule P8, handover). 0
+   * to 2^31 - 1. Default 5000.
    */
   readonly drainTimeoutMs?: number | undefined;
-  /** The fraction by which any clock may be fast or slow (rule P5, lease). 0 to 0.25. Default 0.05. */
+  /** The maximum error in any clock's rate (rule P5, lease). 0 to 0.25. Default 0.05. */
   readonly maxClockDrift?: number | undefined;
-  /** A logger for changes of leadership and for errors: `console`, or one like pino's. Default: nothing is logged. */
+  /** Logs leadership changes and errors: `console`, or a logger like pino. Default: nothing is logged. */
   readonly logger?: LoggerLike | undefined;
-  /** Ends joining: `Pool.join` then rejects with the signal's reason, and leaves nothing running. */
+  /** Aborts `Pool.join`, which then rejects with the signal's reason and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the machine's. */
   readonly clock?: Clock | undefined;
@@ -85,7 +81,6 @@ export interface PoolOptions extends KeeperOptions {
   readonly rng?: Rng | undefined;
 }
 
-/** {@link PoolOptions}, checked and complete. */
 export interface PoolSettings {
   readonly pool: PoolName;
   readonly member: MemberSettings;
@@ -115,10 +110,6 @@ const POOL_OPTIONS: OptionTable<PoolOptions> = {
   rng: true,
 };
 
-/**
- * Checks the options and fills in the defaults.
- * @throws GraftError with a code, and a message that names the wrong value.
- */
 export function parsePoolOptions(options: PoolOptions): PoolSettings {
   checkOptions(options, { call: 'join', prefix: '', names: POOL_OPTIONS });
   const { drainTimeoutMs = 5_000, maxClockDrift = 0.05, logger } = options;
@@ -137,14 +128,13 @@ export function parsePoolOptions(options: PoolOptions): PoolSettings {
   };
 }
 
-/** Returns the name of the host and the process id. The process id is left out if it is 1, as in a container. */
+/** The host name and the process id, which is omitted if it is 1, as in a container. */
 export function defaultMemberName(): NodeId {
   const suffix = process.pid === 1 ? '' : `-${process.pid}`;
   const host = hostname().replace(/[^A-Za-z0-9_-]/g, '-');
   return parseNodeId(`${host.slice(0, MAX_NAME_LENGTH - suffix.length)}${suffix}`, 'member');
 }
 
-/** The bucket that keeps the votes of a pool. */
 export interface BucketSettings {
   readonly kind: 'bucket';
   readonly driver: BucketDriver;
@@ -152,16 +142,14 @@ export interface BucketSettings {
   readonly promiseMs: number;
 }
 
-/** {@link KeeperOptions}, checked and complete. */
 type BackendSettings = BucketSettings | { readonly kind: 'voters'; readonly driver: ChannelDriver };
 
 export const DEFAULT_BUCKET = 'graft-pools';
 export const DEFAULT_PROMISE_MS = 3_000;
 const DEFAULT_INIT_TIMEOUT_MS = 5_000;
 const CLOSE_TIMEOUT_MS = 1_000;
-/** The options that configure the JetStream driver. */
 const DRIVER_OPTIONS = ['jetstreamDomain', 'jetstreamApiPrefix', 'initTimeoutMs'] as const;
-/** Names that people put among the connection options, where the NATS clients ignore them, and the options they mean. */
+/** Names that users mistakenly put among the connection options, where NATS clients ignore them, and what they mean. */
 const MISPLACED = {
   domain: 'jetstreamDomain',
   jetstreamDomain: 'jetstreamDomain',
@@ -214,8 +202,8 @@ function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: Keeper
 }
 
 /**
- * Looks for options of the pool among the connection options. Release 03c27d7 ignored them there. Those that select a
- * bucket or a lease only get a warning, because honouring them would split a pool in the middle of an upgrade.
+ * Finds pool options among the connection options, where release 03c27d7 ignored them. Those that select a bucket or a
+ * lease only cause a warning, because honouring them would split a pool in the middle of an upgrade.
  * @returns `initTimeoutMs`, if it is there and valid.
  */
 function readNestedOptions(source: NatsSource): number | undefined {

@@ -23,9 +23,9 @@ import { VoterBackend } from './voter-backend.js';
 
 /** The events of a pool, each with its data. */
 export interface PoolEvents {
-  /** This member leads the election from now on. `term` is the fencing token. */
+  /** This member has become the leader. `term` is the fencing token. */
   readonly elected: { readonly election: ElectionName; readonly term: Term };
-  /** This member does not lead the election any more. `term` is the one that it led with. */
+  /** This member has stopped leading. `term` is the token that it led with. */
   readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
   /** An error that no call could throw. */
   readonly asyncError: GraftError;
@@ -37,11 +37,11 @@ const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asy
 export interface MembershipStatus extends MemberStatus {
   readonly pool: PoolName;
   readonly elections: readonly LedElectionStatus[];
-  /** Milliseconds that a lease lasts from the sending of its heartbeat. The voters decide this (`promiseMs`). */
+  /** How long a lease lasts from the sending of its heartbeat. It derives from `promiseMs`. */
   readonly leaseMs: number;
   /** The version of this library. */
   readonly version: string;
-  /** The number of times that each error has occurred. */
+  /** How often each error has occurred. */
   readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
 }
 
@@ -52,31 +52,31 @@ export interface LedElectionStatus extends MemberElectionStatus {
 }
 
 /**
- * A member of a pool: one copy of a service among any number of others. It leads elections, and needs neither a disk
- * nor a fixed name. A few voters, which run elsewhere, elect it.
+ * A member of a pool: one instance of a service among any number of others. It can lead elections and shards, and needs
+ * neither a disk nor a fixed name. A few voters that run elsewhere, or a JetStream bucket, elect it.
  *
- * All questions about leadership are answered by the clock at the time of the call. So the answer is right even if the
- * event loop was blocked, and no event could be emitted yet (rule P5, lease).
+ * Leadership is checked against the clock at the time of each call, so the result is right even if the event loop was
+ * blocked and no event has been emitted yet (rule P5, lease).
  */
 export class Pool implements AsyncDisposable {
   readonly name: PoolName;
-  /** The name of this copy, for people. */
+  /** This instance's name, for operators. */
   readonly member: NodeId;
   readonly #member: AnyPoolMember;
   readonly #reporter: Reporter<PoolEvents>;
   readonly #works: WorkRegistry;
   readonly #shardGroups = new Map<string, ShardedWork>();
-  /** Elections that were won without work. Listeners have not heard of the gain, so they do not hear of the loss. */
+  /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
   readonly #unwanted = new Set<ElectionName>();
   #closing: Promise<void> | undefined;
   #hasFailed = false;
 
   /**
-   * Connects to the voters. Resolves when this member can hear them, even if none is running yet. On
-   * JetStream, resolves when the bucket answers, and waits `initTimeoutMs` for that.
+   * Joins the pool. With voters, resolves once this member is listening, even if no voter is running yet. On JetStream,
+   * resolves once the bucket responds, within `initTimeoutMs`.
    *
-   * Rejects, and leaves nothing running, when an option is wrong (`INVALID_*`, `MISSING_DRIVER`), when the driver
-   * cannot listen (`DRIVER_*`), or with the reason of `options.signal` when that aborts.
+   * Rejects, and leaves nothing running, if an option is invalid (`INVALID_*`, `MISSING_DRIVER`), if the driver cannot
+   * listen (`DRIVER_*`), or with the reason of `options.signal` if that aborts.
    */
   static async join(options: PoolOptions): Promise<Pool> {
     const settings = parsePoolOptions(options);
@@ -117,23 +117,22 @@ export class Pool implements AsyncDisposable {
   // ---------------------------------------------------------------- queries
 
   /**
-   * Tells whether this member leads the election now, by the clock at the time of the call and not by the last event
-   * (rule P5). While it is true on one member, it is true on no other.
+   * Whether this member leads the election now, by the clock and not by the last event (rule P5). While it is true on
+   * one member, it is true on no other.
    */
   isLeader(election: string): boolean {
     return this.fencingToken(election) !== undefined;
   }
 
   /**
-   * Returns the number to send to a guarded resource while this member leads the election; `undefined` otherwise. The
-   * resource refuses every number that is lower than the highest it has seen. Numbers of different elections cannot be
-   * compared.
+   * The token to send to a guarded resource while this member leads the election; `undefined` otherwise. The resource
+   * rejects any token lower than the highest it has seen. Tokens of different elections are not comparable.
    */
   fencingToken(election: string): Term | undefined {
     return this.#works.all.get(election)?.term;
   }
 
-  /** Returns everything that this member knows at this instant. */
+  /** A snapshot of this member's state. */
   status(): MembershipStatus {
     const status = this.#member.status();
     const elections = (this.#hasFailed ? [] : status.elections).map((each) => {
@@ -145,13 +144,13 @@ export class Pool implements AsyncDisposable {
 
   // ---------------------------------------------------------------- commands
 
-  /** Calls `listener` at every event of that name. If it throws, that is reported as `HANDLER_FAILED`. */
+  /** Adds a listener. An exception that it throws is reported as `HANDLER_FAILED`. */
   on<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
     this.#reporter.events.on(name, listener);
     return this;
   }
 
-  /** Does the same as {@link Pool.on}, for the next event only. */
+  /** Like {@link Pool.on}, for the next event only. */
   once<Name extends keyof PoolEvents>(name: Name, listener: Listener<Name, PoolEvents>): this {
     this.#reporter.events.once(name, listener);
     return this;
@@ -164,25 +163,25 @@ export class Pool implements AsyncDisposable {
   }
 
   /**
-   * Takes part in an election, and runs `work` while, and only while, this member leads it. It works as `Node.lead`
-   * does. The member takes part as long as any `lead()` for this election is pending.
+   * Takes part in an election, and runs `work` only while this member leads it, as `Node.lead` does. The member takes
+   * part as long as any `lead()` for this election is pending.
    *
-   * @param election the name of the election within the pool: letters, digits, `_` and `-`, with dots between tokens.
-   * @returns a promise that resolves when the pool has closed, and rejects with the reason of `signal` when that
-   *   aborts. In both cases the work has returned before.
-   * @throws GraftError `POOL_CLOSED` when the pool has closed already; `WORK_FAILED` when the work has thrown;
-   *   `DRIVER_CLOSED` when the pool has closed because its driver can carry nothing any more; `INVALID_OPTION`.
+   * @param election its name within the pool: letters, digits, `_` and `-`, with dots between tokens.
+   * @returns a promise that resolves when the pool has closed, and rejects with the reason of `signal` if that aborts.
+   *   In both cases the work has returned by then.
+   * @throws GraftError `POOL_CLOSED` if the pool is already closed; `WORK_FAILED` if the work throws; `DRIVER_CLOSED`
+   *   if the pool closes because its driver has failed permanently; `INVALID_OPTION`.
    */
   lead(election: string, work: Work, options?: LeadOptions): Promise<void>;
   /**
-   * Takes part in many elections, one for each shard, and leads a fair share of them: `shards` divided by the number of
-   * copies, rounded up or down (rule P12, fair share). `work` runs once for each shard that this copy leads. When a copy
-   * comes or goes, only as many shards move as have to.
+   * Takes part in one election per shard, and leads a fair share of them: `shards` divided by the number of instances,
+   * rounded up or down (rule P12, fair share). `work` runs once for each shard that this instance leads. When an
+   * instance joins or leaves, only as many shards move as necessary.
    *
-   * Shard 17 is the election `shard.17`. So `stepDown('shard.17')` gives this one away, and events have that name.
+   * Shard 17 is the election `shard.17`: events use that name, and `stepDown('shard.17')` hands it over.
    *
-   * @returns a promise as for one election. If the work on one shard throws, and there is no `retry`, this copy gives all
-   *   its shards up.
+   * @returns a promise as for one election. If the work on one shard throws and there is no `retry`, this instance
+   *   releases all its shards.
    */
   lead(shards: Shards, work: ShardWork, options?: LeadOptions): Promise<void>;
   async lead(wanted: string | Shards, work: ShardWork, options: LeadOptions = {}): Promise<void> {
@@ -201,9 +200,9 @@ export class Pool implements AsyncDisposable {
     try {
       await electionWork.run(work, settings);
     } finally {
-      // Forgets the election. Otherwise a service that keeps making up new names would fill the memory.
+      // A service that keeps using new election names would leak memory otherwise.
       if (electionWork.state === 'none') this.#works.all.delete(name);
-      // The caller may end the process as soon as this settles. That must not cut the handover short.
+      // The caller may exit as soon as this settles, which must not cut the handover short.
       await this.#closing;
     }
   }
@@ -227,9 +226,9 @@ export class Pool implements AsyncDisposable {
   }
 
   /**
-   * Gives an election up: lets the work end, and then gives up the lease, so that the next member is elected at once.
-   * This member takes part again after the others have had their turn. Does nothing if this member does not lead.
-   * Resolves when the voters know.
+   * Hands an election over: drains the work, then releases the lease, so that the next member is elected immediately.
+   * This member rejoins once the others have had their turn. Does nothing unless this member leads. Resolves once
+   * others can take over.
    */
   async stepDown(election: string, { signal }: Waiting = {}): Promise<void> {
     signal?.throwIfAborted();
@@ -246,28 +245,28 @@ export class Pool implements AsyncDisposable {
   }
 
   /**
-   * Leaves the pool: lets work end, hands over all elections that this member leads, and closes its connection to the
-   * voters. Never rejects; safe to call twice. Takes a few milliseconds; at most `drainTimeoutMs` for work, and half a
-   * second for silent voters.
+   * Leaves the pool: drains all work, hands over every election that this member leads, and disconnects. Never rejects;
+   * idempotent. Usually takes a few milliseconds; at most `drainTimeoutMs` for work, plus `promiseMs` if the voters are
+   * silent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close(undefined);
     return this.#closing;
   }
 
-  /** Does the same as {@link Pool.close}, for `await using`. */
+  /** Calls {@link Pool.close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Closes the pool because its driver will never carry anything again. */
+  /** The driver has failed permanently. */
   #closeWithError(failure: GraftError): void {
     if (this.#closing !== undefined) return;
     this.#reporter.report(failure);
     this.#closing ??= this.#close(failure);
   }
 
-  /** Ends all leadership at once, without a handover, and closes the pool. */
+  /** Ends all leadership immediately, without a handover, and closes the pool. */
   #fail(failure: GraftError): void {
     this.#hasFailed = true;
     for (const [name, { wonTerm: term }] of this.#works.all) {
@@ -286,7 +285,7 @@ export class Pool implements AsyncDisposable {
 
   #onWon(election: ElectionName, term: Term): void {
     const work = this.#works.all.get(election) ?? this.#shardGroups.get(groupOf(election))?.workFor(election);
-    // The work was given up while this copy stood for election. Another copy has to lead.
+    // The work was cancelled during the candidacy, so another instance has to lead.
     if (work === undefined) {
       this.#unwanted.add(election);
       this.#member.post({ kind: 'leave', election });

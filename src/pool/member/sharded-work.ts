@@ -7,15 +7,15 @@ import type { Leadership, Work } from '../../runtime/work/leader-task.js';
 import type { ElectionWork, WorkRegistry } from './election-work.js';
 import type { AnyPoolMember } from './member.js';
 
-/** The leadership of one shard, as the work under `lead()` receives it. */
+/** The argument of a {@link ShardWork}. */
 export interface ShardLeadership extends Leadership {
   /** The number of the shard, from 0. */
   readonly shard: number;
-  /** Returns the shards that this copy leads at this instant, by the clock, in rising order. */
+  /** The shards that this instance leads now, by the clock, in ascending order. */
   readonly ledShards: () => readonly number[];
 }
 
-/** Runs for each shard that this copy leads, while it leads it. */
+/** Runs for each shard that this instance leads, while it leads it. */
 export type ShardWork = (leadership: ShardLeadership) => Promise<void> | void;
 
 export interface ShardedWorkDeps {
@@ -58,7 +58,7 @@ export class ShardedWork {
     }
   }
 
-  /** Returns the work on a shard that this member has won; `undefined` if this member takes no part any more. */
+  /** The work on a shard that this member has won; `undefined` if it is leaving the group. */
   workFor(election: ElectionName): ElectionWork | undefined {
     const shard = shardOf(election)?.shard;
     if (shard === undefined || this.#stopping !== undefined) {
@@ -78,10 +78,7 @@ export class ShardedWork {
     return work;
   }
 
-  /**
-   * Takes no further shards, lets all work end, and hands the shards over.
-   * @param failure the error with which `lead()` rejects, if there is one.
-   */
+  /** Leaves the group, drains all work and hands the shards over. `lead()` rejects with `failure`, if it is given. */
   stop(reason: string, failure?: GraftError): Promise<void> {
     this.#stopping ??= this.#stop(reason, failure);
     return this.#stopping;
@@ -89,7 +86,7 @@ export class ShardedWork {
 
   async #stop(reason: string, failure: GraftError | undefined): Promise<void> {
     const { member, works } = this.#deps;
-    // Comes first. Otherwise this member would get new shards in place of those that it hands over.
+    // Leave first, or this member would be given new shards in place of those that it hands over.
     member.leaveGroup(this.#group.group);
     await Promise.all([...this.#shards.values()].map((work) => work.close(reason, failure)));
     for (const shard of this.#shards.keys()) works.all.delete(electionOf(this.#group.group, shard));

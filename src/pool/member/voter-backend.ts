@@ -82,22 +82,24 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast> {
   }
 }
 
-/** Milliseconds between two checks, and the length of a silence that is reported. */
+/** The interval between checks, and the length of a silence that is reported. */
 const CHECK_INTERVAL_MS = 1_000;
 const SILENCE_MS = 5_000;
-/** The least number of failed checks in a row. After a long pause of this process, one check may precede unread answers. */
+/**
+ * Several checks in a row must fail: after a long pause of this process, one may run before pending responses are read.
+ */
 const MIN_FAILED_CHECKS = 3;
 
 type AnsweringVoter = Pick<VoterLink, 'voter' | 'answered'>;
 
 /**
- * Notices that too few voters answer to elect a leader. A member would not notice this otherwise: it would wait for its
- * turn for ever. It checks when a frame is sent, so it needs no timer.
+ * Detects that too few voters respond to elect a leader; the member would otherwise wait forever in silence. It checks
+ * whenever a heartbeat is sent, so it needs no timer.
  */
 class SilenceWatch {
   readonly #pool: PoolName;
   #checkedMs = Number.NEGATIVE_INFINITY;
-  /** The frame that was sent at the last check. */
+  /** The heartbeat that was sent at the last check. */
   #checkedFrame: FrameNumber = 1;
   #failedChecks = 0;
   #silentSinceMs: number | undefined;
@@ -107,11 +109,10 @@ class SilenceWatch {
     this.#pool = pool;
   }
 
-  /** Checks the voters. Call it whenever a frame is sent. */
   check(nowMs: number, frame: FrameNumber, voters: readonly AnsweringVoter[]): GraftError | undefined {
     if (nowMs - this.#checkedMs < CHECK_INTERVAL_MS) return undefined;
-    // Live voters have answered the frame of the last check, or a later one. Compare frame numbers, not times: the clock is
-    // read after the frame was sent, so that very frame would count as too old. It may be the only one since then.
+    // Live voters have responded to the last check's heartbeat or a later one. Compare numbers, not times: the clock is
+    // read after sending, so that very heartbeat, possibly the only one since, would count as too old.
     const answering = voters.filter(({ answered }) => answered >= this.#checkedFrame);
     this.#checkedMs = nowMs;
     this.#checkedFrame = frame;

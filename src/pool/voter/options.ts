@@ -12,15 +12,15 @@ import { hostOf, parseDriver } from '../channel.js';
 /** The options of `Voter.start`. */
 export interface VoterStartOptions extends VoterOptions {
   /**
-   * The directory in which this voter keeps its votes: its own, on a local disk, and kept over restarts. It is made if
-   * it is missing, but its parent directory must exist. Tests may give a `MemoryJournal`.
+   * Where this voter stores its votes: its own directory, on a local disk that survives restarts. It is created if it
+   * is missing, but its parent must exist. Tests may give a `MemoryJournal`.
    */
   readonly directory: string | VoterJournal;
-  /** The driver that carries the messages. Voters and members in one process may share it. */
+  /** The transport, such as a `NatsRpcDriver`. Voters and members in one process may share it. */
   readonly rpc: ChannelDriver;
-  /** A logger for events and errors: `console`, or one like pino's. Default: nothing is logged. */
+  /** Logs events and errors: `console`, or a logger like pino. Default: nothing is logged. */
   readonly logger?: LoggerLike | undefined;
-  /** Ends starting: `Voter.start` then rejects with the signal's reason, and leaves nothing running. */
+  /** Aborts `Voter.start`, which then rejects with the signal's reason and leaves nothing running. */
   readonly signal?: AbortSignal | undefined;
   /** The clock, for simulations. Default: the machine's. */
   readonly clock?: Clock | undefined;
@@ -28,7 +28,6 @@ export interface VoterStartOptions extends VoterOptions {
   readonly rng?: Rng | undefined;
 }
 
-/** {@link VoterStartOptions}, checked and complete. */
 export interface VoterStartSettings {
   readonly settings: VoterSettings;
   readonly journal: VoterJournal;
@@ -51,10 +50,6 @@ const START_OPTIONS: OptionTable<VoterStartOptions> = {
   rng: true,
 };
 
-/**
- * Checks the options and fills in the defaults.
- * @throws GraftError with a code, and a message that names the wrong value.
- */
 export function parseVoterOptions(options: VoterStartOptions): VoterStartSettings {
   checkOptions(options, { call: 'start', prefix: '', names: START_OPTIONS });
   const { directory, rpc, logger, signal, clock, rng = { next: Math.random }, ...rules } = options;

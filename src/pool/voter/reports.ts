@@ -5,9 +5,7 @@ import type { PoolStatus, VoterStatus } from '../../core/pool/status.js';
 import { VERSION } from '../../version.js';
 import { type ElectionReport, MAX_REPORTED, type PoolReport, type Report } from '../../wire/pool/codec.js';
 
-/**
- * The share of a voter's time that questions may take, and the most time that they may take at once, in milliseconds.
- */
+/** The fraction of a voter's time that queries may take, and their maximum burst. */
 const TIME_SHARE = 0.05;
 const BURST_MS = 50;
 
@@ -21,8 +19,8 @@ export interface ReportBuilderDeps {
 }
 
 /**
- * Answers the questions of people about a voter. Questions get only a small share of the voter's time, so that they
- * cannot cost a leader its lease (rule P11, limits).
+ * Builds a voter's reports for operators. Queries get only a small fraction of the voter's time, so that they cannot
+ * cost a leader its lease (rule P11, limits).
  */
 export class ReportBuilder {
   readonly #deps: ReportBuilderDeps;
@@ -34,10 +32,9 @@ export class ReportBuilder {
   }
 
   /**
-   * Answers a question.
-   * @param pool the pool that was asked about; `undefined` for all pools, without their elections.
-   * @param wanted an election that is listed in any case.
-   * @returns `undefined` if people have asked too much.
+   * @param pool `undefined` for all pools, without their elections.
+   * @param wanted an election to list even if there are too many to list them all.
+   * @returns `undefined` if the time budget is used up.
    */
   answer(asker: Session, pool: PoolName | undefined, wanted?: ElectionName): Report | undefined {
     const { voters, promiseMs, status, nowMs, conflicts } = this.#deps;

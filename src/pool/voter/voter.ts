@@ -32,12 +32,12 @@ export interface VoterEvents {
 type Input = WithoutInstant<VoterInput>;
 type WithoutInstant<T> = T extends VoterInput ? Omit<T, 'nowMs'> : never;
 
-/** Milliseconds from a failed write to the next try. */
+/** The backoff after a failed write. */
 const RETRY_WRITE_MS = 250;
 
 /**
- * One of the few processes that vote in the elections of all pools. It never leads, and knows nothing about the work of
- * leaders.
+ * One of the few processes that vote in the elections of all pools. It never leads, and knows nothing about the
+ * leaders' work.
  */
 export class Voter implements AsyncDisposable {
   readonly id: NodeId;
@@ -50,7 +50,7 @@ export class Voter implements AsyncDisposable {
   readonly #held = new HeldMessages();
   readonly #reports: ReportBuilder;
   readonly #clones: CloneDetector;
-  /** The write that says that this voter has begun; 0 if it had begun before this start. */
+  /** The write that records this voter's bootstrap; 0 if that happened before this start. */
   #begunWrite: WriteNumber = 0;
   #channel: PoolChannel | undefined;
   #hasStarted = false;
@@ -58,13 +58,11 @@ export class Voter implements AsyncDisposable {
   #warmUps: WarmUpSchedule | undefined;
 
   /**
-   * Opens the directory, connects, and votes as soon as it may. A first start waits until all voters have met. After
-   * that, and after every other start, it waits for half a second (rule P4, promise; rule P9, first start). Resolves
-   * when this voter hears members.
+   * Opens the directory and connects. Resolves once this voter is listening. It starts to vote `promiseMs` later (rule
+   * P4, promise), and at the first start only after all voters have met (rule P9, first start).
    *
-   * Rejects, and leaves nothing running, when an option is wrong (`INVALID_*`, `MISSING_*`), when the directory cannot
-   * be opened (`LOG_*`), when the driver cannot listen (`DRIVER_*`), or with the reason of `options.signal` when that
-   * aborts.
+   * Rejects, and leaves nothing running, if an option is invalid (`INVALID_*`, `MISSING_*`), if the directory cannot be
+   * opened (`LOG_*`), if the driver cannot listen (`DRIVER_*`), or with the reason of `options.signal` if that aborts.
    */
   static async start(options: VoterStartOptions): Promise<Voter> {
     const start = parseVoterOptions(options);
@@ -114,7 +112,7 @@ export class Voter implements AsyncDisposable {
     this.#clones = new CloneDetector(settings, incarnation);
   }
 
-  /** Returns everything that this voter knows at this instant. */
+  /** A snapshot of this voter's state. */
   status(): VoterStatus & { readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>> } {
     const status = { ...this.#rules.status(this.#clock.nowMs()), errors: this.#reporter.errorCounts };
     if (this.#loop.hasFailed) return { ...status, votes: false, inStepMs: undefined };
@@ -124,7 +122,7 @@ export class Voter implements AsyncDisposable {
     return { ...status, inStepMs: Math.min(status.inStepMs, resumedForMs) };
   }
 
-  /** Calls `listener` at every event of that name. If it throws, that is reported as `HANDLER_FAILED`. */
+  /** Adds a listener. An exception that it throws is reported as `HANDLER_FAILED`. */
   on<Name extends keyof VoterEvents>(name: Name, listener: Listener<Name, VoterEvents>): this {
     this.#reporter.events.on(name, listener);
     return this;
@@ -136,13 +134,13 @@ export class Voter implements AsyncDisposable {
     return this;
   }
 
-  /** Stops voting, and closes the connection and the directory. Never rejects; safe to call twice. */
+  /** Stops voting, and closes the connection and the directory. Never rejects; idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  /** Does the same as {@link Voter.close}, for `await using`. */
+  /** Calls {@link Voter.close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -188,7 +186,7 @@ export class Voter implements AsyncDisposable {
 
   #receive(message: PoolMessage | ControlMessage, subject: string): boolean {
     if (message.kind === 'question') return this.#onQuestion(message, subject);
-    // The answer of another voter to a person who has asked all voters. It is published where all voters hear it.
+    // Another voter's report to an operator, published on the subject that all voters subscribe to.
     if (message.kind === 'report') return subject === AMONG_VOTERS;
     if (message.kind === 'introduction' && subject === AMONG_VOTERS) {
       if (message.journal === this.#durable.journal.id) this.#checkForClone(message);
@@ -201,7 +199,7 @@ export class Voter implements AsyncDisposable {
     }
     const pool = poolOf(subject);
     if (message.kind !== 'frame' || pool === undefined) return false;
-    // To the rules, a suspension is a network partition: promises run out, and members get new epochs afterwards.
+    // To the rules, a suspension is a network partition: grants expire, and members get new epochs afterwards.
     if (!this.#isSuspended) this.#loop.post({ kind: 'frame', pool, frame: message });
     return true;
   }
@@ -223,8 +221,8 @@ export class Voter implements AsyncDisposable {
   }
 
   /**
-   * Waits for no write but the one that began this voter. A clone with a stalled disk still renews leases, so it has to be heard.
-   * Later lists were agreed on before this voter took them over.
+   * Waits only for the bootstrap write. A clone with a stalled disk still renews leases, so it must keep announcing
+   * itself. Later lists were chosen before this voter adopted them.
    */
   #announce(presence: VoterPresence): boolean {
     const { hasBegun, isListed } = this.#durable;
@@ -267,7 +265,9 @@ export class Voter implements AsyncDisposable {
     }
   }
 
-  /** Holds an error back until `start()` has resolved. Nobody can listen before, and a replaced voter says so at once. */
+  /**
+   * Defers an error until `start()` has resolved and listeners can be added. A replaced voter reports one immediately.
+   */
   #report(error: GraftError): void {
     if (this.#hasStarted) this.#reporter.report(error);
     else this.#loop.timer.setTimer(0, () => this.#reporter.report(error));
@@ -293,8 +293,7 @@ export class Voter implements AsyncDisposable {
   }
 
   /**
-   * Tries again after a failed write. The vote in it is not given until a write succeeds. Leaders that need no new vote
-   * keep their promises (rule P1, votes).
+   * Votes in a failed write are withheld until a retry succeeds. Current leaders keep their leases (rule P1, votes).
    */
   #retryWrite(error: GraftError): void {
     this.#reporter.report(error);
@@ -313,21 +312,20 @@ interface Held {
 }
 
 /**
- * Holds back messages of a voter until the write that they rely on is durable (rule P1, votes). For each subject it
- * keeps two at most, the first and the newest. While a disk hangs, members keep asking, and the memory must not grow
- * with that. If only the newest were kept, a member would get no answer at all while one write follows another.
+ * Holds a voter's messages until the write that they depend on is durable (rule P1, votes). It keeps only the first and
+ * the latest per subject: members keep retrying while a disk stalls, and memory must not grow with that. With only the
+ * latest, a member would get no response at all while one write follows another.
  */
 class HeldMessages {
   readonly #held = new Map<string, Held>();
 
-  /** Holds back a message. `subject` is where it will be published. */
   hold(subject: string, message: HeldMessage): void {
     const held = this.#held.get(subject);
     if (held === undefined) this.#held.set(subject, { first: message, newest: undefined });
     else held.newest = message;
   }
 
-  /** Publishes the messages that have waited for the writes up to this one. */
+  /** Sends the messages that were waiting for writes up to this one. */
   release(upTo: WriteNumber): void {
     for (const [subject, { first, newest }] of this.#held) {
       if (first.after > upTo) continue;

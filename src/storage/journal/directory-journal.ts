@@ -113,28 +113,25 @@ async function release({ file, commits, lock }: OpenJournal): Promise<void> {
   }
 }
 
-/** The room for further writes in a new file: 256 writes of a few votes each. */
+/** The free space in a new file: 256 writes of a few votes each. */
 const DEFAULT_ROOM_BYTES = 1_048_576;
 
-/** The arguments of {@link JournalFile.open}. */
 export interface JournalFileOptions {
   readonly fs: LogFileSystem;
-  /** The path of the file. Its directory must exist. */
+  /** Its directory must exist. */
   readonly path: string;
-  /** Makes the identity of a new journal, if there is no file yet. */
+  /** Creates the identity of a new journal, if there is no file yet. */
   readonly create: () => JournalHeader;
-  /** The least room for further writes in a new file, in bytes. Default: 1 MiB. */
   readonly roomBytes?: number | undefined;
 }
 
 /**
- * The file of a voter's journal. Each write goes after the one before, into room that the file already has (see
- * `BatchFile`). When the room is used up, or after any error, the next write makes a new file. That file begins with
- * everything that the voter remembers. It gets the old file's name when it is durable, so after a crash there is one of
- * the two.
+ * The journal's file. Writes are appended into preallocated space (see `BatchFile`). When that is used up, or after any
+ * error, the next write compacts the voter's whole state into a new file. The new file replaces the old one by a rename
+ * once it is durable, so a crash leaves one of the two.
  */
 export class JournalFile {
-  /** Everything that is remembered. The voter changes this object, and every new file begins with it. */
+  /** The voter mutates this object, and every new file starts with its contents. */
   readonly durable: VoterDurableState;
   readonly #start: JournalFileOptions;
   readonly #directory: LogFileHandle;
@@ -147,10 +144,10 @@ export class JournalFile {
   }
 
   /**
-   * Reads the file, or makes a new journal. Rejects with the system's error, or a GraftError `LOG_CORRUPT`.
+   * Reads the file, or creates a new journal. Rejects with the system's error, or a GraftError `LOG_CORRUPT`.
    *
-   * The content is written to a new file before anybody relies on it. The last owner may have died before its sync, or
-   * after one that failed. On Linux, another sync would then succeed although nothing is on the disk.
+   * The contents are rewritten to a new file before anything relies on them. The last owner may have died before its
+   * fsync, or after one that failed; on Linux, another fsync would then succeed although nothing is on the disk.
    */
   static async open(start: JournalFileOptions): Promise<JournalFile> {
     const directory = await start.fs.open(dirname(start.path), 'r');
@@ -165,12 +162,12 @@ export class JournalFile {
   }
 
   /**
-   * Resolves when `records` would survive a crash; {@link durable} contains them already. Rejects with the system's
-   * error, and then it is unknown whether they are on the disk. Calls of this and of {@link rewrite} must not overlap.
+   * Resolves once `records`, which {@link durable} already contains, would survive a crash. If it rejects, they may or
+   * may not be on disk. Calls of this and {@link rewrite} must not overlap.
    */
   async append(records: readonly JournalRecord[]): Promise<void> {
     const file = this.#file;
-    // The file is kept only if the write succeeds. After a failure nobody knows its content.
+    // Keep the file only if the write succeeds. After a failure its contents are unknown.
     this.#file = undefined;
     if (file === undefined) return await this.#replace();
     const payload = encodeRecords({ header: undefined, records });
@@ -182,7 +179,7 @@ export class JournalFile {
     await this.#replace();
   }
 
-  /** Does the same as {@link append} for everything in {@link durable}, in a new file. */
+  /** Writes all of {@link durable} to a new file. */
   async rewrite(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
@@ -191,11 +188,11 @@ export class JournalFile {
   }
 
   /**
-   * Closes the file. Call it once, and not during a write. It adds an empty batch, so that the one before is no longer
-   * the last. Otherwise damage to that one could be taken for a write that a crash has cut short.
+   * Call it once, and not during a write. It appends an empty batch, so that corruption of the last real batch cannot
+   * be mistaken for a torn write.
    */
   async close(): Promise<void> {
-    // An error is ignored: everything that matters is in the file already.
+    // Everything that matters is already in the file, so an error is ignored.
     if (this.#file !== undefined) await this.append([]).catch(() => undefined);
     try {
       await this.#file?.close();
@@ -213,8 +210,7 @@ export class JournalFile {
       temporaryFile: `${path}.tmp`,
       directory: this.#directory,
       payload,
-      // The file has at least as much free room as content. So the more it contains, the more rarely it has to be
-      // written again.
+      // At least as much free space as content, so that a larger journal is compacted less often.
       roomBytes: Math.max(payload.length, roomBytes ?? DEFAULT_ROOM_BYTES),
     });
   }
@@ -225,10 +221,7 @@ export function encodeEverything(durable: VoterDurableState): Uint8Array {
   return encodeRecords({ header: durable.journal, records: [...durable.records()] });
 }
 
-/**
- * Reads the bytes of the journal file at `path`.
- * @throws GraftError `LOG_CORRUPT`.
- */
+/** @throws GraftError `LOG_CORRUPT`. */
 export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableState {
   const { batches, damage } = readBatches(bytes);
   if (damage !== undefined) throw damaged(path, damage);
@@ -241,13 +234,12 @@ export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableStat
   return durable ?? noHeader(path);
 }
 
-/** Reads the file; `undefined` if there is none. */
 async function read({ fs, path }: JournalFileOptions): Promise<VoterDurableState | undefined> {
   const bytes = await readIfThere(fs, path);
   return bytes && decodeJournal(bytes, path);
 }
 
-/** Decodes the records in a batch. The checksum was correct, so if this fails, another version has written them. */
+/** The checksum was correct, so if decoding fails, another version wrote the batch. */
 function decode(payload: Uint8Array, path: string): ReturnType<typeof decodeRecords> {
   try {
     return decodeRecords(payload);

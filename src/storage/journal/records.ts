@@ -3,7 +3,7 @@ import { refuse } from '../../wire/fields.js';
 import * as wire from '../../wire/pool/pool.pb.js';
 import { readPayload, WireWriter } from '../../wire/protobuf.js';
 
-/** The content of one write: records in order. The first write of a journal also has its identity. */
+/** The contents of one write. The first write of a file also has the journal's identity. */
 export interface JournalBatch {
   readonly header: JournalHeader | undefined;
   readonly records: readonly JournalRecord[];

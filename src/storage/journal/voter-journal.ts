@@ -2,40 +2,40 @@ import { GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
 
-/** The functions that connect a journal to its voter. None of them may throw. */
+/** The callbacks from a journal to its voter. None of them may throw. */
 export interface JournalPorts {
-  /** Makes the identity of a new journal. */
+  /** Creates the identity of a new journal. */
   readonly create: () => JournalHeader;
-  /** Hears that all writes up to this number are durable. */
+  /** All writes up to this number are durable. */
   readonly written: (upTo: WriteNumber) => void;
-  /** Hears that the disk has refused a write (`LOG_WRITE_FAILED`). {@link VoterJournal.retry} tries again. */
+  /** A write has failed (`LOG_WRITE_FAILED`). Nothing more is written until {@link VoterJournal.retry}. */
   readonly failed: (error: GraftError) => void;
 }
 
 /**
- * The memory of a voter for its votes (rule P1, votes; rule P2, memory). One journal belongs to one voter. Only one
- * process at a time has it open.
+ * A voter's durable storage (rule P1, votes; rule P2, memory). A journal belongs to one voter, and only one process at
+ * a time has it open.
  */
 export interface VoterJournal {
   /**
-   * Takes ownership of the journal, and reads it.
-   * @returns everything that the journal remembers. The voter changes this object from now on.
-   * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_READ_FAILED`. The journal is left as it was.
+   * Takes ownership of the journal and reads it.
+   * @returns its contents. The voter mutates this object from now on.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_READ_FAILED`. The journal is left unchanged.
    */
   open(ports: JournalPorts): Promise<VoterDurableState>;
-  /** The newest write since opening that is durable together with all before it; 0 if there is none. */
+  /** The latest write since `open` that is durable together with all earlier ones; 0 if there is none. */
   readonly written: WriteNumber;
-  /** Makes `records` durable as soon as possible. The object that `open` has returned contains them already. */
+  /** Makes `records` durable as soon as possible. The object that `open` returned already contains them. */
   write(write: WriteNumber, records: readonly JournalRecord[]): void;
   /** Tries again after {@link JournalPorts.failed}. */
   retry(): void;
-  /** Gives up ownership when a write under way has ended. Safe to call twice, and without a successful `open`. */
+  /** Waits for a write in flight, then gives up ownership. Idempotent, and safe without a successful `open`. */
   close(): Promise<void>;
 }
 
 /**
- * A journal in memory, for tests. Its content survives `close` in this object, but not the end of the process. The
- * other voters refuse a voter that has lost its journal (rule P9, first start).
+ * An in-memory journal for tests. Its contents survive `close`, but not the process. The other voters reject a voter
+ * that has lost its journal (rule P9, first start).
  */
 export class MemoryJournal implements VoterJournal {
   #durable: VoterDurableState | undefined;
@@ -49,7 +49,7 @@ export class MemoryJournal implements VoterJournal {
     }
     this.#ports = ports;
     this.#written = 0;
-    // Copied, since the former voter may still hold the old object.
+    // Copy it, since the previous voter may still hold the old object.
     const durable = new VoterDurableState(this.#durable?.journal ?? ports.create());
     for (const record of this.#durable?.records() ?? []) durable.apply(record);
     this.#durable = durable;
@@ -60,7 +60,7 @@ export class MemoryJournal implements VoterJournal {
     return this.#written;
   }
 
-  /** Is durable at once: the object that `open` has returned contains the records. */
+  /** Completes immediately: the object that `open` returned already contains the records. */
   write(write: WriteNumber): void {
     this.#written = write;
     this.#ports?.written(write);

@@ -22,8 +22,17 @@ export interface BucketMemberOptions {
 }
 
 /**
- * A member of a pool whose votes are kept by a bucket of JetStream (docs/internals/pools.md). A function of its
- * inputs, as `MemberRules` is.
+ * The state machine of a member on JetStream (rules J1 to J13). It is pure, like `MemberRules`, but its safety rests on
+ * compare-and-set writes to a bucket instead of a quorum of voters.
+ *
+ * ```text
+ * BucketMemberRules ── OwnSession       its session key and lease
+ *          ├────────── OtherSessions    other members' signs of life
+ *          ├────────── BucketElections  claims, takeovers, releases and rebalancing
+ *          ├────────── BucketIdentity   whether the bucket is still the same one
+ *          ├────────── OtherBuckets     members that use a different bucket
+ *          └────────── BucketRequests   requests in flight
+ * ```
  */
 export class BucketMemberRules {
   readonly #settings: BucketMemberSettings;
