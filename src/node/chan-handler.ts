@@ -1,6 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
+import { checkValue, integerIn } from '../base/options.js';
 import { AsyncQueue } from '../runtime/async-queue.js';
 import type { Handler } from './handler.js';
 import { checkHooks } from './handler.js';
@@ -16,16 +17,16 @@ export interface ObservedChange extends StateChange {
 
 /** Options of a {@link ChanHandler}. */
 export interface ChanHandlerOptions extends Pick<Handler, 'currentState' | 'grantVote'> {
-  /** The most state changes, and the most errors, that wait for each reader. 1 to 65536. Default 64. */
+  /** How many state changes, and how many errors, are buffered for each reader. 1 to 65536. Default 64. */
   readonly capacity?: number;
 }
 
 /**
  * A handler with async iterators of state changes and of errors, for any number of readers.
  *
- * A slow reader never blocks the node, and never makes memory grow. When too many changes wait, the oldest two become
- * one. The newest is always kept, so that no reader goes on believing an outdated state. A new reader of changes begins
- * with the latest one. All iterators end when the node has closed; a reader that leaves its loop early ends its own.
+ * A slow reader never blocks the node, and its buffer is bounded: when it is full, the two oldest changes are merged.
+ * The newest is always kept, so no reader is left with a stale state. A new reader starts with the latest change. All
+ * iterators end when the node has closed; a reader that leaves its loop early ends its own.
  */
 export class ChanHandler implements Handler {
   readonly currentState?: () => Uint8Array | undefined;
@@ -36,8 +37,7 @@ export class ChanHandler implements Handler {
   #latest: ObservedChange | undefined;
 
   constructor(options: ChanHandlerOptions = {}) {
-    // The names are not checked, since `options` may be an object of the application that has the two hooks beside
-    // other methods.
+    // Unknown names are allowed, since `options` may be an application object that has the hooks among other methods.
     if (typeof options !== 'object' || options === null) {
       throw new GraftError(
         'INVALID_OPTION',
@@ -46,10 +46,7 @@ export class ChanHandler implements Handler {
     }
     checkHooks(options, 'options');
     const { capacity = 64 } = options;
-    if (!Number.isInteger(capacity) || capacity < 1 || capacity > 65_536) {
-      throw new GraftError('INVALID_OPTION', `capacity is ${describe(capacity)}: a whole number from 1 to 65536`);
-    }
-    this.#capacity = capacity;
+    this.#capacity = checkValue('capacity', capacity, integerIn(1, 65_536));
     // The hooks are bound because that object may use `this`.
     if (options.currentState) this.currentState = options.currentState.bind(options);
     if (options.grantVote) this.grantVote = options.grantVote.bind(options);
@@ -66,7 +63,7 @@ export class ChanHandler implements Handler {
 
   /**
    * Called by the node.
-   * @returns whether anybody reads errors. If nobody does, the error becomes a warning of the process.
+   * @returns whether there is a reader of errors. If not, the error becomes a process warning.
    */
   asyncError(error: GraftError): boolean {
     for (const reader of this.#errorReaders) reader.push(error);

@@ -1,179 +1,139 @@
-import { GraftError } from '../base/errors.js';
-import type { Instant } from '../base/instants.js';
+import { causeText, GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
-import { describe, type NodeId } from '../base/names.js';
-import type { Effect, Persist, Sending } from '../core/election/effects.js';
-import type { Elector } from '../core/election/elector.js';
+import { describe } from '../base/names.js';
+import type { Effect } from '../core/election/effects.js';
+import { Elector } from '../core/election/elector.js';
 import type { Input, InputContext } from '../core/election/inputs.js';
-import type { Clock, Timer, Timers } from '../runtime/clock.js';
-import { StepLoop, type StepResult } from '../runtime/step-loop.js';
+import { settle } from '../core/election/options.js';
+import { drawIncarnation, ownLocation } from '../runtime/host.js';
+import type { StepResult } from '../runtime/step-loop.js';
 import { warn } from '../runtime/warnings.js';
 import type { DurableState } from '../storage/vote-file/term-log.js';
 import { LogWriter } from './log-writer.js';
+import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
+import { closeSafely, type ElectionInput, Shell, type StatusPublisher } from './shell.js';
 
-/** An input without its instant. The loop adds the instant when it hands the input to the elector. */
-export type LoopInput =
-  | { readonly kind: 'message'; readonly message: Message }
-  | WithoutInstant<Exclude<Input, { kind: 'message' }>>;
-type WithoutInstant<T> = T extends Input ? Omit<T, keyof InputContext> : never;
-
-/** Turns the elector's effects into IO. None of these functions may throw. */
-export interface LoopPorts {
-  /** Resolves when term and vote are durable. Rejects when that is not certain. */
-  readonly persist: (effect: Persist) => Promise<void>;
-  readonly broadcast: (message: Message) => void;
-  readonly send: (to: NodeId, message: Message) => void;
-  /** This message will be sent or broadcast later, when a write has ended; never, if the write fails. */
-  readonly held: (message: Message) => void;
-  /** Receives state changes, leader changes and reports. */
-  readonly tell: (effect: Exclude<Effect, Persist | Sending>) => void;
-  /** Asks the application whether a candidate with this position may have the vote (rule 13, application position). */
-  readonly grantVote: (message: Message) => boolean;
-  /** Asks the application for its own position, before an input that may make the node ask for votes (rule 13). */
-  readonly position: () => InputContext['position'];
-  readonly report: (error: GraftError) => void;
-  /** The elector has taken an input, and none of its effects has been carried out yet. */
-  readonly taken: () => void;
-  /** The timer fired `delayMs` late, and everything that was due has been handled. */
-  readonly delayed: (delayMs: number) => void;
-  /** Called before the elector takes an input. */
-  readonly before: (input: Input) => void;
-  /** Called once its effects are carried out, except those that wait for a write to the log. */
-  readonly after: (input: Input) => void;
-  /** The loop takes no more inputs and sends nothing more. Called once, and never in the middle of an input. */
-  readonly failed: (error: GraftError) => void;
-}
-
-/**
- * Feeds inputs to an elector, one at a time, and carries out the effects.
- *
- * A write to the log does not stop it. {@link LogWriter} holds the messages that have to wait for the write. The end of
- * the write comes back as an input, like everything else.
- *
- * Owns the one timer that the rules go by, a {@link DeadlineTimer}.
- */
-export class Loop implements Timers {
-  readonly #elector: Elector;
-  readonly #clock: Clock;
-  readonly #ports: LoopPorts;
-  readonly #onFinished: (() => void)[] = [];
+/** The shell of a `Node`: runs an {@link Elector}, keeps term and vote in a `TermLog`, and asks the user's hooks. */
+export class ElectorShell extends Shell<Effect> {
+  readonly #options: NodeSettings;
   readonly #writer: LogWriter;
-  readonly #steps: StepLoop<LoopInput, Effect>;
-  #input: Input | undefined;
 
-  constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
-    this.#elector = elector;
-    this.#clock = clock;
-    this.#ports = ports;
-    this.#steps = new StepLoop<LoopInput, Effect>(clock, {
-      handle: (input) => this.#take(input),
-      perform: (effect) => this.#carryOut(effect),
-      afterStep: () => this.#input && ports.after(this.#input),
-      timeoutAtMs: () => elector.electionTimeoutAtMs,
-      delayed: ports.delayed,
-      failureText: `the election of node ${elector.settings.id} has failed, and the node closes`,
-      failed: ports.failed,
-    });
+  /** See `Node.start`. */
+  static async start(options: NodeOptions, publisher?: StatusPublisher): Promise<ElectorShell> {
+    const settings = parseNodeOptions(options);
+    const { log, signal } = settings;
+    signal?.throwIfAborted();
+    // A log that could not be opened is not closed: it may belong to another node.
+    const opened = await log.open();
+    try {
+      const recovered = checkRecovered(opened);
+      signal?.throwIfAborted();
+      const shell = new ElectorShell(settings, recovered, publisher);
+      // A new id, or the takeover of a log, is made durable before any message is sent (rule 4, identity). Otherwise a
+      // crash could let one process vote under two ids.
+      if (recovered.nodeId === undefined) await shell.#save(recovered);
+      await shell.join();
+      return shell;
+    } catch (error) {
+      await closeSafely(() => log.close());
+      throw error;
+    }
+  }
+
+  private constructor(options: NodeSettings, recovered: DurableState, publisher: StatusPublisher | undefined) {
+    const { clock, rng, election } = options;
+    const settings = settle(ownId(options, recovered), { ...election, firstTerm: firstTermOf(election, clock) });
+    const identity = { incarnation: drawIncarnation(rng), location: ownLocation(clock) };
+    super(options, new Elector({ settings, rng, recovered, ...identity }), publisher);
+    this.#options = options;
     this.#writer = new LogWriter({
-      persist: ports.persist,
-      carry: (sending) => this.#carry(sending),
-      held: ports.held,
-      ended: (input) => {
-        this.post(input);
-        if (this.#writer.isIdle) for (const resolve of this.#onFinished.splice(0)) resolve();
-      },
-      timers: this,
-      report: ports.report,
+      persist: (state) => this.#persist(state),
+      send: (sending) => this.send(sending),
+      held: (message) => this.tracer.held(message),
+      ended: (end) => this.loop.post(end),
+      timers: this.loop.timer,
+      report: this.reporter.report,
     });
   }
 
-  post(input: LoopInput): void {
-    this.#steps.post(input);
+  protected step(posted: ElectionInput): StepResult<Effect> {
+    const input = this.#withContext(posted);
+    this.observe(input);
+    return this.elector.handle(input);
   }
 
-  fail(error: GraftError): void {
-    this.#steps.fail(error);
+  protected perform(effect: Effect): void {
+    if (effect.kind === 'send' || effect.kind === 'broadcast') this.#writer.sendWhenDurable(effect);
+    else if (effect.kind === 'persist') this.#writer.write(effect);
+    else this.announce(effect);
   }
 
-  setTimer(delayMs: number, callback: () => void): Timer {
-    return this.#steps.timer.setTimer(delayMs, callback);
+  protected flushStorage(): Promise<void> {
+    return this.#writer.flushed();
   }
 
-  wake(lateMs: number): void {
-    this.#steps.timer.wake(lateMs);
+  protected closeStorage(): Promise<unknown> {
+    return this.#options.log.close();
   }
 
-  /** Resolves when everything that was posted before is finished, writes included. */
-  async finished(): Promise<void> {
-    if (!this.#writer.isIdle) await new Promise<void>((resolve) => this.#onFinished.push(resolve));
-  }
-
-  stop(): void {
+  protected override stop(): void {
     this.#writer.stop();
-    this.#steps.stop();
+    super.stop();
   }
 
-  /** The present instant, by both clocks. */
-  now(): Instant {
-    return { nowMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() };
-  }
-
-  // ---------------------------------------------------------------- inputs
-
-  #take(posted: LoopInput): StepResult<Effect> {
-    const input = this.#stamp(posted);
-    this.#input = input;
-    this.#ports.before(input);
-    const outcome = this.#elector.handle(input);
-    this.#ports.taken();
-    return outcome;
-  }
-
-  #stamp(posted: LoopInput): Input {
+  /** Adds the time, and the answers of the application's hooks (rule 13, application position). */
+  #withContext(posted: ElectionInput): Input {
     const { nowMs, wallMs } = this.now();
     if (posted.kind !== 'message') {
-      // The spread comes last: V8 takes a microsecond for each property that follows one.
-      return { nowMs, wallMs, position: this.#positionFor(posted.kind, undefined, nowMs), ...posted };
+      // The spread comes last, since V8 is slow to add properties after one.
+      return { nowMs, wallMs, position: this.#position(posted.kind, undefined, nowMs), ...posted };
     }
-    // Nearly all inputs are messages. Naming each property takes a fraction of the time of copying them with a spread.
+    // Nearly all inputs are messages, and naming each property is much faster than a spread.
     const { message } = posted;
-    const position = this.#positionFor('message', message, nowMs);
-    return { kind: 'message', message, grantVote: this.#ports.grantVote(message), nowMs, wallMs, position };
+    const position = this.#position('message', message, nowMs);
+    return { kind: 'message', message, grantVote: this.reporter.hooks.grantVote(message), nowMs, wallMs, position };
   }
 
-  #positionFor(kind: Input['kind'], message: Message | undefined, nowMs: number): InputContext['position'] {
-    return this.#elector.needsPosition(kind, message, nowMs) ? this.#ports.position() : undefined;
+  #position(kind: Input['kind'], message: Message | undefined, nowMs: number): InputContext['position'] {
+    return this.elector.needsPosition(kind, message, nowMs) ? this.reporter.hooks.position() : undefined;
   }
 
-  // ---------------------------------------------------------------- effects
-
-  #carryOut(effect: Effect): void {
-    switch (effect.kind) {
-      case 'send':
-      case 'broadcast':
-        this.#writer.carryWhenDurable(effect);
-        return;
-      case 'persist':
-        this.#writer.write(effect);
-        return;
-      default:
-        this.#ports.tell(effect);
+  async #persist(state: HardState): Promise<void> {
+    try {
+      await this.#save(state);
+    } catch (error) {
+      if (error instanceof GraftError) this.reporter.report(error);
+      throw error;
     }
   }
 
-  #carry(sending: Sending): void {
-    if (this.#steps.hasFailed) return;
-    if (sending.kind === 'send') this.#ports.send(sending.to, sending.message);
-    else this.#ports.broadcast(sending.message);
+  async #save({ term, votedFor, isNew }: HardState): Promise<void> {
+    const { log, clock } = this.#options;
+    const startMs = clock.nowMs();
+    const ended = (error: unknown): void => {
+      const durationMs = clock.nowMs() - startMs;
+      this.measurements.persisted(durationMs);
+      this.tracer.persisted({ term, votedFor, durationMs, error });
+    };
+    try {
+      await log.save({ term, votedFor, isNew, nodeId: this.settings.id });
+      ended(undefined);
+    } catch (cause) {
+      ended(cause);
+      if (cause instanceof GraftError) throw cause;
+      throw new GraftError('LOG_WRITE_FAILED', `the log could not be saved: ${causeText(cause)}`, { cause });
+    }
   }
 }
 
+type HardState = Pick<DurableState, 'term' | 'votedFor' | 'isNew'>;
+
 /**
- * Checks what `open()` of a log has returned, since that may be the user's code. Without a term that can be compared, a
- * voter could vote twice in one (rule 1, term and vote).
+ * Validates the result of a log's `open()`, which may be the user's code. Without a comparable term, a voter could vote
+ * twice in one term (rule 1, term and vote).
  * @throws GraftError `LOG_READ_FAILED`.
  */
-export function checkRecovered(state: DurableState): DurableState {
+function checkRecovered(state: DurableState): DurableState {
   if (typeof state !== 'object' || state === null) {
     const advice = 'return { term: 0, votedFor: undefined, nodeId: undefined, isNew: true } for a new log';
     throw new GraftError('LOG_READ_FAILED', `open() of the log returned ${describe(state)}: ${advice}`);

@@ -2,14 +2,13 @@ import type { NodeId } from '../base/names.js';
 import type { WorkState } from '../base/states.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Timer } from '../runtime/clock.js';
+import type { LoopHandle } from '../runtime/step-loop.js';
 import type { WorkStatus } from '../runtime/work/leader-tasks.js';
-import type { Loop } from './elector-shell.js';
 import type { LeadershipTransfer } from './leadership-transfer.js';
 
-/** Options of an {@link Eligibility}. */
 export interface EligibilityOptions {
   readonly elector: Elector;
-  readonly loop: Loop;
+  readonly loop: LoopHandle<{ readonly kind: 'canLead'; readonly canLead: boolean } | { readonly kind: 'campaign' }>;
   readonly leadershipTransfer: LeadershipTransfer;
   readonly drainTimeoutMs: number;
 }
@@ -35,10 +34,10 @@ const HEARTBEATS_PER_CHECK = 3;
 export class Eligibility {
   readonly #options: EligibilityOptions;
   #work: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
-  #isHostAlive = true;
+  #isAvailable = true;
   #isNeeded = false;
   #isLastResort = false;
-  /** Ends the wait before a last-resort campaign, or makes a last-resort leader look for a successor. */
+  /** Ends the wait before a last-resort campaign, or makes a last-resort leader check for a successor. */
   #timer: Timer | undefined;
   #canLead = true;
 
@@ -55,22 +54,21 @@ export class Eligibility {
   }
 
   /**
-   * Notes the new state of the work under `lead()`.
-   * @returns a promise that resolves when the node has acted on it. After a failure, another node leads by then, or
-   *   none could be found.
+   * Records the state of the work under `lead()`. Resolves when the node has acted on it: after a failure, when another
+   * node leads or none could be found.
    */
   async noteWork(work: WorkStatus): Promise<void> {
     const hasJustFailed = work.failures > this.#work.failures;
     this.#work = work;
     const { elector, leadershipTransfer } = this.#options;
-    // Other work under `lead()` is let end before leadership is given up (rule 9, leadership transfer).
+    // Other work under `lead()` is drained before stepping down (rule 9, leadership transfer).
     if (hasJustFailed && elector.state === 'LEADER') {
       await leadershipTransfer.stepDown(elector.term, () => this.update());
     }
     this.update();
   }
 
-  /** Notes the leader that is known from now on. Any leader but this node, and any loss of one, ends a last resort. */
+  /** A last resort ends when another node leads, or when the leader is lost. */
   noteLeader(leader: NodeId | undefined): void {
     const wasLastResort = this.#isLastResort;
     if (!wasLastResort && !this.#mayBeLastResort()) return;
@@ -79,15 +77,18 @@ export class Eligibility {
     this.update();
   }
 
-  /** Notes whether the thread that does the work shows life. If it shows none, a leader hands over at once. */
-  setHostAlive(isHostAlive: boolean): void {
-    // A replica says this after each message. To decide anew would cut short the handover after work that has failed.
-    if (isHostAlive === this.#isHostAlive) return;
-    this.#isHostAlive = isHostAlive;
+  /**
+   * A node is unavailable while the user's thread is unresponsive, or while its replicated log cannot be written. An
+   * unavailable leader transfers leadership at once.
+   */
+  setAvailable(isAvailable: boolean): void {
+    // A replica calls this after each message. Deciding again would cut short the transfer that follows failed work.
+    if (isAvailable === this.#isAvailable) return;
+    this.#isAvailable = isAvailable;
     this.update();
   }
 
-  /** Notes whether this node has to lead whatever its work does: nobody else could. */
+  /** Lets this node campaign whatever the state of its work, because no other node could lead. */
   setNeeded(isNeeded: boolean): void {
     this.#isNeeded = isNeeded;
     this.update();
@@ -97,15 +98,15 @@ export class Eligibility {
   update(): void {
     if (this.#mayBeLastResort()) this.#timer ??= this.#startTimer();
     else this.#endLastResort();
-    const canLead = this.#isHostAlive && (this.#isNeeded || this.#isLastResort || this.#couldWork());
+    const canLead = this.#isAvailable && (this.#isNeeded || this.#isLastResort || this.#couldWork());
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#options.loop.post({ kind: 'canLead', canLead });
   }
 
   #couldWork(): boolean {
-    // Before a handover, a leader tells its work to end, and leads on meanwhile. On any other node, old work that still
-    // runs would keep the work of a new leadership from beginning.
+    // A leader aborts its work before a transfer, and keeps leading meanwhile. On any other node, old work that is
+    // still running would keep the work of a new leadership from starting.
     if (this.work === 'stopping') return this.#options.elector.state === 'LEADER';
     return this.work !== 'failed';
   }
@@ -128,11 +129,11 @@ export class Eligibility {
   #startTimer(): Timer | undefined {
     const { elector, loop } = this.#options;
     if (!this.#isLastResort) {
-      return elector.leader === undefined ? loop.setTimer(this.#waitMs(), () => this.#campaign()) : undefined;
+      return elector.leader === undefined ? loop.timer.setTimer(this.#waitMs(), () => this.#campaign()) : undefined;
     }
     if (elector.state !== 'LEADER') return undefined;
     const intervalMs = HEARTBEATS_PER_CHECK * elector.settings.timings.heartbeatIntervalMs;
-    return loop.setTimer(intervalMs, () => void this.#transferIfPossible());
+    return loop.timer.setTimer(intervalMs, () => void this.#transferIfPossible());
   }
 
   /**

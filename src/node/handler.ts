@@ -1,33 +1,31 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { Message } from '../base/messages.js';
-import { describe } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
-import { nearestName, type OptionNames } from '../base/options.js';
+import { invalidOption, nearestName, type OptionNames } from '../base/options.js';
 import { catchRejection, type Reporter } from '../runtime/reporter.js';
 import { warn, warnIgnored } from '../runtime/warnings.js';
 
 /**
- * The hooks of a user's application. All of them are optional. They are called on the event loop, one at a time, and
- * the node waits for none of them. An error that a hook throws is reported as `HANDLER_FAILED` and does no other harm.
+ * The application's hooks, all optional. They are called on the event loop, one at a time, and are never awaited. An
+ * error that a hook throws is reported as `HANDLER_FAILED` and has no other effect.
  */
 export interface Handler {
   /** The state has changed. When leadership is lost, this is called before anything else happens. */
   stateChange?(change: StateChange): void;
   /**
-   * An error has occurred that no call could throw. Return `false` to say that nobody has noticed it. The error then
-   * becomes a warning of the process, as it does without this hook.
+   * Receives errors that no call could throw. Return `false` if the error was not handled: it then becomes a process
+   * warning, as it does without this hook.
    */
   asyncError?(error: GraftError): unknown;
   /**
-   * Returns the application's position, 32 KiB at most. It is sent along when this node asks for votes (rule 13,
-   * application position). If this throws, the node does not ask: a node that does not know its own position should not
-   * lead.
+   * Returns the application's position, at most 32 KiB. It is sent with this node's vote requests (rule 13, application
+   * position). If this throws, the node does not campaign: a node that does not know its own position should not lead.
    */
   currentState?(): Uint8Array | undefined;
   /**
    * Decides whether a candidate with this position may have this node's vote (rule 13, application position). The
-   * position is empty if the candidate sent none. Must answer at once: everything but `true` refuses, a promise
-   * included. Default: `true`.
+   * position is empty if the candidate sent none. Must be synchronous: anything but `true` rejects the request, a
+   * promise included. Default: `true`.
    */
   grantVote?(position: Uint8Array): boolean;
 }
@@ -35,13 +33,13 @@ export interface Handler {
 const HOOKS: OptionNames<Handler> = { stateChange: true, asyncError: true, currentState: true, grantVote: true };
 
 /**
- * Warns about a hook whose name is misspelled: it would never be called, and nobody would notice. Only plain objects are
- * checked for that, since a class may have other methods.
- * @throws GraftError `INVALID_OPTION` when `handler` is no object, or has a hook that is no function.
+ * Warns about a misspelled hook, which would silently never be called. Only plain objects are checked for that, since a
+ * class may have other methods.
+ * @throws GraftError `INVALID_OPTION` if `handler` is not an object, or has a hook that is not a function.
  */
 export function checkHandler(handler: Handler): void {
   if (typeof handler !== 'object' || handler === null) {
-    throw new GraftError('INVALID_OPTION', `handler is ${describe(handler)}: give a ChanHandler or a Handler, or none`);
+    throw invalidOption('handler', handler, 'give a ChanHandler or a Handler, or none');
   }
   checkHooks(handler, 'handler');
   if (Object.getPrototypeOf(handler) !== Object.prototype) return;
@@ -50,7 +48,7 @@ export function checkHandler(handler: Handler): void {
     const meant = nearestName(name, Object.keys(HOOKS));
     const advice =
       meant === undefined
-        ? `there are ${Object.keys(HOOKS).join(', ')}; events are heard with node.on(), and methods of your own go into a class`
+        ? `there are ${Object.keys(HOOKS).join(', ')}; listen to events with node.on(), and put your own methods into a class`
         : `did you mean ${meant}?`;
     warnIgnored(new GraftError('INVALID_OPTION', `handler.${name} is not a hook: ${advice}`));
   }
@@ -64,12 +62,12 @@ export function checkHooks(owner: Handler, what: string): void {
   for (const name of Object.keys(HOOKS)) {
     const hook: unknown = Reflect.get(owner, name);
     if (hook === undefined || hook === null || hook === false || typeof hook === 'function') continue;
-    throw new GraftError('INVALID_OPTION', `${what}.${name} is ${describe(hook)}: give a function`);
+    throw invalidOption(`${what}.${name}`, hook, 'give a function');
   }
 }
 
-/** The longest position that may be sent, in bytes. It is half of the longest message. */
-const LONGEST_POSITION = 32_768;
+/** Half of the maximum message size. */
+const MAX_POSITION_BYTES = 32_768;
 
 type HookReporter = Pick<Reporter, 'guard' | 'callbackFailed'>;
 
@@ -88,10 +86,10 @@ export class UserHooks {
       this.#reporter.guard('handler.stateChange', () => this.#handler.stateChange?.(change));
   }
 
-  /** @returns whether the user has taken notice of the error. */
+  /** @returns whether the user has handled the error. */
   asyncError(error: GraftError): boolean {
     const onFailure = (cause: unknown): void => {
-      const text = `handler.asyncError failed: ${causeText(cause)}; it was told: ${error.message}`;
+      const text = `handler.asyncError failed: ${causeText(cause)}; it was called with: ${error.message}`;
       // Reporting this through `asyncError` would loop.
       warn(new GraftError('HANDLER_FAILED', text, { cause: error }));
     };
@@ -107,16 +105,17 @@ export class UserHooks {
   }
 
   /**
-   * The application's position, for a question for votes. `unknown` if the application cannot tell it: then nothing may
-   * be asked. A copy, since a question is repeated, and the application may use the memory again.
+   * The application's position for a vote request, or `unknown` if the hook fails, in which case the node must not
+   * campaign. Returns a copy, since requests are retransmitted and the application may reuse its buffer.
    */
   position(): Uint8Array | undefined | 'unknown' {
     try {
       const position: unknown = this.#handler.currentState ? this.#handler.currentState() : undefined;
       if (position === undefined) return undefined;
-      if (!(position instanceof Uint8Array)) throw new TypeError(`it returned ${refused(position)}, not a Uint8Array`);
-      if (position.length > LONGEST_POSITION) {
-        throw new RangeError(`it returned ${position.length} bytes, and ${LONGEST_POSITION} is the most`);
+      if (!(position instanceof Uint8Array))
+        throw new TypeError(`it returned ${describeInvalid(position)}, not a Uint8Array`);
+      if (position.length > MAX_POSITION_BYTES) {
+        throw new RangeError(`it returned ${position.length} bytes, and ${MAX_POSITION_BYTES} is the maximum`);
       }
       return position.length === 0 ? undefined : new Uint8Array(position);
     } catch (cause) {
@@ -125,21 +124,18 @@ export class UserHooks {
     }
   }
 
-  /**
-   * Asks the application whether a candidate may have the vote (rule 13, application position). True for all other
-   * messages.
-   */
+  /** The result of {@link grants} for a vote request, and true for any other message. */
   grantVote(message: Message): boolean {
     if (message.kind !== 'voteRequest' && message.kind !== 'preVoteRequest') return true;
     return this.grants(message.position ?? new Uint8Array(0));
   }
 
-  /** Asks the application whether a candidate with this position may have the vote. */
+  /** Asks the application whether a candidate with this position may have the vote (rule 13, application position). */
   grants(position: Uint8Array): boolean {
     try {
       if (!this.#handler.grantVote) return true;
       const answer: unknown = this.#handler.grantVote(position);
-      if (typeof answer !== 'boolean') throw new TypeError(`it answered ${refused(answer)}, not true or false`);
+      if (typeof answer !== 'boolean') throw new TypeError(`it answered ${describeInvalid(answer)}, not true or false`);
       return answer;
     } catch (cause) {
       this.#reporter.callbackFailed('handler.grantVote', cause);
@@ -148,8 +144,8 @@ export class UserHooks {
   }
 }
 
-/** Describes an answer that cannot be used. If it is a promise, its rejection must not end the process. */
-function refused(answer: unknown): string {
+/** Describes an invalid return value. If it is a promise, its rejection must not end the process. */
+function describeInvalid(answer: unknown): string {
   catchRejection(answer, () => undefined);
   return answer instanceof Promise ? 'a promise' : causeText(answer);
 }

@@ -1,8 +1,8 @@
 import { GraftError } from '../base/errors.js';
-import type { HeartbeatResponse, Message } from '../base/messages.js';
+import type { Message } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import type { WorkState } from '../base/states.js';
 import type { Timings } from '../base/timings.js';
+import type { Elector } from '../core/election/elector.js';
 import type { Input } from '../core/election/inputs.js';
 import type { Settings } from '../core/election/options.js';
 import {
@@ -13,76 +13,64 @@ import {
 } from '../core/tuning/advise-timings.js';
 import { type Measured, SlidingHistogram } from '../core/tuning/measured.js';
 import type { Clock, Timer, Timers } from '../runtime/clock.js';
+import type { Eligibility } from './eligibility.js';
+
+// Monitors of a node's health. They measure and warn, and never influence the election.
 
 const WINDOW_MS = 3_600_000;
 
-/** The part of an elector that knows the round trips of heartbeats. */
-export interface RoundTrips {
-  roundTripMs(response: HeartbeatResponse, at: Input): number | undefined;
-}
+type RoundTrips = Pick<Elector, 'roundTripMs'>;
 
-/** Measures the delays that good timings depend on. It reads no clock, since every input carries its instant. */
+/** Measures the latencies that good timings depend on. It reads no clock, since every input carries the time. */
 export class Measurements {
+  /** The time of the newest input. */
+  nowMs = 0;
+  /** The number of round trips measured since the node was started. */
+  roundTrips = 0;
   readonly #elector: RoundTrips;
   readonly #roundTrip = new SlidingHistogram(WINDOW_MS);
   readonly #eventLoopDelay = new SlidingHistogram(WINDOW_MS);
   readonly #persist = new SlidingHistogram(Number.POSITIVE_INFINITY);
-  #nowMs = 0;
-  #roundTrips = 0;
 
   constructor(elector: RoundTrips) {
     this.#elector = elector;
   }
 
-  /** The instant of the newest input. */
-  get nowMs(): number {
-    return this.#nowMs;
-  }
-
-  /** The number of round trips that were measured since the node was started. */
-  get roundTrips(): number {
-    return this.#roundTrips;
-  }
-
   /** The measurements as of the newest input. */
   get measured(): Measured {
     return {
-      roundTrip: this.#roundTrip.spread(this.#nowMs),
-      eventLoopDelay: this.#eventLoopDelay.spread(this.#nowMs),
-      persist: this.#persist.spread(this.#nowMs),
+      roundTrip: this.#roundTrip.spread(this.nowMs),
+      eventLoopDelay: this.#eventLoopDelay.spread(this.nowMs),
+      persist: this.#persist.spread(this.nowMs),
     };
   }
 
   /**
-   * Must be called before the elector takes an input. Afterwards the elector would take the answer for a repeated one.
-   * @returns the round trip of the heartbeat that the input answers, if it answers one.
+   * Must be called before the elector handles the input. Afterwards it would treat the response as a duplicate.
+   * @returns the round-trip time, if the input is the first response to a heartbeat.
    */
   before(input: Input): number | undefined {
-    this.#nowMs = input.nowMs;
+    this.nowMs = input.nowMs;
     if (input.kind !== 'message' || input.message.kind !== 'heartbeatResponse') return undefined;
     const roundTripMs = this.#elector.roundTripMs(input.message, input);
     if (roundTripMs === undefined) return undefined;
-    this.#roundTrips += 1;
-    this.#roundTrip.note(roundTripMs, this.#nowMs);
+    this.roundTrips += 1;
+    this.#roundTrip.note(roundTripMs, this.nowMs);
     return roundTripMs;
   }
 
-  /** Notes that the event loop was late by `delayMs`. */
   delayed(delayMs: number): void {
-    this.#eventLoopDelay.note(delayMs, this.#nowMs);
+    this.#eventLoopDelay.note(delayMs, this.nowMs);
   }
 
-  /** Notes the duration of a write of term and vote. */
   persisted(durationMs: number): void {
-    this.#persist.note(durationMs, this.#nowMs);
+    this.#persist.note(durationMs, this.nowMs);
   }
 }
 
-/** Options of an {@link EventLoopDelay}. */
 export interface EventLoopDelayOptions {
   /**
-   * The length of the lease. A delay of more than a third of it is reported: one more such delay, or a lost heartbeat,
-   * and leadership is lost.
+   * A delay of more than a third of the lease is reported: one more such delay, or a lost heartbeat, ends leadership.
    */
   readonly leaseMs: number;
   /** True if the event loop is a worker's, on which nothing but the node runs. The advice in reports depends on it. */
@@ -98,20 +86,20 @@ const ADVICE_IN_THREAD =
   'nothing but the node runs on it, so the machine has too few processors for what it does; give it more, or raise ' +
   'timings.electionTimeoutMinMs on all nodes';
 
-/** The number of ticks in one lease. A block may be longer than its report says, by one tick at most. */
+/** A block may be up to one tick longer than reported. */
 const TICKS_PER_LEASE = 12;
 
 /**
- * Keeps the delay with which the event loop serves timers, and reports a long one. A blocked loop, a garbage
- * collection, a stopped process and a starved machine all show in it.
- *
- * Two sources feed it: the node's own timer, whenever it fires, and ticks between its deadlines that come late.
+ * Tracks how late the event loop serves timers, and reports long delays. A blocked loop, a garbage collection, a paused
+ * process and a starved machine all show up here. It is fed by the node's timer, and by late ticks between its
+ * deadlines.
  */
 export class EventLoopDelay {
+  latestMs = 0;
+  /** The maximum since the node was started. */
+  longestMs = 0;
   readonly #options: EventLoopDelayOptions;
   #advice: string;
-  #latestMs = 0;
-  #longestMs = 0;
   #ticks: Timer | undefined;
 
   constructor(options: EventLoopDelayOptions) {
@@ -119,12 +107,12 @@ export class EventLoopDelay {
     this.#advice = options.inThread ? ADVICE_IN_THREAD : ADVICE;
   }
 
-  /** Stops advising a thread, in which a replica cannot be started. */
+  /** Omits the advice to use a thread, since a replica cannot run in one. */
   adviseReplica(): void {
     this.#advice = ADVICE_FOR_REPLICA;
   }
 
-  /** Begins to tick, if the clock can. `onLate` is called when a tick comes late. */
+  /** Starts the ticks, if the clock supports them. */
   watch(clock: Clock, onLate: (lateMs: number) => void): void {
     this.#ticks = clock.watchDelay?.(this.#options.leaseMs / TICKS_PER_LEASE, onLate);
   }
@@ -133,20 +121,10 @@ export class EventLoopDelay {
     this.#ticks?.cancel();
   }
 
-  /** The latest delay, in milliseconds. */
-  get latestMs(): number {
-    return this.#latestMs;
-  }
-
-  /** The longest delay since the node was started, in milliseconds. */
-  get longestMs(): number {
-    return this.#longestMs;
-  }
-
   note(delayMs: number): void {
     const { leaseMs, report } = this.#options;
-    this.#latestMs = delayMs;
-    this.#longestMs = Math.max(this.#longestMs, delayMs);
+    this.latestMs = delayMs;
+    this.longestMs = Math.max(this.longestMs, delayMs);
     if (delayMs <= leaseMs / 3) return;
     report(
       new GraftError(
@@ -158,50 +136,38 @@ export class EventLoopDelay {
   }
 }
 
-/** The time between two verdicts on the timings. A verdict counts if it is the same twice in a row. */
-const LOOK_MS = 60_000;
-/**
- * The least time between two warnings that the timings are too tight. Needlessly slack timings are reported once, since
- * they do no harm.
- */
-const AGAIN_MS = 6 * 3_600_000;
+/** A verdict is reported only if two consecutive checks agree. */
+const CHECK_INTERVAL_MS = 60_000;
+/** Slack timings are reported only once, since they do no harm. */
+const TIGHT_WARNING_INTERVAL_MS = 6 * 3_600_000;
 
-const CODES = { tooTight: 'TIMINGS_TOO_TIGHT', needlesslySlack: 'TIMINGS_SLACK' } as const satisfies Partial<
-  Record<TimingsVerdict, string>
->;
-
-/** Options of a {@link TimingsWatch}. */
 export interface TimingsWatchOptions {
   readonly timings: Timings;
   readonly measurements: Pick<Measurements, 'nowMs' | 'roundTrips' | 'measured'>;
   readonly report: (error: GraftError) => void;
 }
 
-/**
- * Warns if the timings do not suit the measurements. It changes no timings. It has no timer of its own, and looks when
- * the node's timer fires.
- */
+/** Warns if the timings do not fit the measurements. It never changes them. It runs when the node's timer fires. */
 export class TimingsWatch {
   readonly #options: TimingsWatchOptions;
-  /** The first look comes a minute after the start. Delays during the start are not typical. */
-  #nextLookMs: number | undefined;
+  /** The first check comes a minute after the start, since delays during startup are not typical. */
+  #nextCheckMs: number | undefined;
   #roundTrips = 0;
   #verdict: TimingsVerdict = 'notEnoughSamples';
   #nextTightMs = Number.NEGATIVE_INFINITY;
-  #hasToldSlack = false;
+  #hasReportedSlack = false;
 
   constructor(options: TimingsWatchOptions) {
     this.#options = options;
   }
 
-  /** Judges the timings if a minute has passed since the last time. */
-  look(): void {
+  check(): void {
     const { measurements, timings } = this.#options;
     const { nowMs, roundTrips } = measurements;
-    this.#nextLookMs ??= nowMs + LOOK_MS;
-    if (nowMs < this.#nextLookMs) return;
-    this.#nextLookMs = nowMs + LOOK_MS;
-    // Round trips are measured by leaders. Without new ones, nothing has changed.
+    this.#nextCheckMs ??= nowMs + CHECK_INTERVAL_MS;
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
+    // Only leaders measure round trips. Without new ones, nothing has changed.
     if (roundTrips === this.#roundTrips) return;
     this.#roundTrips = roundTrips;
     const advice = adviseTimings(measurements.measured, timings);
@@ -212,57 +178,55 @@ export class TimingsWatch {
 
   #warn(advice: TimingsAdvice, nowMs: number): void {
     if (advice.verdict === 'tooTight' && nowMs >= this.#nextTightMs) {
-      this.#nextTightMs = nowMs + AGAIN_MS;
-      this.#report(CODES.tooTight, 'are too tight for what was measured', advice);
-    } else if (advice.verdict === 'needlesslySlack' && !this.#hasToldSlack) {
-      this.#hasToldSlack = true;
-      this.#report(CODES.needlesslySlack, 'are much slacker than what was measured asks for', advice);
+      this.#nextTightMs = nowMs + TIGHT_WARNING_INTERVAL_MS;
+      this.#report('TIMINGS_TOO_TIGHT', 'are too tight for what was measured', advice);
+    } else if (advice.verdict === 'needlesslySlack' && !this.#hasReportedSlack) {
+      this.#hasReportedSlack = true;
+      this.#report('TIMINGS_SLACK', 'are much longer than the measurements require', advice);
     }
   }
 
-  #report(code: (typeof CODES)[keyof typeof CODES], how: string, { recommended, reasons }: TimingsAdvice): void {
+  #report(code: GraftError['code'], how: string, { recommended, reasons }: TimingsAdvice): void {
     if (recommended === undefined) return;
     const why = reasons.map(({ about, text }) => `${about}: ${text}`).join('; ');
     this.#options.report(
       new GraftError(
         code,
-        `the timings ${how}; recommended, on all nodes alike (docs/operations/timings.md has how to change them): ` +
+        `the timings ${how}; recommended, on all nodes alike (docs/operations/timings.md explains how to change them): ` +
           `${timingsSetting(recommended)}. ${why}`,
       ),
     );
   }
 }
 
-/** Options of a {@link LeaderWatch}. */
 export interface LeaderWatchOptions {
   readonly settings: Settings;
-  /** The state of the work under `lead()`, if that keeps this node from campaigning. */
-  readonly unfitWork: () => WorkState | undefined;
-  readonly nowMs: () => number;
+  readonly eligibility: Eligibility;
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
 }
 
 /** A missing leader is reported after this time, or after three election timeouts if that is longer. */
-const LIMIT_MS = 30_000;
-const ELECTIONS_PER_LIMIT = 3;
+const NO_LEADER_TIMEOUT_MS = 30_000;
+const ELECTIONS_PER_TIMEOUT = 3;
 
 /**
- * Reports that no leader has been heard of for a long time, once for each such time. Without it, a cluster in which
- * every copy is set up as an observer would say nothing at all.
+ * Reports a long period without a leader, once per period. Otherwise a cluster in which every instance is configured as
+ * an observer would fail silently.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
-  readonly #limitMs: number;
+  readonly #timeoutMs: number;
   /** Empty if the cluster has a size and no list of voters. */
   readonly #otherVoters: readonly NodeId[];
-  /** The voters that were heard since the leader is missing. */
-  readonly #heard = new Set<NodeId>();
-  /** The instant since which no leader is known. Undefined while one is known, and after the report. */
+  /** The voters from which a message has arrived since the leader was lost. */
+  readonly #reachable = new Set<NodeId>();
+  /** Undefined while a leader is known, and after the report. */
   #missingSinceMs: number | undefined;
   /**
-   * True while an alarm is set. There is one alarm at most. It is not cancelled when somebody leads again: most gaps
-   * are short, and there may be many.
+   * There is at most one alarm. It is not cancelled when a leader appears, since gaps may be frequent and most are
+   * short.
    */
   #isAlarmSet = false;
 
@@ -270,26 +234,29 @@ export class LeaderWatch {
     this.#options = options;
     const { id, membership } = options.settings;
     this.#otherVoters = membership.voters?.filter((voter) => voter !== id) ?? [];
-    this.#limitMs = Math.max(LIMIT_MS, ELECTIONS_PER_LIMIT * options.settings.timings.electionTimeoutMaxMs);
+    this.#timeoutMs = Math.max(
+      NO_LEADER_TIMEOUT_MS,
+      ELECTIONS_PER_TIMEOUT * options.settings.timings.electionTimeoutMaxMs,
+    );
   }
 
-  /** Notes the leader that is known from now on. Must also be called at the start. */
-  note(leader: NodeId | undefined): void {
-    this.#missingSinceMs = leader === undefined ? this.#options.nowMs() : undefined;
-    this.#heard.clear();
-    if (leader === undefined) this.#setAlarm(this.#limitMs);
+  /** Must also be called at the start. */
+  noteLeader(leader: NodeId | undefined): void {
+    this.#missingSinceMs = leader === undefined ? this.#options.clock.nowMs() : undefined;
+    this.#reachable.clear();
+    if (leader === undefined) this.#setAlarm(this.#timeoutMs);
   }
 
   #setAlarm(delayMs: number): void {
     if (this.#isAlarmSet) return;
     this.#isAlarmSet = true;
-    this.#options.timers.setTimer(delayMs, () => this.#look());
+    this.#options.timers.setTimer(delayMs, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     this.#isAlarmSet = false;
     if (this.#missingSinceMs === undefined) return;
-    const leftMs = this.#missingSinceMs + this.#limitMs - this.#options.nowMs();
+    const leftMs = this.#missingSinceMs + this.#timeoutMs - this.#options.clock.nowMs();
     if (leftMs > 0) {
       this.#setAlarm(leftMs);
       return;
@@ -298,37 +265,37 @@ export class LeaderWatch {
     this.#report();
   }
 
-  /** Notes the sender of a message. Returns at once while somebody leads, since it is called for every message. */
-  hear(message: Message): void {
+  /** Called for every message, so it returns at once while a leader is known. */
+  noteMessage(message: Message): void {
     if (this.#missingSinceMs === undefined) return;
     const sender = senderOf(message);
-    // Only listed voters are noted. Strangers could make the set grow without bound.
-    if (sender !== undefined && this.#otherVoters.includes(sender)) this.#heard.add(sender);
+    // Only configured voters are recorded, since unknown senders could grow the set without bound.
+    if (sender !== undefined && this.#otherVoters.includes(sender)) this.#reachable.add(sender);
   }
 
   #report(): void {
     this.#options.report(
       new GraftError(
         'NO_LEADER',
-        `no leader was heard of for ${Math.round(this.#limitMs / 1000)} s${this.#whoIsSilent()}: a majority of the voters ` +
-          `must run, reach each other, and have one among them that may lead${this.#ownPart()}`,
+        `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
+          `must run, reach each other, and have one among them that may lead${this.#ownReason()}`,
       ),
     );
   }
 
-  #whoIsSilent(): string {
-    const silent = this.#otherVoters.filter((voter) => !this.#heard.has(voter));
-    return silent.length === 0 ? '' : `, and nothing of ${silent.join(', ')}`;
+  #silentVoters(): string {
+    const silent = this.#otherVoters.filter((voter) => !this.#reachable.has(voter));
+    return silent.length === 0 ? '' : `, and no message arrived from ${silent.join(', ')}`;
   }
 
-  #ownPart(): string {
+  #ownReason(): string {
     const { observer, priority } = this.#options.settings;
     if (observer) return '; this node is an observer, and observers never vote or lead';
     if (priority === 0) return '; this node has priority 0, and so never leads';
-    const work = this.#options.unfitWork();
-    if (work !== 'failed' && work !== 'stopping') return '';
-    return `; this node does not stand for election, since its work under lead() ${
-      work === 'failed' ? 'has failed' : 'was told to end and has not returned'
+    const { canLead, work } = this.#options.eligibility;
+    if (canLead || (work !== 'failed' && work !== 'stopping')) return '';
+    return `; this node does not campaign, since its work under lead() ${
+      work === 'failed' ? 'has failed' : 'was aborted and has not returned'
     }`;
   }
 }

@@ -3,21 +3,24 @@ import type { Term } from '../base/messages.js';
 import { describe, type NodeId } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
 import type { Elector } from '../core/election/elector.js';
+import type { Clock } from '../runtime/clock.js';
 import type { GuardedEvents, Listener } from '../runtime/events.js';
+import type { LoopHandle } from '../runtime/step-loop.js';
 import type { LeaderTasks } from '../runtime/work/leader-tasks.js';
-import type { Loop } from './elector-shell.js';
 
-/** Parts of a {@link LeadershipTransfer}. */
-export interface LeadershipTransferParts {
+export interface LeadershipTransferDeps {
   readonly elector: Elector;
-  readonly loop: Loop;
+  readonly clock: Clock;
+  readonly loop: LoopHandle<
+    { readonly kind: 'transfer'; readonly to: NodeId | undefined } | { readonly kind: 'stepDown' }
+  >;
   readonly leaderTasks: LeaderTasks;
   readonly events: GuardedEvents<NodeEvents>;
 }
 
 /**
- * Makes one of `heirs` ready to lead, and calls `handOver` with it, or with undefined if none gets ready in time. That heir
- * stays ready until `handOver` has ended. Never rejects.
+ * Makes one of `heirs` ready to lead, and calls `handOver` with it, or with undefined on timeout. That successor stays
+ * ready until `handOver` has finished. Never rejects.
  */
 export type PrepareHeir = (
   heirs: readonly NodeId[],
@@ -25,105 +28,110 @@ export type PrepareHeir = (
 ) => Promise<void>;
 
 /**
- * Hands leadership over. Lets work end while the lease still holds, then tells the elector to hand over (rule 9,
- * leadership transfer), then waits until the successor is heard.
+ * Transfers leadership (rule 9): drains the work while the lease is still valid, then tells the elector to transfer,
+ * then waits for the new leader.
  */
 export class LeadershipTransfer {
   readonly #elector: Elector;
-  readonly #loop: Loop;
+  readonly #clock: Clock;
+  readonly #loop: LeadershipTransferDeps['loop'];
   readonly #leaderTasks: LeaderTasks;
   readonly #events: GuardedEvents<NodeEvents>;
-  readonly #awaited = new Set<Promise<NodeId>>();
-  /** Set by a host whose heirs need more than votes. */
+  readonly #pending = new Set<Promise<NodeId>>();
+  /** Set by a replica, whose successor must have caught up. */
   #prepare: PrepareHeir | undefined;
 
-  constructor({ elector, loop, leaderTasks, events }: LeadershipTransferParts) {
+  constructor({ elector, clock, loop, leaderTasks, events }: LeadershipTransferDeps) {
     this.#elector = elector;
+    this.#clock = clock;
     this.#loop = loop;
     this.#leaderTasks = leaderTasks;
     this.#events = events;
   }
 
-  /** Has each planned handover wait for `prepare`. */
+  /** Makes each planned transfer wait for `prepare`. */
   prepareHeirsBy(prepare: PrepareHeir): void {
     this.#prepare = prepare;
   }
 
   /**
-   * Hands leadership to `to`, or to the heir.
-   * @throws GraftError `NO_HEIR` when nobody can take over: this node then goes on leading. `NO_SUCCESSOR` when
-   *   leadership was given up and nobody was heard to take it.
+   * Transfers leadership to `to`, or to the designated successor.
+   * @throws GraftError `NO_HEIR` if no voter can take over: this node then remains the leader. `NO_SUCCESSOR` if it
+   *   stepped down and no new leader appeared.
    */
   async transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
     if (!this.#elector.mayHandOver(to)) throw noHeir(term, to);
     await this.#leaderTasks.drain();
     if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver(to)) {
-      await this.#handToPrepared(term, to === undefined ? this.#elector.heirs() : [to]);
+      await this.#transferToPrepared(term, to === undefined ? this.#elector.heirs() : [to]);
       if (this.#leads(term)) {
         this.#leaderTasks.resume(term);
         const who = to === undefined ? 'no voter has' : `${describe(to)} has not`;
         throw new GraftError('NO_HEIR', `${who} caught up in time to take over term ${term}: try again later`);
       }
     }
-    // Leadership may have been lost while work ended. The caller still waits for the next leader.
+    // Leadership may have been lost during the drain. The caller still waits for the next leader.
     const leads = this.#leads(term);
     if (leads && !this.#elector.mayHandOver(to)) {
       this.#leaderTasks.resume(term);
       throw noHeir(term, to);
     }
-    const successor = this.#hearOfSuccessor(term);
+    const successor = this.#awaitSuccessor(term);
     if (leads) this.#loop.post({ kind: 'transfer', to });
     return await successor;
   }
 
   /**
-   * Gives leadership up, with or without an heir. Never rejects.
-   * @param onDrained called when work has ended, just before leadership is given up.
+   * Steps down, with or without a successor. Never rejects.
+   * @param onDrained called after the drain, just before stepping down.
    */
   async stepDown(term: Term, onDrained?: () => void): Promise<void> {
     await this.#leaderTasks.drain();
     if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver()) {
-      await this.#handToPrepared(term, this.#elector.heirs(), onDrained);
+      await this.#transferToPrepared(term, this.#elector.heirs(), onDrained);
     }
     if (this.#leads(term)) {
-      if (this.#elector.mayHandOver()) void this.#hearOfSuccessor(term);
+      if (this.#elector.mayHandOver()) void this.#awaitSuccessor(term);
       onDrained?.();
       this.#loop.post({ kind: 'stepDown' });
     }
     await this.settled();
   }
 
-  /** Resolves when all handovers under way are over, successful or not. */
+  /** Resolves when all pending transfers have ended, successfully or not. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#awaited);
+    await Promise.allSettled(this.#pending);
   }
 
-  /** Hands leadership to the one of `heirs` that the host has made ready. If there is none, this node still leads. */
-  async #handToPrepared(term: Term, heirs: readonly NodeId[], onDrained?: () => void): Promise<void> {
+  /** Transfers leadership to the first of `heirs` that becomes ready. If none does, this node remains the leader. */
+  async #transferToPrepared(term: Term, heirs: readonly NodeId[], onDrained?: () => void): Promise<void> {
     await this.#prepare?.(heirs, async (to) => {
-      // Another handover may have failed meanwhile, and started the work again.
+      // Another transfer may have failed in the meantime, and restarted the work.
       if (this.#leads(term)) await this.#leaderTasks.drain();
       if (to === undefined || !this.#leads(term) || !this.#elector.mayHandOver(to)) return;
-      void this.#hearOfSuccessor(term);
-      // `onDrained` may hand over by itself, with a reason of its own, and always to the best heir.
+      void this.#awaitSuccessor(term);
+      // `onDrained` may start a transfer itself, with its own reason, and always to the best successor.
       if (to === this.#elector.heirs()[0]) onDrained?.();
       this.#loop.post({ kind: 'transfer', to });
     });
   }
 
   #leads(term: Term): boolean {
-    return this.#elector.term === term && this.#elector.isLeader(this.#loop.now());
+    return (
+      this.#elector.term === term &&
+      this.#elector.isLeader({ nowMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() })
+    );
   }
 
-  #hearOfSuccessor(term: Term): Promise<NodeId> {
+  #awaitSuccessor(term: Term): Promise<NodeId> {
     const { settings, leader } = this.#elector;
-    const isSuccessor = (heard: NodeId | undefined): heard is NodeId => heard !== undefined && heard !== settings.id;
+    const isSuccessor = (id: NodeId | undefined): id is NodeId => id !== undefined && id !== settings.id;
     if (this.#elector.term > term && isSuccessor(leader)) return Promise.resolve(leader);
-    const limitMs = settings.timings.electionTimeoutMaxMs;
-    const heard = new Promise<NodeId>((resolve, reject) => {
-      const timer = this.#loop.setTimer(limitMs, () => {
+    const timeoutMs = settings.timings.electionTimeoutMaxMs;
+    const successor = new Promise<NodeId>((resolve, reject) => {
+      const timer = this.#loop.timer.setTimer(timeoutMs, () => {
         this.#events.off('leaderChange', onLeader);
-        reject(new GraftError('NO_SUCCESSOR', `nobody was heard to lead after term ${term} within ${limitMs} ms`));
+        reject(new GraftError('NO_SUCCESSOR', `no new leader appeared after term ${term} within ${timeoutMs} ms`));
       });
       const onLeader: Listener<'leaderChange'> = (known) => {
         if (!isSuccessor(known.leader)) return;
@@ -133,14 +141,14 @@ export class LeadershipTransfer {
       };
       this.#events.on('leaderChange', onLeader);
     });
-    this.#awaited.add(heard);
-    const forget = (): boolean => this.#awaited.delete(heard);
-    heard.then(forget, forget);
-    return heard;
+    this.#pending.add(successor);
+    const forget = (): boolean => this.#pending.delete(successor);
+    successor.then(forget, forget);
+    return successor;
   }
 }
 
 function noHeir(term: Term, to: NodeId | undefined): GraftError {
-  const whom = to === undefined ? 'no voter answers' : `${describe(to)} does not answer as a voter`;
+  const whom = to === undefined ? 'there is no responsive voter' : `${describe(to)} is not a responsive voter`;
   return new GraftError('NO_HEIR', `${whom} that could take over term ${term}; see priorities and status()`);
 }

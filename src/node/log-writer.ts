@@ -6,85 +6,88 @@ import type { Timers } from '../runtime/clock.js';
 /** The end of a write, as an input for the elector. */
 export type WriteEnd = { readonly kind: 'persisted'; readonly write: WriteNumber } | { readonly kind: 'persistFailed' };
 
-/** The connections of a {@link LogWriter}. None of these functions may throw. */
-export interface LogWriterPorts {
+/** None of these functions may throw. */
+export interface LogWriterDeps {
   /** Resolves when the state is durable. Rejects when that is not certain. */
   readonly persist: (state: Persist) => Promise<void>;
-  /** Sends a message, or broadcasts it. */
-  readonly carry: (sending: Sending) => void;
-  /** This message has to wait. */
+  readonly send: (sending: Sending) => void;
+  /** Called for a message that must wait for a write. */
   readonly held: (message: Message) => void;
   readonly ended: (end: WriteEnd) => void;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
 }
 
-/** A write that lasts longer is reported. */
-const HANGING_MS = 5000;
+/** The disk is reported as stalled when a pending write takes longer than this. */
+const STALL_MS = 5000;
 /**
- * The most messages that wait for a write. Without a limit, somebody who makes up ids could fill the memory of a node whose
- * disk hangs. Every rule allows for lost messages.
+ * Without a limit, a peer that invents ids could exhaust the memory of a node whose disk is stalled. Every rule
+ * tolerates message loss.
  */
-const MOST_HELD = 1024;
+const MAX_HELD = 1024;
 
 /**
- * Writes term and vote to the log, and holds the messages that wait for them (rule 1). One write is under way at a time.
- * Of those that are asked for meanwhile only the newest is made, since it holds the whole state.
+ * Writes term and vote to the log without blocking the election, and holds back the messages that depend on them (rule
+ * 1). One write is in flight at a time. Of those requested meanwhile, only the newest is made, since each holds the
+ * whole state.
  */
 export class LogWriter {
-  readonly #ports: LogWriterPorts;
+  readonly #deps: LogWriterDeps;
   readonly #held: Sending[] = [];
+  readonly #onFlushed: (() => void)[] = [];
   #writing: Persist | undefined;
   #next: Persist | undefined;
-  /** The newest write that has ended. */
+  /** The newest completed write. */
   #durable: WriteNumber = 0;
   #stopped = false;
 
-  constructor(ports: LogWriterPorts) {
-    this.#ports = ports;
+  constructor(deps: LogWriterDeps) {
+    this.#deps = deps;
   }
 
-  /** True when no write is under way. */
   get isIdle(): boolean {
     return this.#writing === undefined;
   }
 
-  /** Writes this state as soon as the write that is under way has ended. */
+  /** Resolves when no write is pending. */
+  async flushed(): Promise<void> {
+    if (!this.isIdle) await new Promise<void>((resolve) => this.#onFlushed.push(resolve));
+  }
+
   write(state: Persist): void {
-    if (this.#writing === undefined) void this.#write(state);
+    if (this.isIdle) void this.#write(state);
     else this.#next = state;
   }
 
-  /** Sends a message now, or when the write that it waits for has ended. */
-  carryWhenDurable(sending: Sending): void {
-    if (sending.after <= this.#durable) this.#ports.carry(sending);
+  sendWhenDurable(sending: Sending): void {
+    if (sending.after <= this.#durable) this.#deps.send(sending);
     else this.#hold(sending);
   }
 
-  /** Sends nothing more, and tells of no write any more. */
+  /** Drops the held messages, and ignores the end of a pending write. */
   stop(): void {
     this.#stopped = true;
     this.#held.length = 0;
   }
 
   /**
-   * Holds a message back. It takes the place of an older one of its kind to the same node: that one says nothing any more,
-   * and there would be one for each heartbeat while a disk hangs.
+   * A held message replaces an older one of the same kind to the same node. The older one is obsolete, and a stalled
+   * disk would otherwise accumulate one per heartbeat.
    */
   #hold(sending: Sending): void {
     const { message } = sending;
     const older = this.#held.findIndex((held) => replaces(sending, held));
     if (older >= 0) this.#held.splice(older, 1);
-    if (this.#held.length >= MOST_HELD) return;
+    if (this.#held.length >= MAX_HELD) return;
     this.#held.push(sending);
-    this.#ports.held(message);
+    this.#deps.held(message);
   }
 
   async #write(state: Persist): Promise<void> {
     this.#writing = state;
-    const { ended, persist, report, timers } = this.#ports;
-    const alarm = timers.setTimer(HANGING_MS, () => {
-      const text = `a write to the log has lasted for ${HANGING_MS} ms: this node neither votes nor answers until it ends; look at the disk`;
+    const { persist, report, timers } = this.#deps;
+    const alarm = timers.setTimer(STALL_MS, () => {
+      const text = `a write to the log has been pending for ${STALL_MS} ms: this node neither votes nor responds until it ends; check the disk`;
       report(new GraftError('LOG_WRITE_HANGS', text));
     });
     let isDurable = true;
@@ -99,22 +102,28 @@ export class LogWriter {
     const next = this.#next;
     this.#next = undefined;
     if (!isDurable) {
-      // A message may rely on the state that was not written. The elector asks for another write when it hears of this.
+      // The held messages may depend on the state that was not written. The elector responds by requesting another
+      // write.
       this.#held.length = 0;
-      ended({ kind: 'persistFailed' });
+      this.#end({ kind: 'persistFailed' });
       return;
     }
     this.#durable = state.write;
     if (next !== undefined) void this.#write(next);
     this.#release();
-    ended({ kind: 'persisted', write: state.write });
+    this.#end({ kind: 'persisted', write: state.write });
+  }
+
+  #end(end: WriteEnd): void {
+    this.#deps.ended(end);
+    if (this.isIdle) for (const resolve of this.#onFlushed.splice(0)) resolve();
   }
 
   #release(): void {
-    const { carry } = this.#ports;
+    const { send } = this.#deps;
     const waiting = this.#held.splice(0);
     for (const sending of waiting) {
-      if (sending.after <= this.#durable) carry(sending);
+      if (sending.after <= this.#durable) send(sending);
       else this.#held.push(sending);
     }
   }

@@ -4,6 +4,7 @@ import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import {
   checkOptions,
   checkValue,
+  invalidOption,
   milliseconds,
   type OptionGroup,
   type OptionTable,
@@ -35,18 +36,18 @@ import { checkHandler } from './handler.js';
 export interface NodeOptions extends ElectionOptions {
   /**
    * This node's id: 1 to 128 letters, digits, `_` and `-`. Required if the cluster lists its voters and the log holds
-   * no id yet. Default: the id in the log, or else one that is drawn at random and kept there (rule 4, identity).
+   * no id yet. Default: the id in the log, or else a random one, which is stored there (rule 4, identity).
    */
   readonly id?: string | undefined;
-  /** Carries the messages. One driver serves one node, which initialises and closes it. */
+  /** The transport. One driver serves one node, which initialises and closes it. */
   readonly rpc: RpcDriver;
-  /** Hears of changes and errors, and speaks for the application in elections (rule 13). Default: nobody does. */
+  /** Receives changes and errors, and supplies the application's position in elections (rule 13). Default: none. */
   readonly handler?: Handler | undefined;
-  /** The place where term and vote are kept: the path of a file, or your own {@link TermLog}. Observers need none. */
+  /** Where term and vote are stored: the path of a file, or your own {@link TermLog}. Observers need none. */
   readonly log?: string | TermLog | undefined;
   /**
-   * The longest time, in milliseconds, that work under `lead()` may take to end before leadership is handed over. The
-   * node keeps its lease meanwhile (rule 9, leadership transfer). 0 to 2^31 - 1. Default 5000.
+   * How long, in milliseconds, a leadership transfer waits for work under `lead()` to return. The node keeps its lease
+   * meanwhile (rule 9, leadership transfer). 0 to 2^31 - 1. Default 5000.
    */
   readonly drainTimeoutMs?: number | undefined;
   /**
@@ -64,9 +65,9 @@ export interface NodeOptions extends ElectionOptions {
 }
 
 /** The options that a node takes in any thread. */
-export type CommonOptions = Omit<NodeOptions, 'rpc' | 'log' | 'clock' | 'rng'>;
+type CommonOptions = Omit<NodeOptions, 'rpc' | 'log' | 'clock' | 'rng'>;
 
-/** {@link CommonOptions} after their check. The core reads the election's options itself. */
+/** Validated {@link CommonOptions}. The core reads the election's options itself. */
 export interface CommonSettings {
   readonly id: NodeId | undefined;
   readonly election: ElectionOptions;
@@ -76,13 +77,17 @@ export interface CommonSettings {
   readonly signal: AbortSignal | undefined;
 }
 
-/** {@link NodeOptions} after their check. */
-export interface NodeSettings extends CommonSettings {
+/** What a `Shell` needs, whatever its core. */
+export interface ShellSettings extends Omit<CommonSettings, 'id' | 'election'> {
   readonly rpc: RpcDriver;
-  readonly log: TermLog;
   readonly host: Host;
   readonly clock: Clock;
   readonly rng: Rng;
+}
+
+/** Validated {@link NodeOptions}. */
+export interface NodeSettings extends CommonSettings, ShellSettings {
+  readonly log: TermLog;
 }
 
 export const COMMON_OPTIONS: OptionTable<CommonOptions> = {
@@ -108,10 +113,7 @@ const DRIVER = required(
 
 const DEFAULT_DRAIN_TIMEOUT_MS = 5000;
 
-/**
- * Checks all options before anything is opened.
- * @throws GraftError with a code and a message that say what is wrong.
- */
+/** Validates all options before anything is opened. */
 export function parseNodeOptions(options: NodeOptions): NodeSettings {
   const common = parseCommonOptions(options, NODE_OPTIONS);
   const rpc = checkValue('rpc', options.rpc, DRIVER);
@@ -122,10 +124,9 @@ export function parseNodeOptions(options: NodeOptions): NodeSettings {
 }
 
 /**
- * Checks the options that a node takes in any thread.
+ * Validates the options that a node takes in any thread.
  * @param names all options that may be given.
- * @param groups options that may be given inside one of those.
- * @throws GraftError with a code and a message that say what is wrong.
+ * @param groups nested options, in which a misplaced name may belong.
  */
 export function parseCommonOptions(
   options: CommonOptions,
@@ -154,19 +155,21 @@ function parseLog({ log, observer }: NodeOptions): TermLog {
   if (typeof log === 'string' && log !== '') return new FileLog(log);
   if (typeof log === 'object' && withMethods(['open', 'save', 'close'], '').accepts(log)) return log;
   if (log === undefined && observer === true) return new MemoryLog();
-  throw new GraftError(
-    'MISSING_LOG',
-    `log is ${describe(log)}: give the path of a file that survives restarts; without it a vote could be given twice`,
-  );
+  throw missingLog(log);
+}
+
+export function missingLog(log: unknown): GraftError {
+  const advice = 'give the path of a file that survives restarts; without it a vote could be given twice';
+  return invalidOption('log', log, advice, 'MISSING_LOG');
 }
 
 /** The length of the ids that Go graft generates. */
 const ID_LENGTH = 26;
 
 /**
- * Finds the id of a node: the id that was given, or the one in the log, or a new one (rule 4, identity).
- * @throws GraftError `LOG_OWNED_BY_OTHER_ID` when the given id is not the one in the log; `INVALID_OPTION` when the
- *   cluster lists its voters and this voter has no id.
+ * Returns the given id, or the one in the log, or a new one (rule 4, identity).
+ * @throws GraftError `LOG_OWNED_BY_OTHER_ID` if the given id differs from the log's; `INVALID_OPTION` if the cluster
+ *   lists its voters and this voter has no id.
  */
 export function ownId({ id, rng, election }: NodeSettings, { nodeId }: DurableState): NodeId {
   if (id !== undefined && nodeId !== undefined && nodeId !== id) {
@@ -183,25 +186,25 @@ export function ownId({ id, rng, election }: NodeSettings, { nodeId }: DurableSt
       `id is missing, and the log holds none: say which of cluster.voters (${election.cluster.voters.join(', ')}) this node is`,
     );
   }
-  return drawId(rng);
+  return randomId(rng);
 }
 
-/** Draws an id for a node that has none. It is then kept in the node's log. */
-function drawId(rng: Rng): NodeId {
+function randomId(rng: Rng): NodeId {
   let id = '';
   for (let index = 0; index < ID_LENGTH; index++) id += Math.floor(rng.next() * 16).toString(16);
   return parseNodeId(id);
 }
 
 /**
- * The first term of a node that was given none: the wall time in milliseconds. Terms grow by elections, and each of
- * them takes more than a millisecond. So the time is ahead of all terms in which a lost log may have voted (rule 7).
+ * The default first term is the wall time in milliseconds. Terms grow by elections, each of which takes more than a
+ * millisecond, so the time is ahead of every term in which a lost log may have voted (rule 7).
  *
- * It is 1 in interop mode, since plain graft cannot be told to vote in greater terms, and in simulated time.
+ * It is 1 in simulated time, and in interop mode, since Go graft cannot be made to vote only in higher terms.
  */
 export function firstTermOf({ firstTerm, interop }: ElectionOptions, clock: Clock): Term {
   if (firstTerm !== undefined) return firstTerm;
   if (interop === true || clock.watchDelay === undefined) return 1;
+  // A clock's wall time must be read right after its monotonic time.
   clock.nowMs();
   return Math.max(1, Math.floor(clock.wallMs()));
 }

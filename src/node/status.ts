@@ -10,7 +10,7 @@ import { judgeTimings, type TimingsAdvice } from '../core/tuning/advise-timings.
 import type { Measured } from '../core/tuning/measured.js';
 import { VERSION } from '../version.js';
 
-/** Everything that a node knows at one instant. */
+/** A snapshot of everything that a node knows. */
 export interface NodeStatus {
   readonly id: NodeId;
   readonly cluster: string;
@@ -24,13 +24,13 @@ export interface NodeStatus {
   readonly leader: NodeId | undefined;
   readonly isLeader: boolean;
   /**
-   * Milliseconds until the lease ends, unless it is prolonged. The clock that ends it sooner counts (rule 8, lease). 0
-   * on a node that does not lead, `Infinity` in interop mode.
+   * Milliseconds until the lease expires unless it is renewed, by whichever clock ends it sooner (rule 8, lease). 0 on
+   * a node that does not lead, `Infinity` in interop mode.
    */
   readonly leaseLeftMs: number;
-  /** The state of the work under `lead()`. It also tells why a node does not stand for election. */
+  /** The state of the work under `lead()`. It also explains why a node does not campaign. */
   readonly work: WorkState;
-  /** On the leader, the voter that would take over from it (rule 10, heir). */
+  /** On the leader, its designated successor (rule 10, heir). */
   readonly heir: NodeId | undefined;
   readonly priority: number;
   readonly observer: boolean;
@@ -44,8 +44,8 @@ export interface NodeStatus {
   /** Milliseconds since this node was started. */
   readonly uptimeMs: number;
   /**
-   * The latest delay of the event loop, in milliseconds. It is measured whenever the node's timer fires. Between, a
-   * tick in every twelfth of the lease notices longer blocks.
+   * The latest event loop delay, in milliseconds. It is measured whenever the node's timer fires. In between, a tick
+   * every twelfth of the lease detects longer blocks.
    */
   readonly eventLoopDelayMs: number;
   /**
@@ -57,16 +57,16 @@ export interface NodeStatus {
   readonly timings: Timings;
   /** The delays that this node has measured. Round trips are measured while it leads. */
   readonly measured: Measured;
-  /** The verdict on `timings` after these measurements. `adviseTimings(measured, timings)` also gives the reasons. */
+  /** How well `timings` fit these measurements. `adviseTimings(measured, timings)` also gives the reasons. */
   readonly tuning: Pick<TimingsAdvice, 'verdict' | 'recommended'>;
   /** The state of the replicated log. Absent unless this node is the election of a replica. */
   readonly replica?: ReplicaStatus;
-  /** The number of errors of each code. */
+  /** How often each error has occurred. */
   readonly errors: Readonly<Partial<Record<GraftErrorCode, number>>>;
 }
 
 /** The parts of a node's status that the elector does not know. */
-export interface NodeActivity {
+interface NodeActivity {
   readonly work: NodeStatus['work'];
   readonly errors: NodeStatus['errors'];
   readonly delay: { readonly latestMs: number; readonly longestMs: number };
@@ -74,16 +74,13 @@ export interface NodeActivity {
   readonly location: ProcessLocation;
 }
 
-/** The part of an elector that a {@link StatusView} reads. A node in another thread shares the same facts. */
-export type StatusSource = Pick<
+/** What a {@link StatusView} reads from an elector, or from shared memory if the node is in another thread. */
+type StatusSource = Pick<
   Elector,
   'settings' | 'incarnation' | 'term' | 'votedFor' | 'state' | 'leader' | 'heir' | 'lease'
 >;
 
-/**
- * Computes the state of a node at an instant. It goes by the clock and the end of the lease, and not by the last event
- * (rule 8, lease).
- */
+/** Computes a node's state from the clock and the end of the lease, rather than from the last event (rule 8, lease). */
 export class StatusView {
   readonly #elector: StatusSource;
   readonly #startedAtMs: number;
@@ -94,7 +91,7 @@ export class StatusView {
     this.#startedAtMs = startedAtMs;
   }
 
-  /** Shows the node as closed from now on. Its elector may not know, if a disk hangs. */
+  /** Reports the node as closed from now on, even if a stalled disk keeps its elector from closing. */
   close(): void {
     this.#closed = true;
   }

@@ -11,6 +11,7 @@ import type {
 } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
+import type { Sending } from '../core/election/effects.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Input } from '../core/election/inputs.js';
 
@@ -18,32 +19,32 @@ import type { Input } from '../core/election/inputs.js';
 export interface Origin {
   readonly cluster: string;
   readonly id: NodeId;
-  /** Tells two nodes with the same id apart, and two starts of one node (rule 4, identity). */
+  /** Distinguishes two nodes with the same id, and two starts of one node (rule 4, identity). */
   readonly incarnation: Incarnation;
 }
 
-/** The course of an election in which this node is a candidate. */
+/** The progress of an election in which this node is a candidate. */
 export type ElectionEvent =
-  /** The request for votes has left. This node's own vote is durable by then. */
+  /** The vote requests were sent. This node's own vote is durable by then. */
   | { readonly outcome: 'started'; readonly term: Term; readonly transfer: boolean }
   /** A quorum has voted for this node. It leads once it also holds the lease (rule 8, lease). */
   | { readonly outcome: 'won'; readonly term: Term }
   | { readonly outcome: 'lost'; readonly term: Term; readonly reason: StateChange['reason'] };
 
 /**
- * This voter's answer to a request for its vote. Published when the answer leaves, so the vote is durable (rule 1, term
+ * This voter's response to a vote request. Published when the response is sent, so the vote is durable (rule 1, term
  * and vote).
  */
 export interface VoteEvent {
   readonly candidate: NodeId;
-  /** The term that the candidate asked for. */
+  /** The term that the candidate pendingVote for. */
   readonly term: Term;
-  /** True for a pre-vote, which promises nothing (rule 6, pre-vote). */
+  /** True for a pre-vote, which does not bind the voter (rule 6, pre-vote). */
   readonly preVote: boolean;
-  /** True if the outgoing leader asked the candidate to campaign (rule 9, leadership transfer). */
+  /** True if the outgoing leader pendingVote the candidate to campaign (rule 9, leadership transfer). */
   readonly transfer: boolean;
   readonly granted: boolean;
-  /** The reason of a refusal; `undefined` if the vote was granted. */
+  /** Why the request was rejected; `undefined` if the vote was granted. */
   readonly refusal: VoteRefusal | undefined;
 }
 
@@ -55,16 +56,18 @@ export interface VoteEvent {
 export interface TraceEvents {
   /** The same as for `Handler.stateChange`. */
   readonly 'graft-election:state-change': StateChange;
-  /** Another leader is known, or none is known any more. */
+  /** The known leader has changed. `leader` is undefined if none is known. */
   readonly 'graft-election:leader-change': { readonly leader: NodeId | undefined; readonly term: Term };
   readonly 'graft-election:election': ElectionEvent;
   readonly 'graft-election:vote': VoteEvent;
   /**
-   * The lease was gained or prolonged, and now holds for `leaseLeftMs` (rule 8, lease). Its end is published as a state
-   * change.
+   * The lease was acquired or renewed, and is valid for `leaseLeftMs` (rule 8, lease). Its expiry is published as a
+   * state change.
    */
   readonly 'graft-election:lease': { readonly term: Term; readonly leaseLeftMs: number };
-  /** A voter has answered a heartbeat of this leader for the first time, `roundTripMs` after it was sent. */
+  /**
+   * The first response of a voter to a heartbeat of this leader arrived, `roundTripMs` after the heartbeat was sent.
+   */
   readonly 'graft-election:heartbeat': {
     readonly term: Term;
     readonly voter: NodeId;
@@ -86,26 +89,25 @@ export interface TraceEvents {
 export type TraceMessage<Name extends keyof TraceEvents> = Origin & TraceEvents[Name];
 
 /** One diagnostics channel, with the type of its messages. */
-export class TypedChannel<Name extends keyof TraceEvents> {
-  // The channel is kept, since looking it up by name would take most of the time of a publication.
+class TypedChannel<Name extends keyof TraceEvents> {
+  // Cached, since a lookup by name would take most of the time of publishing.
   readonly #channel: Channel;
 
   constructor(name: Name) {
     this.#channel = channel(name);
   }
 
-  /** Tells whether there is a subscriber. */
-  get wanted(): boolean {
+  get hasSubscribers(): boolean {
     return this.#channel.hasSubscribers;
   }
 
   /** Publishes nothing while the node's origin is unknown. */
   publish(origin: Origin | undefined, event: TraceEvents[Name]): void {
-    if (origin !== undefined && this.wanted) this.#channel.publish({ ...origin, ...event });
+    if (origin !== undefined && this.hasSubscribers) this.#channel.publish({ ...origin, ...event });
   }
 }
 
-/** The channels of all nodes. Each event says which node it is about. */
+/** Shared by all nodes. Each message names its origin. */
 export const CHANNELS = Object.freeze({
   stateChange: new TypedChannel('graft-election:state-change'),
   leaderChange: new TypedChannel('graft-election:leader-change'),
@@ -118,20 +120,22 @@ export const CHANNELS = Object.freeze({
 });
 
 /**
- * Publishes the events of a node on `node:diagnostics_channel`. It compares the elector before and after each input, so
- * that the election's rules know nothing of tracing. Without a subscriber it does next to nothing.
+ * Publishes the election's events on `node:diagnostics_channel`. It compares the elector before and after each input,
+ * so the core knows nothing about tracing. Without subscribers it does almost nothing.
  */
 export class Tracer {
   readonly #elector: Elector;
   readonly origin: Origin;
 
-  /** The term in which this node is a candidate and the outcome is open. */
-  #standingIn: Term | undefined;
-  /** Facts about the input that is being taken, noted before the elector took it. */
-  #asked: Asked | undefined;
-  /** The same of answers that wait for a write. */
-  #heldAnswers: WeakMap<Message, Asked> | undefined;
-  #answered: { readonly response: HeartbeatResponse; readonly roundTripMs: number } | undefined;
+  /** The term of this node's undecided candidacy. */
+  #campaignTerm: Term | undefined;
+  /** The input of the current step. */
+  #input: Input | undefined;
+  /** The vote request of the current step, and its outcome as predicted before the elector handled it. */
+  #pendingVote: PendingVote | undefined;
+  /** The same for responses that wait for a write. */
+  #heldVotes: WeakMap<Message, PendingVote> | undefined;
+  #acknowledged: { readonly response: HeartbeatResponse; readonly roundTripMs: number } | undefined;
   #leaseLeftMs: number | undefined;
 
   constructor(elector: Elector) {
@@ -143,14 +147,15 @@ export class Tracer {
   // ---------------------------------------------------------------- around an input
 
   /**
-   * Called before the elector takes an input. Only inputs that may lead to an event are looked at; most do not.
-   * @param roundTripMs the round trip of the heartbeat that this input answers, if it answers one.
+   * Called before the elector handles an input.
+   * @param roundTripMs set if the input is the first response to a heartbeat.
    */
   before(input: Input, roundTripMs: number | undefined): void {
-    this.#asked = undefined;
+    this.#input = input;
+    this.#pendingVote = undefined;
     if (input.kind === 'deadline') {
-      // A single voter prolongs its lease when it sends a heartbeat: nobody answers it.
-      if (CHANNELS.lease.wanted) this.#leaseLeftMs = this.#elector.leaseLeftMs(input);
+      // A sole voter renews its lease when it sends a heartbeat, since there is no response.
+      if (CHANNELS.lease.hasSubscribers) this.#leaseLeftMs = this.#elector.leaseLeftMs(input);
     } else if (input.kind === 'message') {
       this.#beforeMessage(input, roundTripMs);
     }
@@ -159,18 +164,22 @@ export class Tracer {
   #beforeMessage(input: Extract<Input, { readonly kind: 'message' }>, roundTripMs: number | undefined): void {
     const { message, grantVote } = input;
     if (message.kind === 'heartbeatResponse') {
-      if (CHANNELS.lease.wanted) this.#leaseLeftMs = this.#elector.leaseLeftMs(input);
-      if (roundTripMs !== undefined && CHANNELS.heartbeat.wanted) this.#answered = { response: message, roundTripMs };
-    } else if ((message.kind === 'voteRequest' || message.kind === 'preVoteRequest') && CHANNELS.vote.wanted) {
-      this.#asked = { request: message, refusal: this.#elector.refusalOf(message, grantVote, input) };
+      if (CHANNELS.lease.hasSubscribers) this.#leaseLeftMs = this.#elector.leaseLeftMs(input);
+      if (roundTripMs !== undefined && CHANNELS.heartbeat.hasSubscribers)
+        this.#acknowledged = { response: message, roundTripMs };
+    } else if ((message.kind === 'voteRequest' || message.kind === 'preVoteRequest') && CHANNELS.vote.hasSubscribers) {
+      this.#pendingVote = { request: message, refusal: this.#elector.refusalOf(message, grantVote, input) };
     }
   }
 
-  /** Called after the elector has taken the input, and all effects that wait for no write are carried out. */
-  after(input: Input): void {
-    if (this.#answered !== undefined) {
-      const { response, roundTripMs } = this.#answered;
-      this.#answered = undefined;
+  /** Called after the effects of an input, except those that wait for a write. */
+  after(): void {
+    const input = this.#input;
+    if (input === undefined) return;
+    this.#input = undefined;
+    if (this.#acknowledged !== undefined) {
+      const { response, roundTripMs } = this.#acknowledged;
+      this.#acknowledged = undefined;
       const { term, voter, round } = response;
       CHANNELS.heartbeat.publish(this.origin, { term, voter, round, roundTripMs });
     }
@@ -184,47 +193,50 @@ export class Tracer {
 
   // ---------------------------------------------------------------- effects
 
-  /** A message has left for all nodes. */
-  broadcast(message: Message): void {
+  /** A message was passed to the driver. */
+  sent(sending: Sending): void {
+    if (sending.kind === 'send') this.#sentTo(sending.to, sending.message);
+    else this.#broadcast(sending.message);
+  }
+
+  #broadcast(message: Message): void {
     const { term } = message;
-    if (message.kind === 'voteRequest' && term !== this.#standingIn) {
-      // Without pre-vote, a candidacy that failed is followed by the next one at once.
-      if (this.#standingIn !== undefined) this.#lost('electionTimeout');
-      this.#standingIn = term;
+    if (message.kind === 'voteRequest' && term !== this.#campaignTerm) {
+      // Without pre-vote, a failed candidacy is immediately followed by the next one.
+      if (this.#campaignTerm !== undefined) this.#lost('electionTimeout');
+      this.#campaignTerm = term;
       CHANNELS.election.publish(this.origin, { outcome: 'started', term, transfer: message.transferTerm > 0 });
-    } else if (message.kind === 'heartbeat' && term === this.#standingIn) {
-      this.#standingIn = undefined;
+    } else if (message.kind === 'heartbeat' && term === this.#campaignTerm) {
+      this.#campaignTerm = undefined;
       CHANNELS.election.publish(this.origin, { outcome: 'won', term });
     }
   }
 
-  /** A message has to wait for a write. If it is an answer to a candidate, its event is published when it leaves. */
+  /** A message must wait for a write. The event of a vote response is published when it is sent. */
   held(message: Message): void {
-    if (this.#asked === undefined) return;
-    this.#heldAnswers ??= new WeakMap();
-    this.#heldAnswers.set(message, this.#asked);
-    this.#asked = undefined;
+    if (this.#pendingVote === undefined) return;
+    this.#heldVotes ??= new WeakMap();
+    this.#heldVotes.set(message, this.#pendingVote);
+    this.#pendingVote = undefined;
   }
 
-  /** A message has left for one node. */
-  sent(to: NodeId, message: Message): void {
+  #sentTo(to: NodeId, message: Message): void {
     if (message.kind !== 'voteResponse') return;
-    const asked = this.#heldAnswers?.get(message) ?? this.#asked;
-    if (asked === undefined) return;
-    const { request, refusal } = asked;
-    this.#asked = undefined;
+    const pendingVote = this.#heldVotes?.get(message) ?? this.#pendingVote;
+    if (pendingVote === undefined) return;
+    const { request, refusal } = pendingVote;
+    this.#pendingVote = undefined;
     CHANNELS.vote.publish(this.origin, {
       candidate: to,
       term: request.term,
       preVote: message.preVote,
       transfer: request.kind === 'voteRequest' && request.transferTerm > 0,
       granted: message.granted,
-      // The refusal was not foreseen: this candidate is the very voter that makes one too many (rule 3, cluster).
+      // An unpredicted rejection: this very candidate is the voter that exceeds the cluster size (rule 3, cluster).
       refusal: message.granted ? undefined : (refusal ?? 'inDoubt'),
     });
   }
 
-  /** A write to the log has ended. */
   persisted(ended: TraceEvents['graft-election:persist']): void {
     CHANNELS.persist.publish(this.origin, ended);
   }
@@ -234,13 +246,13 @@ export class Tracer {
   }
 
   #lost(reason: StateChange['reason']): void {
-    const term = this.#standingIn;
-    this.#standingIn = undefined;
+    const term = this.#campaignTerm;
+    this.#campaignTerm = undefined;
     if (term !== undefined) CHANNELS.election.publish(this.origin, { outcome: 'lost', term, reason });
   }
 }
 
-interface Asked {
+interface PendingVote {
   readonly request: VoteRequest | PreVoteRequest;
   readonly refusal: VoteRefusal | undefined;
 }

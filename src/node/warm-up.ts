@@ -1,15 +1,15 @@
 import type { Message, Term } from '../base/messages.js';
 import { type NodeId, parseNodeId } from '../base/names.js';
 import type { Timings } from '../base/timings.js';
+import type { Effect, Sending } from '../core/election/effects.js';
 import { Elector } from '../core/election/elector.js';
+import type { Input } from '../core/election/inputs.js';
 import { settle } from '../core/election/options.js';
+import { type Deadline, StepLoop } from '../runtime/step-loop.js';
 import { SteppedClock } from '../runtime/warm-up.js';
-import { Loop } from './elector-shell.js';
+import { LogWriter, type WriteEnd } from './log-writer.js';
 
-/**
- * Short timings, with few heartbeats and few questions between one election and the next, so that little has to be
- * played.
- */
+/** Short timings with few heartbeats and retransmissions between elections, which keeps the warm-up short. */
 const TIMINGS: Partial<Timings> = {
   electionTimeoutMinMs: 30,
   electionTimeoutMaxMs: 60,
@@ -17,8 +17,8 @@ const TIMINGS: Partial<Timings> = {
   requestIntervalMs: 30,
 };
 
-/** A limit for all steps together. A warm-up needs a fraction of it. */
-const MOST_STEPS = 200;
+/** A warm-up needs a fraction of this. */
+const MAX_STEPS = 200;
 
 interface Phase {
   readonly begin: () => void;
@@ -26,11 +26,10 @@ interface Phase {
 }
 
 /**
- * Runs the code of elections, so that V8 has compiled it when a real one comes. See `WarmUpSchedule` for the
- * reason.
+ * Runs the election code, so that V8 has compiled it when a real election comes. See `WarmUpSchedule`.
  *
- * Three electors of its own elect a leader, lose it in a crash, and hand leadership over. They run in memory and on a
- * clock of their own. Nothing is written, sent or reported.
+ * Three private electors elect a leader, lose it in a crash, and transfer leadership. They run in memory on their own
+ * clock. Nothing is written, sent or reported.
  */
 export class WarmUp {
   readonly #clock = new SteppedClock();
@@ -39,8 +38,8 @@ export class WarmUp {
   #nodes: readonly WarmUpNode[];
 
   /**
-   * @param firstTerm the first term that is led. V8 compiles other code for terms above 2^31 than for small ones.
-   * @param warmUpMessage receives each message before it arrives, once for each node that hears it. Must not throw.
+   * @param firstTerm V8 compiles different code for terms above 2^31 than for small ones.
+   * @param warmUpMessage called with each message, once per receiver. Must not throw.
    */
   constructor(firstTerm: Term, warmUpMessage: (message: Message) => void) {
     this.#firstTerm = firstTerm;
@@ -51,9 +50,9 @@ export class WarmUp {
 
   /**
    * Runs the warm-up. May be called once.
-   * @param pause is awaited between two steps, and resolves with false to break off. A step takes less than a tenth of
-   *   a millisecond, or 3 ms if its code has to be compiled.
-   * @returns whether the warm-up came to its end.
+   * @param pause is awaited between steps, and resolves with false to cancel. A step takes less than a tenth of a
+   *   millisecond, or 3 ms if its code has to be compiled.
+   * @returns whether the warm-up completed.
    */
   async run(pause: () => Promise<boolean>): Promise<boolean> {
     const phases: readonly Phase[] = [
@@ -66,7 +65,7 @@ export class WarmUp {
       begin();
       await this.#settled();
       while (!isOver()) {
-        if (steps === MOST_STEPS || !(await pause())) return false;
+        if (steps === MAX_STEPS || !(await pause())) return false;
         steps += 1;
         this.#clock.step();
         await this.#settled();
@@ -75,12 +74,9 @@ export class WarmUp {
     return true;
   }
 
-  /**
-   * Waits until all electors have finished their inputs. The clock must stand still meanwhile, since the writes of a
-   * warm-up take no time.
-   */
+  /** The clock must not advance while a write is pending, since the writes of a warm-up take no time. */
   async #settled(): Promise<void> {
-    for (const { loop } of this.#nodes) await loop.finished();
+    for (const { writer } of this.#nodes) await writer.flushed();
   }
 
   get #leader(): WarmUpNode | undefined {
@@ -94,6 +90,7 @@ export class WarmUp {
 
   #crash(): void {
     const crashed = this.#leader;
+    crashed?.writer.stop();
     crashed?.loop.stop();
     this.#nodes = this.#nodes.filter((node) => node !== crashed);
   }
@@ -106,28 +103,38 @@ export class WarmUp {
       incarnation: index + 1,
       recovered: { term: this.#firstTerm - 1, votedFor: undefined, isNew: false },
     });
-    const loop = new Loop(elector, this.#clock, {
-      persist: async () => undefined,
-      broadcast: (message) => this.#deliver(message, (node) => node.id !== id),
-      send: (to, message) => this.#deliver(message, (node) => node.id === to),
-      held: () => undefined,
-      tell: () => undefined,
-      grantVote: () => true,
-      position: () => undefined,
-      report: () => undefined,
-      taken: () => undefined,
-      delayed: () => undefined,
-      before: () => undefined,
-      after: () => undefined,
-      // The warm-up then runs out of steps. The real election reports the same fault if it meets it.
+    // If a step throws, the warm-up runs out of steps. The real election reports the same fault if it meets it.
+    const loop = new StepLoop<WarmUpInput, Effect>(this.#clock, {
+      handle: (input) => elector.handle(this.#withContext(input)),
+      perform: (effect) => {
+        if (effect.kind === 'send' || effect.kind === 'broadcast') writer.sendWhenDurable(effect);
+        else if (effect.kind === 'persist') writer.write(effect);
+      },
+      timeoutAtMs: () => elector.electionTimeoutAtMs,
       failed: () => undefined,
     });
-    return { id, elector, loop };
+    const writer = new LogWriter({
+      persist: async () => undefined,
+      send: (sending) => this.#deliver(id, sending),
+      held: () => undefined,
+      ended: (end) => loop.post(end),
+      timers: loop.timer,
+      report: () => undefined,
+    });
+    return { id, elector, loop, writer };
   }
 
-  #deliver(message: Message, hears: (node: WarmUpNode) => boolean): void {
+  /** Builds inputs of the same shapes as `ElectorShell` does, since V8 specialises code for the shapes that it sees. */
+  #withContext(input: WarmUpInput | Deadline): Input {
+    const [nowMs, wallMs] = [this.#clock.nowMs(), this.#clock.wallMs()];
+    if (input.kind !== 'message') return { nowMs, wallMs, position: undefined, ...input };
+    return { kind: 'message', message: input.message, grantVote: true, nowMs, wallMs, position: undefined };
+  }
+
+  #deliver(from: NodeId, sending: Sending): void {
+    const { message } = sending;
     for (const node of this.#nodes) {
-      if (!hears(node)) continue;
+      if (sending.kind === 'send' ? node.id !== sending.to : node.id === from) continue;
       this.#warmUpMessage(message);
       node.loop.post({ kind: 'message', message });
     }
@@ -137,5 +144,11 @@ export class WarmUp {
 interface WarmUpNode {
   readonly id: NodeId;
   readonly elector: Elector;
-  readonly loop: Loop;
+  readonly loop: StepLoop<WarmUpInput, Effect>;
+  readonly writer: LogWriter;
 }
+
+type WarmUpInput =
+  | { readonly kind: 'start' | 'stepDown' }
+  | { readonly kind: 'message'; readonly message: Message }
+  | WriteEnd;

@@ -50,7 +50,7 @@ export async function startWarmUps(
 ): Promise<WarmUpSchedule | undefined> {
   const warmUps = host.warmUps('pool', { rng, timers, run: (pause) => new PoolWarmUp().run(pause) });
   await warmUps?.start(signal);
-  warmUps?.goOn();
+  warmUps?.repeat();
   return warmUps;
 }
 

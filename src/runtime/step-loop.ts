@@ -31,6 +31,9 @@ export interface StepHandler<Input, Effect> {
   timeoutAtMs?(): number;
 }
 
+/** What the parts around a core need of its loop. */
+export type LoopHandle<Input> = Pick<StepLoop<Input, never>, 'post' | 'timer'>;
+
 /**
  * Runs a pure core: one input at a time, and all effects of an input before the next input. Inputs that are posted
  * during a step, by a listener for example, are queued.

@@ -94,13 +94,13 @@ export class WarmUpSchedule {
   }
 
   /** Warms up again and again, until {@link stop}. Leaves out what another node of the process has done meanwhile. */
-  goOn(): void {
+  repeat(): void {
     // The wait is random, so that nodes which were started together do not all warm up at once.
     const waitMs = this.#waitMs * (1 - this.#rng.next() / 2);
     const { beganMs } = this.#last;
     this.#timers.setTimer(waitMs, () => {
-      if (this.#last.beganMs > beganMs) this.goOn();
-      else void this.warmUp().then(() => this.goOn());
+      if (this.#last.beganMs > beganMs) this.repeat();
+      else void this.warmUp().then(() => this.repeat());
     });
   }
 

@@ -1,8 +1,8 @@
 /**
- * `graft-election/thread`: a node in a worker thread of its own. It goes on leading while the main thread is busy.
+ * `graft-election/thread`: a node in its own worker thread. It keeps leading while the main thread is busy.
  *
  * - `user/` is the user's thread. Begin with `ThreadedNode`, and `MainThreadSide` beneath it.
- * - `worker/` is the worker thread. Its `WorkerSide` runs an ordinary `Node`.
+ * - `worker/` is the worker thread. Its `WorkerSide` runs an ordinary node.
  * - `between/` has the messages that the two exchange, and the memory that they share.
  */
 export type {

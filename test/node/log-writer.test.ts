@@ -29,7 +29,7 @@ beforeEach(() => {
       new Promise((resolve, reject) => {
         writes.push({ state, end: (error) => (error === undefined ? resolve() : reject(error)) });
       }),
-    carry: (sending) => void sent.push(sending),
+    send: (sending) => void sent.push(sending),
     held: () => undefined,
     ended: (end) => void ends.push(end),
     timers: {
@@ -56,26 +56,26 @@ describe('a message', () => {
     writer.write(term(1));
     writer.write(term(2));
     const [free, first, second] = [answer('b', 1, 0), answer('c', 2, 1), answer('d', 3, 2)];
-    for (const sending of [free, first, second]) writer.carryWhenDurable(sending);
+    for (const sending of [free, first, second]) writer.sendWhenDurable(sending);
     expect(sent).toEqual([free]);
     writes[0]?.end();
     await settled();
     expect({ sent, ends }).toEqual({ sent: [free, first], ends: [{ kind: 'persisted', write: 1 }] });
     writes[1]?.end();
     await settled();
-    writer.carryWhenDurable(first);
+    writer.sendWhenDurable(first);
     expect(sent).toEqual([free, first, second, first]);
   });
 
   test('takes the place of an older one of its kind to the same node, and of no other', async () => {
     writer.write(term(1));
-    for (let round = 1; round <= 5000; round++) writer.carryWhenDurable(answer('b', round, 1));
+    for (let round = 1; round <= 5000; round++) writer.sendWhenDurable(answer('b', round, 1));
     const others: readonly Sending[] = [
       answer('c', 1, 1),
       { kind: 'send', to: parseNodeId('b'), after: 1, message: voteGrant({ term: 5 }) },
       { kind: 'send', to: parseNodeId('b'), after: 1, message: preVoteRefusal({ term: 5 }) },
     ];
-    for (const sending of others) writer.carryWhenDurable(sending);
+    for (const sending of others) writer.sendWhenDurable(sending);
     writes[0]?.end();
     await settled();
     expect(sent).toEqual([answer('b', 5000, 1), ...others]);
@@ -83,7 +83,7 @@ describe('a message', () => {
 
   test('is lost where more than 1024 wait, to ids that somebody has made up', async () => {
     writer.write(term(1));
-    for (let id = 0; id < 5000; id++) writer.carryWhenDurable(answer(`x${id}`, 1, 1));
+    for (let id = 0; id < 5000; id++) writer.sendWhenDurable(answer(`x${id}`, 1, 1));
     writes[0]?.end();
     await settled();
     expect(sent).toHaveLength(1024);
@@ -94,7 +94,7 @@ describe('a write', () => {
   test('is made one at a time, and of those that are asked for meanwhile only the newest', async () => {
     for (const write of [1, 2, 3, 4]) writer.write(term(write));
     expect(writes.map(({ state }) => state.write)).toEqual([1]);
-    writer.carryWhenDurable(answer('b', 1, 2));
+    writer.sendWhenDurable(answer('b', 1, 2));
     writes[0]?.end();
     await settled();
     expect(writes.map(({ state }) => state.write)).toEqual([1, 4]);
@@ -107,7 +107,7 @@ describe('a write', () => {
   test('that fails lets nothing out that waits, and makes no write after it: the rules ask anew', async () => {
     writer.write(term(1));
     writer.write(term(2));
-    for (const after of [1, 2]) writer.carryWhenDurable(answer('b', after, after));
+    for (const after of [1, 2]) writer.sendWhenDurable(answer('b', after, after));
     writes[0]?.end(new Error('ENOSPC'));
     await settled();
     expect({ sent, ends, writes: writes.length }).toEqual({ sent: [], ends: [{ kind: 'persistFailed' }], writes: 1 });
@@ -129,7 +129,7 @@ describe('a write', () => {
 
   test('that ends after the node has closed is nothing to anybody', async () => {
     writer.write(term(1));
-    writer.carryWhenDurable(answer('b', 1, 1));
+    writer.sendWhenDurable(answer('b', 1, 1));
     writer.stop();
     writes[0]?.end();
     await settled();

@@ -1,52 +1,33 @@
-/** The loop alone, with an elector that says what the test wants: what it owes when a disk hangs. */
 import { expect, test, vi } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import type { Outcome } from '../../src/core/election/effects.js';
-import { Elector } from '../../src/core/election/elector.js';
-import type { Input } from '../../src/core/election/inputs.js';
-import { settle } from '../../src/core/election/options.js';
-import { Loop } from '../../src/node/elector-shell.js';
+import type { Persist } from '../../src/core/election/effects.js';
+import { LogWriter, type WriteEnd } from '../../src/node/log-writer.js';
+import { StepLoop } from '../../src/runtime/step-loop.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 
-/** After 50 ms it wants something written. */
-class Writing extends Elector {
-  override handle({ kind, nowMs }: Input): Outcome {
-    if (kind !== 'deadline') return { effects: [], nextDeadlineMs: nowMs + 50 };
-    const state = { write: 1, term: 1, votedFor: undefined, isNew: false };
-    return { effects: [{ kind: 'persist', ...state }], nextDeadlineMs: Number.POSITIVE_INFINITY };
-  }
-}
-
-test('an alarm rings although the write that a deadline began hangs for ever', async () => {
+test('an alarm fires although the write that a deadline started never ends', async () => {
   const clock = new SimulatedClock();
-  const elector = new Writing({
-    settings: settle(parseNodeId('a'), { cluster: { name: 'jobs', voters: ['a', 'b', 'c'] } }),
-    rng: { next: () => 0.5 },
-    incarnation: 1,
-    recovered: { term: 0, votedFor: undefined, isNew: false },
+  const write: Persist = { kind: 'persist', write: 1, term: 1, votedFor: undefined, isNew: false };
+  const loop = new StepLoop<{ readonly kind: 'start' } | WriteEnd, Persist>(clock, {
+    handle: ({ kind }) =>
+      kind === 'deadline'
+        ? { effects: [write], nextDeadlineMs: Number.POSITIVE_INFINITY }
+        : { effects: [], nextDeadlineMs: clock.nowMs() + 50 },
+    perform: (effect) => writer.write(effect),
   });
   const persist = vi.fn(() => new Promise<void>(() => undefined));
   const nothing = (): void => undefined;
-  const loop = new Loop(elector, clock, {
-    ...{
-      persist,
-      broadcast: nothing,
-      send: nothing,
-      held: nothing,
-      tell: nothing,
-      grantVote: () => true,
-      position: () => undefined,
-      report: nothing,
-    },
-    ...{ taken: nothing, delayed: nothing, before: nothing, after: nothing },
+  const writer: LogWriter = new LogWriter({
+    ...{ persist, send: nothing, held: nothing, report: nothing },
+    ended: (end) => loop.post(end),
+    timers: loop.timer,
   });
-  const ring = vi.fn();
+  const alarm = vi.fn();
   loop.post({ kind: 'start' });
-  loop.setTimer(200, ring);
+  loop.timer.setTimer(200, alarm);
   await clock.advance(100);
   expect(persist).toHaveBeenCalledOnce();
   await clock.advance(100);
-  expect(ring).toHaveBeenCalledOnce();
+  expect(alarm).toHaveBeenCalledOnce();
   loop.stop();
   expect(clock.pendingTimers).toBe(0);
 });

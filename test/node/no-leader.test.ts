@@ -34,7 +34,7 @@ describe('every copy of a service is set up as an observer', () => {
     await sim.clock.advance(600_000);
     expect(told.codes).toEqual(['NO_LEADER', 'NO_LEADER', 'NO_LEADER']);
     expect(told.errors[0]?.message).toMatch(
-      /^no leader was heard of for 30 s, and nothing of a, b, c: .*observers never/,
+      /^no leader was known for 30 s, and no message arrived from a, b, c: .*observers never/,
     );
     await sim.run(Promise.all(nodes.map((node) => node.close())));
   });
@@ -46,7 +46,10 @@ describe('nobody leads for 30 s', () => {
     const { told } = await sim.start('b');
     await sim.clock.advance(31_000);
     expect(told.errors).toMatchObject([
-      { code: 'NO_LEADER', message: expect.stringContaining('and nothing of a, c: a majority of the voters must run') },
+      {
+        code: 'NO_LEADER',
+        message: expect.stringContaining('and no message arrived from a, c: a majority of the voters must run'),
+      },
     ]);
   });
 
@@ -60,7 +63,7 @@ describe('nobody leads for 30 s', () => {
     for (const { node, told } of all) {
       expect(node.status()).toMatchObject({ leader: undefined, work: 'failed' });
       expect(told.codes).toEqual(['WORK_FAILED', 'NO_LEADER']);
-      expect(told.errors[1]?.message).toMatch(/does not stand for election, since its work under lead\(\) has failed$/);
+      expect(told.errors[1]?.message).toMatch(/does not campaign, since its work under lead\(\) has failed$/);
     }
   });
 

@@ -6,7 +6,7 @@ import { TimingsWatch } from '../../src/node/health.js';
 
 const MINUTE = 60_000;
 
-/** A leader that is looked at every second, with round trips as the test says. */
+/** A leader that is checked every second, with round trips as the test says. */
 class Watched {
   readonly codes: string[] = [];
   nowMs = 0;
@@ -33,13 +33,13 @@ class Watched {
     while (this.nowMs < endMs) {
       this.nowMs += 1000;
       if (this.leads) this.roundTrips += 1;
-      this.#watch.look();
+      this.#watch.check();
     }
   }
 }
 
 describe('timings that are too tight', () => {
-  test('are told of at the second look in a row that finds them so, and not again for six hours', () => {
+  test('are reported at the second check in a row that finds them so, and not again for six hours', () => {
     const watched = new Watched();
     watched.roundTripMs = 300;
     watched.run(1.9);
@@ -50,7 +50,7 @@ describe('timings that are too tight', () => {
     expect(watched.codes).toEqual(['TIMINGS_TOO_TIGHT', 'TIMINGS_TOO_TIGHT']);
   });
 
-  test('every other minute are told of by nobody; the twin, two minutes in a row, is', () => {
+  test('every other minute are not reported; two minutes in a row are', () => {
     const watched = new Watched();
     for (let minute = 0; minute < 60; minute++) {
       watched.roundTripMs = minute % 2 === 0 ? 300 : 1;
@@ -62,7 +62,7 @@ describe('timings that are too tight', () => {
     expect(watched.codes).toEqual(['TIMINGS_TOO_TIGHT']);
   });
 
-  test('are told of by who leads, and not by who led once', () => {
+  test('are reported by the leader, and not by a former leader', () => {
     const watched = new Watched();
     watched.run(5);
     watched.leads = false;
@@ -75,7 +75,7 @@ describe('timings that are too tight', () => {
   });
 });
 
-test('timings that are needlessly slack are told of once, and the defaults never are', () => {
+test('timings that are needlessly slack are reported once, and the defaults never are', () => {
   const slack = new Watched({ electionTimeoutMinMs: 20_000, electionTimeoutMaxMs: 40_000 });
   slack.run(48 * 60);
   expect(slack.codes).toEqual(['TIMINGS_SLACK']);

@@ -171,7 +171,7 @@ describe('a node warms up again', () => {
   async function waitsOf(clock: Clock, { count, drawn }: { count: number; drawn?: number }): Promise<number[]> {
     const { made, alarm } = warmUps(clock, drawn);
     await made.warmUp();
-    made.goOn();
+    made.repeat();
     const waits: number[] = [];
     while (waits.length < count) {
       const { delayMs, ring } = await alarm();
@@ -245,7 +245,7 @@ describe('a node warms up again', () => {
     const last = new LastWarmUp();
     const [one, other] = [warmUps(clock, 0, last), warmUps(clock, 0, last)];
     await one.made.warmUp();
-    one.made.goOn();
+    one.made.repeat();
     await other.made.warmUp();
     const { turns } = clock;
     (await one.alarm()).ring();
@@ -268,7 +268,7 @@ describe('a node warms up again', () => {
     async (turns) => {
       const clock = await Stopwatch.of(0);
       const { made, alarm } = warmUps(clock);
-      made.goOn();
+      made.repeat();
       (await alarm()).ring();
       while (clock.turns < turns) await new Promise((resolve) => setImmediate(resolve));
       made.stop();

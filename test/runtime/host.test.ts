@@ -23,7 +23,7 @@ test('a schedule skips its warm-up if another of its kind on the same host has r
     },
   };
   const schedule = (kind: string) => host.warmUps(kind, { rng: { next: () => 0 }, timers, run: async () => true });
-  schedule('election')?.goOn();
+  schedule('election')?.repeat();
   await schedule('election')?.warmUp();
   alarms[0]?.();
   // Skipping sets the next alarm at once. A warm-up would set it only after it has ended.

@@ -13,7 +13,7 @@ for (let number = 1; Atomics.load(stop, 0) === 0; number++) {
   const text = String(number);
   const delay = { latestMs: number, longestMs: number };
   const comparison = { stepsMs: number, wallAheadMs: number, sleptMs: number };
-  sharedStatus.show({
+  sharedStatus.publish({
     term: number,
     state: 'LEADER',
     lease,

@@ -19,7 +19,7 @@ class World {
     clock: this.worker,
     timeoutMs: TIMEOUT_MS,
     onSilent: () => this.told.push(`silent at ${this.clock.nowMs() - this.#sinceMs}`),
-    onLife: () => this.told.push('alive'),
+    onResponsive: () => this.told.push('alive'),
     onCheck: () => undefined,
   });
   readonly #sinceMs = this.clock.nowMs();
@@ -48,7 +48,7 @@ describe('a main thread', () => {
     expect(world.watch.silentMs()).toBeLessThanOrEqual(2 * PULSE_MS);
   });
 
-  test('that shows no life for less than the limit is alive', async () => {
+  test('that is unresponsive for less than the limit is alive', async () => {
     const world = new World();
     await world.livesFor(1000);
     await world.hangsFor(TIMEOUT_MS - PULSE_MS);

@@ -67,7 +67,7 @@ describe('a board', () => {
   test('gives back what was shown, to the last bit', () => {
     const sharedStatus = new SharedStatus();
     for (const each of [snapshot, { ...snapshot, term: Number.MAX_SAFE_INTEGER, votedFor: 'é'.repeat(100) }]) {
-      sharedStatus.show(each);
+      sharedStatus.publish(each);
       expect(new SharedStatus(sharedStatus.memory).read().snapshot).toEqual(each);
     }
   });
@@ -75,29 +75,29 @@ describe('a board', () => {
   test('tells nothing from none: no lease, no leader, no heir, no vote', () => {
     const sharedStatus = new SharedStatus();
     const empty = { ...snapshot, state: 'FOLLOWER', lease: undefined, leader: undefined, heir: undefined } as const;
-    sharedStatus.show(snapshot);
-    sharedStatus.show({ ...empty, votedFor: undefined });
+    sharedStatus.publish(snapshot);
+    sharedStatus.publish({ ...empty, votedFor: undefined });
     expect(sharedStatus.read().snapshot).toEqual({ ...empty, votedFor: undefined });
   });
 
   test('holds a lease that never ends, as in interop mode', () => {
     const sharedStatus = new SharedStatus();
     const lease = { endMs: Number.POSITIVE_INFINITY, endWallMs: Number.POSITIVE_INFINITY };
-    sharedStatus.show({ ...snapshot, lease });
+    sharedStatus.publish({ ...snapshot, lease });
     expect(sharedStatus.read().snapshot.lease).toEqual(lease);
   });
 
   test('tells a machine that does not know how long it has slept from one that has not', () => {
     const sharedStatus = new SharedStatus();
     for (const sleptMs of [undefined, 0]) {
-      sharedStatus.show({ ...snapshot, comparison: { ...snapshot.comparison, sleptMs } });
+      sharedStatus.publish({ ...snapshot, comparison: { ...snapshot.comparison, sleptMs } });
       expect(sharedStatus.read().snapshot.comparison.sleptMs).toBe(sleptMs);
     }
   });
 
   test('cuts a vote that only a log of Go graft could hold, and no id', () => {
     const sharedStatus = new SharedStatus();
-    sharedStatus.show({ ...snapshot, leader: 'x'.repeat(128), votedFor: 'y'.repeat(1000) });
+    sharedStatus.publish({ ...snapshot, leader: 'x'.repeat(128), votedFor: 'y'.repeat(1000) });
     const { leader, votedFor } = sharedStatus.read().snapshot;
     expect({ leader, votedFor }).toEqual({ leader: 'x'.repeat(128), votedFor: 'y'.repeat(256) });
   });
@@ -109,14 +109,14 @@ describe('a board', () => {
 
   test('reads its clock while what it read was up: what another turn shows meanwhile is read instead', () => {
     const sharedStatus = new SharedStatus();
-    sharedStatus.show(snapshot);
+    sharedStatus.publish(snapshot);
     let looks = 0;
     const clocks = {
       ...STILL,
       nowMs() {
         looks += 1;
         // A loss of leadership, between the page and the clock.
-        if (looks === 1) sharedStatus.show({ ...snapshot, lease: undefined });
+        if (looks === 1) sharedStatus.publish({ ...snapshot, lease: undefined });
         return -snapshot.comparison.wallAheadMs;
       },
     };
@@ -126,7 +126,7 @@ describe('a board', () => {
 
   test('whose writer was ended half-way shows the page before, and no reader waits', () => {
     const sharedStatus = new SharedStatus();
-    sharedStatus.show(snapshot);
+    sharedStatus.publish(snapshot);
     const half = {
       ...snapshot,
       term: 8,
@@ -134,7 +134,7 @@ describe('a board', () => {
         throw new Error('the thread ends here');
       },
     };
-    expect(() => sharedStatus.show(half)).toThrow('ends here');
+    expect(() => sharedStatus.publish(half)).toThrow('ends here');
     expect(sharedStatus.read().snapshot).toEqual(snapshot);
   });
 });

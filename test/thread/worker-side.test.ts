@@ -11,8 +11,8 @@ import { WorkerSide } from '../../src/thread/worker/worker-side.js';
 import { drivers, LIMIT } from './threads.js';
 
 /** A node that is alone in its cluster, and everything that it tells. */
-async function residentAlone(): Promise<{ readonly workerSide: WorkerSide; readonly told: readonly FromWorker[] }> {
-  const directory = await mkdtemp(join(tmpdir(), 'graft-resident-'));
+async function loneWorker(): Promise<{ readonly workerSide: WorkerSide; readonly told: readonly FromWorker[] }> {
+  const directory = await mkdtemp(join(tmpdir(), 'graft-worker-'));
   const sharedStatus = new SharedStatus();
   const told: FromWorker[] = [];
   let isEnding = false;
@@ -20,7 +20,7 @@ async function residentAlone(): Promise<{ readonly workerSide: WorkerSide; reado
     postMessage(message: FromWorker) {
       told.push(message);
       sharedStatus.countMessage();
-      if (isEnding && message.kind === 'drain') workerSide.take({ kind: 'drained', term: message.term });
+      if (isEnding && message.kind === 'drain') workerSide.receive({ kind: 'drained', term: message.term });
     },
   };
   const workerSide: WorkerSide = new WorkerSide(
@@ -41,7 +41,7 @@ async function residentAlone(): Promise<{ readonly workerSide: WorkerSide; reado
   const over = workerSide.run();
   onTestFinished(async () => {
     isEnding = true;
-    workerSide.take({ kind: 'call', number: 99, call: { what: 'close' } });
+    workerSide.receive({ kind: 'call', number: 99, call: { what: 'close' } });
     await over;
     await rm(directory, { recursive: true, force: true });
   });
@@ -51,15 +51,15 @@ async function residentAlone(): Promise<{ readonly workerSide: WorkerSide; reado
 const kinds = (told: readonly FromWorker[]): readonly string[] => told.map(({ kind }) => kind);
 
 test('work of an earlier term that has ended at last ends no drain of a later one', async () => {
-  const { workerSide, told } = await residentAlone();
+  const { workerSide, told } = await loneWorker();
   await vi.waitUntil(() => kinds(told).includes('lead'), LIMIT);
   const term = told.find((message) => message.kind === 'lead')?.term ?? 0;
-  workerSide.take({ kind: 'call', number: 1, call: { what: 'stepDown' } });
+  workerSide.receive({ kind: 'call', number: 1, call: { what: 'stepDown' } });
   await vi.waitUntil(() => kinds(told).includes('drain'), LIMIT);
-  workerSide.take({ kind: 'drained', term: term - 1 });
+  workerSide.receive({ kind: 'drained', term: term - 1 });
   // Any consequence would be reported within a few turns of the event loop.
   for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve));
   expect(kinds(told)).not.toContain('answer');
-  workerSide.take({ kind: 'drained', term });
+  workerSide.receive({ kind: 'drained', term });
   await vi.waitUntil(() => kinds(told).includes('answer'), LIMIT);
 });

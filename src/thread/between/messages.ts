@@ -11,12 +11,11 @@ import type { NatsConnectOptions } from '../../transport/nats/connection-like.js
 import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
 
 /**
- * The application's position: its bytes, or undefined if it has none. `unknown` if the application cannot tell it, so
- * that this node must not ask for votes (rule 13, application position).
+ * The application's position, or undefined if it has none. `unknown` if its hook failed, in which case the node must
+ * not campaign (rule 13, application position).
  */
 export type Position = Uint8Array | undefined | 'unknown';
 
-/** The data with which a worker is started. */
 export interface WorkerStart {
   readonly memory: SharedArrayBuffer;
   readonly election: ElectionOptions;
@@ -26,12 +25,12 @@ export interface WorkerStart {
   readonly rpc: RpcDescription;
   readonly mainThreadTimeoutMs: number;
   readonly positionMaxAgeMs: number;
-  /** The hooks that the user's handler has. Only these are asked. */
+  /** Which hooks the user's handler has. Only these are called. */
   readonly hooks: { readonly currentState: boolean; readonly grantVote: boolean };
   readonly position: Position;
 }
 
-/** An order to the node. Its answer comes as an `answer` or a `failure` of {@link FromWorker}. */
+/** A request to the node. The response is an `answer` or a `failure` of {@link FromWorker}. */
 export type NodeCall =
   | { readonly what: 'transfer'; readonly to: NodeId | undefined }
   /** Answered once the node has acted on the new state. */
@@ -41,16 +40,15 @@ export type NodeCall =
 /** Messages from the user's thread to the worker. */
 export type ToWorker =
   | { readonly kind: 'call'; readonly number: number; readonly call: NodeCall }
-  /** The start is no longer wanted. */
-  | { readonly kind: 'abandon' }
+  | { readonly kind: 'cancelStart' }
   /** All work of this term has ended. */
   | { readonly kind: 'drained'; readonly term: Term }
   /** The answer of the user's `grantVote`. */
   | { readonly kind: 'verdict'; readonly number: number; readonly granted: boolean }
   /** The result of the user's `currentState`, valid until the next one comes. */
   | { readonly kind: 'position'; readonly position: Position }
-  /** The user was told that the lease of this term is over. It must not be prolonged any more (rule 8, lease). */
-  | { readonly kind: 'lapsed'; readonly term: Term };
+  /** The user has seen the lease of this term expire, so it must not be renewed (rule 8, lease). */
+  | { readonly kind: 'leaseExpired'; readonly term: Term };
 
 /** The facts about a worker's node that never change. */
 export interface WorkerNodeFacts {
@@ -61,33 +59,37 @@ export interface WorkerNodeFacts {
 }
 
 /** Messages from the worker to the user's thread, in the order of the events. */
-export type FromWorker =
-  /** The node has joined. A start ends with this message or with `refused`. */
+export type WorkerEvent =
+  /** The node has joined. A start ends with this message or with `startFailed`. */
   | ({ readonly kind: 'started' } & WorkerNodeFacts)
-  | { readonly kind: 'refused'; readonly error: PackedError }
+  | { readonly kind: 'startFailed'; readonly error: PackedError }
   | { readonly kind: 'stateChange'; readonly change: StateChange }
   | { readonly kind: 'leaderChange'; readonly leader: NodeId | undefined; readonly term: Term }
   | { readonly kind: 'error'; readonly error: PackedError }
   /** The node closes by itself, and has reported this error. Answered by the call `close`. */
   | { readonly kind: 'failed'; readonly error: PackedError }
-  /** The number of errors of each code, with those that were not sent. */
+  /** How often each error has occurred, including errors that were not sent. */
   | { readonly kind: 'errorCounts'; readonly counts: NodeStatus['errors'] }
   /** The delays that the node has measured so far. */
   | { readonly kind: 'measured'; readonly measured: NodeStatus['measured'] }
-  /** Work may begin, or begin again, since this node leads `term`. */
+  /** Work may start or resume, since this node leads `term`. */
   | { readonly kind: 'lead'; readonly term: Term }
-  /** Leadership of `term` is about to be handed over, and work should end. Answered by `drained`. */
+  /** Leadership of `term` is about to be transferred, so work should stop. Answered by `drained`. */
   | { readonly kind: 'drain'; readonly term: Term }
   /** Answered by `verdict`. */
   | { readonly kind: 'grantVote'; readonly number: number; readonly position: Uint8Array }
   /** A message on the diagnostics channel with this number in `RELAYED`. */
-  | { readonly kind: 'trace'; readonly channel: number; readonly message: object }
+  | { readonly kind: 'trace'; readonly channel: number; readonly message: object };
+
+/** Everything that the worker sends: events, and the responses to a {@link NodeCall}. */
+export type FromWorker =
+  | WorkerEvent
   | { readonly kind: 'answer'; readonly number: number; readonly result: NodeId | undefined }
   | { readonly kind: 'failure'; readonly number: number; readonly error: PackedError };
 
 /**
- * Describes the driver that the worker makes. It is plain data, since a connection, a driver or a function cannot leave
- * the thread that made it.
+ * Describes the driver that the worker creates. It is plain data, since a connection, a driver or a function cannot be
+ * passed between threads.
  */
 export type RpcDescription =
   | { readonly nats: NatsDescription; readonly options?: NatsDriverOptions }
@@ -109,13 +111,13 @@ export type HttpDescription = Omit<HttpDriverOptions, 'listen' | 'undici'> & {
 export interface ModuleDescription {
   /** The URL of the module: `new URL('./my-driver.js', import.meta.url)`. */
   readonly module: string | URL;
-  /** The export that makes the driver: a function that takes `options`, and may be async. Default `default`. */
+  /** The export that creates the driver: a function that takes `options`, and may be async. Default `default`. */
   readonly export?: string;
   /** Plain data for that function. */
   readonly options?: unknown;
 }
 
-/** An error on its way from one thread to the other. Without packing it would lose its class and its `code`. */
+/** An error in transit between threads. Structured cloning would lose its class and its `code`. */
 export interface PackedError {
   readonly code: GraftErrorCode | undefined;
   readonly name: string;
@@ -124,11 +126,10 @@ export interface PackedError {
   readonly cause: PackedError | undefined;
 }
 
-/** The number of nested causes that are sent along. */
-const DEPTH = 4;
+const MAX_CAUSE_DEPTH = 4;
 
 /** Packs a thrown value, which may be of any type. */
-export function packError(error: unknown, depth = DEPTH): PackedError {
+export function packError(error: unknown, depth = MAX_CAUSE_DEPTH): PackedError {
   if (!isError(error)) {
     return { code: undefined, name: 'Error', message: causeText(error), stack: undefined, cause: undefined };
   }
@@ -137,29 +138,24 @@ export function packError(error: unknown, depth = DEPTH): PackedError {
   return { code, name: error.name, message: error.message, stack: error.stack, cause };
 }
 
-/** Makes the error again: a `GraftError` if it was one, otherwise an `Error` with the same name, message and stack. */
+/** Restores a `GraftError` if it was one, otherwise an `Error` with the same name, message and stack. */
 export function unpackError({ code, name, message, stack, cause }: PackedError): Error {
   const options = cause === undefined ? undefined : { cause: unpackError(cause) };
   const error =
-    code === undefined ? Object.assign(new Error(message, options), { name }) : graft(code, message, options);
+    code === undefined ? Object.assign(new Error(message, options), { name }) : new GraftError(code, message, options);
   if (stack !== undefined) error.stack = stack;
   return error;
 }
 
-/** Makes the error again, wrapped in a `GraftError` if it was none. */
+/** Restores the error, and wraps it in a `GraftError` if it was not one. */
 export function unpackGraftError(packed: PackedError): GraftError {
   const error = unpackError(packed);
-  return error instanceof GraftError ? error : graft('INTERNAL', error.message, { cause: error });
-}
-
-function graft(code: GraftErrorCode, message: string, options: { readonly cause?: unknown } | undefined): GraftError {
-  return new GraftError(code, message, options);
+  return error instanceof GraftError ? error : new GraftError('INTERNAL', error.message, { cause: error });
 }
 
 /**
- * The diagnostics channels whose messages the worker sends to the user's thread. Each thread has channels of its own,
- * so a subscriber there would not hear the worker's. The channels for states, leaders and errors are missing here: the
- * user's thread publishes these events itself.
+ * The diagnostics channels that the worker relays to the user's thread, since each thread has its own channels. The
+ * user's thread publishes state changes, leader changes and errors itself.
  */
 export const RELAYED = [
   'graft-election:election',
@@ -175,7 +171,6 @@ export function packTrace(message: object): object {
   return { ...message, error: packError(message.error) };
 }
 
-/** Makes the packed message again. */
 export function unpackTrace(message: object): object {
   return 'error' in message && isPackedError(message.error)
     ? { ...message, error: unpackError(message.error) }

@@ -12,7 +12,7 @@ import {
   steplessWallMs,
 } from '../../runtime/machine-clocks.js';
 
-/** A part of the node's state, all of one moment. */
+/** A consistent snapshot of part of the node's state. */
 export interface StatusSnapshot {
   readonly term: Term;
   readonly state: State;
@@ -21,9 +21,7 @@ export interface StatusSnapshot {
   readonly heir: string | undefined;
   readonly votedFor: string | undefined;
   readonly delay: { readonly latestMs: number; readonly longestMs: number };
-  /**
-   * The record by which the worker reads wall time. A reader must use the same one to compare the clock with the lease.
-   */
+  /** How the worker reads wall time. A reader must use the same comparison to check the lease. */
   readonly comparison: ClockComparison;
 }
 
@@ -46,61 +44,58 @@ const NOTHING: Omit<StatusSnapshot, 'comparison'> = {
 const STATES: readonly State[] = ['FOLLOWER', 'PRE_CANDIDATE', 'CANDIDATE', 'LEADER', 'CLOSED'];
 
 /**
- * The place of each number in a page, counted in words of 8 bytes. For a text, the word holds its length, or -1 if
- * there is none.
+ * The offset of each number in a page, in 8-byte words. For a string, the word holds its length, or -1 if it is
+ * undefined.
  */
 const WORD = {
   ...{ term: 0, state: 1, leaseEndMs: 2, leaseEndWallMs: 3, latestDelayMs: 4, longestDelayMs: 5 },
-  ...{ stepsMs: 6, wallAheadMs: 7, sleptMs: 8, texts: 9 },
+  ...{ stepsMs: 6, wallAheadMs: 7, sleptMs: 8, strings: 9 },
 };
-const TEXTS = ['leader', 'heir', 'votedFor'] as const;
-const WORDS = WORD.texts + TEXTS.length;
+const STRINGS = ['leader', 'heir', 'votedFor'] as const;
+const WORDS = WORD.strings + STRINGS.length;
+/** Ids have at most 128 bytes. Only a vote in a log of Go graft may be longer; it is truncated. */
+const STRING_BYTES = 256;
+const PAGE_BYTES = WORDS * 8 + STRINGS.length * STRING_BYTES;
 /**
- * The room for a text, in bytes. Ids have 128 bytes at most. Only a vote in a log of Go graft may be longer; it is cut.
- */
-const TEXT_BYTES = 256;
-const PAGE_BYTES = WORDS * 8 + TEXTS.length * TEXT_BYTES;
-/**
- * The header stands before the pages. It holds four numbers: the version, the life sign, the number of messages read,
- * and the channels that have a subscriber.
+ * The header precedes the pages. It holds the version, the main thread's pulse count, the number of messages that it
+ * has read, and the channels that it subscribes to.
  */
 const HEADER_BYTES = 16;
 const VERSION = 0;
-const LIFE_SIGN = 1;
+const PULSES = 1;
 const MESSAGES_READ = 2;
 const WANTED = 3;
 
 /**
  * The memory that a node's two threads share. Each part of it has one writer.
  *
- * The worker writes the state of its elector to two pages in turn. It fills the page that is not valid, and then makes
- * it valid by one atomic store of the version. A reader reads the version, the page that belongs to it, the clock, and
- * the version again. If the version has changed meanwhile, it starts anew. So a reader never gets half of a page, and
- * the page was valid at the instant of its clock.
+ * The worker writes its elector's state to two pages in turn. It fills the inactive page, and then activates it with
+ * one atomic store of the version. A reader reads the version, that version's page, the clock, and the version again,
+ * and retries if the version has changed. So it never sees a torn page, and the page was valid when it read the clock.
  *
- * There is no lock. If the worker dies while it writes, the other page stays valid. With a lock, or an odd sequence
- * number, readers would wait for a dead thread for ever.
+ * There is no lock. If the worker dies during a write, the other page stays valid. With a lock or an odd sequence
+ * number, readers would wait for a dead thread forever.
  *
- * All parts of a page are read and written by `Atomics`. On processors that reorder reads, a plain read could happen
- * after the second look at the version.
+ * Pages are accessed only through `Atomics`. On processors that reorder reads, a plain read could happen after the
+ * second read of the version.
  */
 export class SharedStatus {
   readonly memory: SharedArrayBuffer;
   readonly #header: Int32Array;
   readonly #pages: readonly [Page, Page];
 
-  /** @param memory the memory of another thread's {@link SharedStatus}. Without it, new memory is made. */
+  /** @param memory the memory of another thread's {@link SharedStatus}. Default: newly allocated. */
   constructor(memory?: SharedArrayBuffer) {
     this.memory = memory ?? new SharedArrayBuffer(HEADER_BYTES + 2 * PAGE_BYTES);
     this.#header = new Int32Array(this.memory, 0, HEADER_BYTES / 4);
     this.#pages = [new Page(this.memory, HEADER_BYTES), new Page(this.memory, HEADER_BYTES + PAGE_BYTES)];
-    if (memory === undefined) this.show({ ...NOTHING, comparison: compareClocks(machineClocks) });
+    if (memory === undefined) this.publish({ ...NOTHING, comparison: compareClocks(machineClocks) });
   }
 
   // ---------------------------------------------------------------- written by the worker
 
-  /** Publishes a snapshot. Every reader sees it as soon as this returns. Called by the worker. */
-  show(snapshot: StatusSnapshot): void {
+  /** Every reader sees the snapshot as soon as this returns. */
+  publish(snapshot: StatusSnapshot): void {
     const next = Atomics.load(this.#header, VERSION) + 1;
     this.#page(next).write(snapshot);
     Atomics.store(this.#header, VERSION, next);
@@ -123,41 +118,35 @@ export class SharedStatus {
 
   // ---------------------------------------------------------------- written by the main thread
 
-  /** Counts one more life sign. Called by the main thread. */
+  /** Shows that the main thread is responsive. */
   beat(): void {
-    Atomics.add(this.#header, LIFE_SIGN, 1);
+    Atomics.add(this.#header, PULSES, 1);
   }
 
-  /** The number of life signs of the main thread. */
   get beats(): number {
-    return Atomics.load(this.#header, LIFE_SIGN);
+    return Atomics.load(this.#header, PULSES);
   }
 
-  /** Counts one more message that the main thread has read. Called by the main thread. */
+  /** Counts a message that the main thread has read. */
   countMessage(): void {
     Atomics.add(this.#header, MESSAGES_READ, 1);
   }
 
-  /**
-   * Notes which channels of the worker have a subscriber in the main thread, one bit for each. Called by the main
-   * thread.
-   */
+  /** Records which of the worker's channels have a subscriber in the main thread, one bit for each. */
   want(channels: number): void {
     Atomics.store(this.#header, WANTED, channels);
   }
 
-  /** Tells whether the channel with this number has a subscriber in the main thread. */
   isWanted(channel: number): boolean {
     return (Atomics.load(this.#header, WANTED) & (1 << channel)) !== 0;
   }
 
-  /** The number of messages that the main thread has read. Begins anew after 2^32. */
+  /** Wraps around after 2^32. */
   get messagesRead(): number {
     return Atomics.load(this.#header, MESSAGES_READ);
   }
 }
 
-/** Takes a snapshot of an elector. */
 export function snapshotOf(
   elector: Elector,
   { latestMs, longestMs }: StatusSnapshot['delay'],
@@ -168,22 +157,23 @@ export function snapshotOf(
 }
 
 /**
- * One of the two pages. It allows no second writer, and no reader while it is written. {@link SharedStatus} makes sure
- * of that.
+ * One of the two pages. {@link SharedStatus} ensures that there is one writer, and discards reads that overlap a write.
  */
 class Page {
   readonly #words: BigInt64Array;
-  readonly #texts: readonly Uint8Array[];
+  readonly #strings: readonly Uint8Array[];
   /** One number, and the same 8 bytes seen as an integer, which `Atomics` can store. */
   readonly #number = new Float64Array(1);
   readonly #bits = new BigInt64Array(this.#number.buffer);
   readonly #encoder = new TextEncoder();
   readonly #decoder = new TextDecoder();
-  readonly #copy = new Uint8Array(TEXT_BYTES);
+  readonly #copy = new Uint8Array(STRING_BYTES);
 
   constructor(memory: SharedArrayBuffer, offset: number) {
     this.#words = new BigInt64Array(memory, offset, WORDS);
-    this.#texts = TEXTS.map((_, index) => new Uint8Array(memory, offset + WORDS * 8 + index * TEXT_BYTES, TEXT_BYTES));
+    this.#strings = STRINGS.map(
+      (_, index) => new Uint8Array(memory, offset + WORDS * 8 + index * STRING_BYTES, STRING_BYTES),
+    );
   }
 
   write({ lease, delay, comparison, ...snapshot }: StatusSnapshot): void {
@@ -196,7 +186,7 @@ class Page {
     this.#put(WORD.stepsMs, comparison.stepsMs);
     this.#put(WORD.wallAheadMs, comparison.wallAheadMs);
     this.#put(WORD.sleptMs, comparison.sleptMs ?? Number.NaN);
-    for (const [index, name] of TEXTS.entries()) this.#putText(index, snapshot[name]);
+    for (const [index, name] of STRINGS.entries()) this.#putString(index, snapshot[name]);
   }
 
   read(): StatusSnapshot {
@@ -206,9 +196,9 @@ class Page {
       term: this.#get(WORD.term),
       state: STATES[this.#get(WORD.state)] ?? 'FOLLOWER',
       lease: lease.endMs === Number.NEGATIVE_INFINITY ? undefined : lease,
-      leader: this.#getText(0),
-      heir: this.#getText(1),
-      votedFor: this.#getText(2),
+      leader: this.#getString(0),
+      heir: this.#getString(1),
+      votedFor: this.#getString(2),
       delay: { latestMs: this.#get(WORD.latestDelayMs), longestMs: this.#get(WORD.longestDelayMs) },
       comparison: {
         stepsMs: this.#get(WORD.stepsMs),
@@ -228,28 +218,28 @@ class Page {
     return this.#number[0] ?? 0;
   }
 
-  #putText(index: number, text: string | undefined): void {
-    const bytes = this.#texts[index];
+  #putString(index: number, text: string | undefined): void {
+    const bytes = this.#strings[index];
     if (bytes === undefined) return;
     const written = text === undefined ? -1 : this.#encoder.encodeInto(text, this.#copy).written;
     for (let at = 0; at < written; at++) Atomics.store(bytes, at, this.#copy[at] ?? 0);
-    this.#put(WORD.texts + index, written);
+    this.#put(WORD.strings + index, written);
   }
 
-  #getText(index: number): string | undefined {
-    const bytes = this.#texts[index];
-    const length = this.#get(WORD.texts + index);
+  #getString(index: number): string | undefined {
+    const bytes = this.#strings[index];
+    const length = this.#get(WORD.strings + index);
     if (bytes === undefined || length < 0) return undefined;
-    // The text is copied first, since a decoder takes no shared memory. The length may come from a page that is being
-    // overwritten. Such a text is thrown away later, but the copy must stay inside its room.
-    const end = Math.min(length, TEXT_BYTES);
+    // The bytes are copied first, since a decoder does not accept shared memory. The length may come from a page that
+    // is being overwritten. Such a string is discarded later, but the copy must stay within bounds.
+    const end = Math.min(length, STRING_BYTES);
     for (let at = 0; at < end; at++) this.#copy[at] = Atomics.load(bytes, at);
     return this.#decoder.decode(this.#copy.subarray(0, end));
   }
 }
 
 /**
- * A clock with the same origin in all threads of a process. `performance.now()` begins anew in each thread, so the end
- * of a lease by one thread's clock would mean nothing in another thread.
+ * A clock with the same origin in all threads of a process. `performance.now()` has a different origin in each thread,
+ * so a lease end by one thread's clock would be meaningless in another.
  */
 export const processClock: Clock & MachineClocks = { ...systemClock, ...machineClocks };

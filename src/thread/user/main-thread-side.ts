@@ -1,343 +1,319 @@
 import { channel } from 'node:diagnostics_channel';
 import { resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
+import type { Instant } from '../../base/instants.js';
 import { leaseLeftMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
+import { isNodeId, type NodeId } from '../../base/names.js';
+import type { StateChange } from '../../base/node-events.js';
+import type { State } from '../../base/states.js';
+import type { Settings } from '../../core/election/options.js';
 import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import type { UserHooks } from '../../node/handler.js';
+import type { NodeBackend } from '../../node/election-node.js';
 import { NodeReporter } from '../../node/node-reporter.js';
-import type { NodeStatus } from '../../node/status.js';
+import { type NodeStatus, StatusView } from '../../node/status.js';
+import { ownLocation } from '../../runtime/host.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { FromWorker, NodeCall, Position, WorkerNodeFacts, WorkerStart } from '../between/messages.js';
-import { RELAYED, unpackError, unpackGraftError, unpackTrace } from '../between/messages.js';
+import {
+  type NodeCall,
+  type Position,
+  RELAYED,
+  unpackError,
+  unpackGraftError,
+  unpackTrace,
+  type WorkerEvent,
+  type WorkerNodeFacts,
+} from '../between/messages.js';
 import { processClock, SharedStatus, type SnapshotReading } from '../between/shared-status.js';
 import type { ThreadedSettings } from './options.js';
-import { WorkerLink } from './worker-link.js';
+import { WorkerLink, type WorkerListener } from './worker-link.js';
 
-/** The longest time between two life signs of the main thread. */
-const LONGEST_PULSE_MS = 100;
-const PULSES_PER_LIMIT = 10;
-/** The time that a worker may take to end. */
-const END_LIMIT_MS = 2000;
-
-interface StartWaiting {
-  readonly resolve: (facts: WorkerNodeFacts) => void;
-  readonly reject: (error: Error) => void;
-}
+const MAX_PULSE_INTERVAL_MS = 100;
+const PULSES_PER_TIMEOUT = 10;
+const EXIT_TIMEOUT_MS = 2000;
 
 /**
- * The part of a `ThreadedNode` in the user's thread.
- *
- * It runs the user's handler, listeners and work when the worker's messages come in. It reads the node's state from
- * shared memory, and writes a life sign of this thread there. Its counterpart is `WorkerSide`.
+ * The half of a `ThreadedNode` in the user's thread. It runs the user's handler, listeners and work when the worker's
+ * messages arrive, reads the node's state from shared memory, and writes this thread's pulse there. Its counterpart is
+ * `WorkerSide`.
  */
-export class MainThreadSide {
-  readonly notifier: NodeReporter;
+export class MainThreadSide implements NodeBackend, WorkerListener {
+  readonly reporter: NodeReporter;
   readonly leaderTasks: LeaderTasks;
-  /** Resolves when the node has joined. Rejects when it cannot join; nothing is left running then. */
-  readonly started: Promise<WorkerNodeFacts>;
-  /** Resolves with the reason when the worker's node closes by itself. The thread runs on until it is told to close. */
-  readonly failed: Promise<GraftError>;
-  readonly #writeLine: ThreadedSettings['writeLine'];
+  /** Resolves when the node has joined. Rejects if it cannot join; nothing is left running then. */
+  readonly started: Promise<void>;
+  readonly #options: ThreadedSettings;
   readonly #relayed = RELAYED.map((name) => channel(name));
   readonly #sharedStatus = new SharedStatus();
   readonly #link: WorkerLink;
-  readonly #pulse: Pulse;
-  #starting: StartWaiting = { resolve: () => undefined, reject: () => undefined };
-  #fail: (error: GraftError) => void = () => undefined;
+  readonly #pulse: NodeJS.Timeout;
+  #resolveStart: () => void = () => undefined;
+  #rejectStart: (error: Error) => void = () => undefined;
+  #joined: WorkerNodeFacts | undefined;
+  #position: Position;
   #workerErrors: NodeStatus['errors'] = {};
   #measured: NodeStatus['measured'] = NOTHING_MEASURED;
-  /**
-   * The term in which work may run. It follows the worker's messages, so that work begins and ends in step with the
-   * events.
-   */
+  /** Follows the worker's messages, so that work starts and stops in step with the events. */
   #workTerm: Term | undefined;
-  #lapsedTerm: Term | undefined;
-  #hasStarted = false;
-  #isRefused = false;
-  #closed = false;
+  #expiredTerm: Term | undefined;
+  #hasStartFailed = false;
+  #closing: Promise<void> | undefined;
+  #isClosed = false;
 
-  constructor(settings: ThreadedSettings) {
-    this.#writeLine = settings.writeLine;
-    this.notifier = new NodeReporter(settings.handler, processClock);
+  constructor(options: ThreadedSettings) {
+    const { handler, id, log, rpc, drainTimeoutMs, mainThreadTimeoutMs, positionMaxAgeMs } = options;
+    this.#options = options;
+    this.reporter = new NodeReporter(handler, processClock);
     this.leaderTasks = new LeaderTasks({
       timers: processClock,
       nowMs: () => processClock.nowMs(),
-      drainTimeoutMs: settings.drainTimeoutMs,
-      isLeader: (term) => this.leads(term),
-      changed: (work) => this.#tell({ what: 'noteWork', work }),
-      report: (error) => this.notifier.report(error),
+      drainTimeoutMs,
+      isLeader: (term) => this.fencingToken === term,
+      changed: (work) => this.#callIgnoringErrors({ what: 'noteWork', work }),
+      report: this.reporter.report,
     });
     this.started = new Promise((resolve, reject) => {
-      this.#starting = { resolve, reject };
+      this.#resolveStart = resolve;
+      this.#rejectStart = reject;
     });
-    this.failed = new Promise((resolve) => {
-      this.#fail = resolve;
-    });
-    const { handler, mainThreadTimeoutMs, positionMaxAgeMs } = settings;
     const hooks = { currentState: Boolean(handler.currentState), grantVote: Boolean(handler.grantVote) };
-    const position = new PublishedPosition(this.notifier.hooks, (last) =>
-      this.#link.post({ kind: 'position', position: last }),
-    );
-    this.#link = new WorkerLink(
-      workerStart(settings, { memory: this.#sharedStatus.memory, hooks, position: position.last }),
-      {
-        take: (message) => this.#take(message),
-        ended: (failure) => this.#onEnd(failure),
-        read: () => this.#sharedStatus.countMessage(),
-      },
-    );
-    const pulseMs = Math.min(LONGEST_PULSE_MS, Math.min(mainThreadTimeoutMs, positionMaxAgeMs) / PULSES_PER_LIMIT);
-    this.#pulse = new Pulse(pulseMs, () => {
-      if (hooks.currentState) position.renew();
+    const { cluster, timings, priority, observer, interop, preVote, firstTerm } = options.election;
+    this.#position = this.reporter.hooks.position();
+    this.#link = new WorkerLink(this, this.#sharedStatus, {
+      ...{ id, rpc, hooks, drainTimeoutMs, mainThreadTimeoutMs, positionMaxAgeMs },
+      election: { cluster, timings, priority, observer, interop, preVote, firstTerm },
+      log: log === undefined ? undefined : resolve(log),
+      memory: this.#sharedStatus.memory,
+      position: this.#position,
+    });
+    const pulse = (): void => {
+      if (hooks.currentState) this.#publishPosition();
       this.#sharedStatus.want(
-        this.#relayed.reduce((bits, { hasSubscribers }, index) => bits | (hasSubscribers ? 1 << index : 0), 0),
+        this.#relayed.reduce((bits, each, bit) => bits | (each.hasSubscribers ? 1 << bit : 0), 0),
       );
-      // The life sign comes last. It says that everything which was published before it is new.
+      // The pulse comes last, since it vouches that everything published before it is current.
       this.#sharedStatus.beat();
+    };
+    pulse();
+    const timeoutMs = Math.min(mainThreadTimeoutMs, positionMaxAgeMs);
+    this.#pulse = setInterval(pulse, Math.min(MAX_PULSE_INTERVAL_MS, timeoutMs / PULSES_PER_TIMEOUT)).unref();
+  }
+
+  /** Publishes the position in advance, since the worker cannot wait for this thread when it campaigns (rule 13). */
+  #publishPosition(): void {
+    const [last, position] = [this.#position, this.reporter.hooks.position()];
+    const areBytes = last instanceof Uint8Array && position instanceof Uint8Array;
+    if (areBytes ? Buffer.compare(last, position) === 0 : last === position) return;
+    this.#position = position;
+    this.#link.post({ kind: 'position', position });
+  }
+
+  // ---------------------------------------------------------------- state
+
+  get settings(): Settings {
+    return this.#facts.settings;
+  }
+
+  get state(): State {
+    const { view, at } = this.#readView();
+    return view.state(at);
+  }
+
+  get leader(): NodeId | undefined {
+    const { view, at } = this.#readView();
+    return view.leader(at);
+  }
+
+  get term(): Term {
+    return this.#read().snapshot.term;
+  }
+
+  get vote(): string | undefined {
+    return this.#read().snapshot.votedFor;
+  }
+
+  get fencingToken(): Term | undefined {
+    const { snapshot } = this.#read();
+    return snapshot.lease === undefined ? undefined : snapshot.term;
+  }
+
+  get workTerm(): Term | undefined {
+    return this.#workTerm !== undefined && this.#workTerm === this.fencingToken ? this.#workTerm : undefined;
+  }
+
+  get isOpen(): boolean {
+    return this.#closing === undefined && !this.#isClosed;
+  }
+
+  get closing(): Promise<void> | undefined {
+    return this.#closing;
+  }
+
+  status(): NodeStatus {
+    const { view, at, delay } = this.#readView();
+    const counts = new Map(Object.entries(this.#workerErrors));
+    for (const [code, count] of Object.entries(this.reporter.errorCounts)) {
+      counts.set(code, (counts.get(code) ?? 0) + count);
+    }
+    return view.status(at, {
+      work: this.leaderTasks.state,
+      errors: Object.fromEntries(counts),
+      delay,
+      measured: this.#measured,
+      location: ownLocation(processClock),
     });
   }
 
-  // ---------------------------------------------------------------- questions
-
-  get isClosed(): boolean {
-    return this.#closed;
+  get #facts(): WorkerNodeFacts {
+    if (this.#joined === undefined) throw new GraftError('INTERNAL', 'the node was used before it had joined');
+    return this.#joined;
   }
 
-  /** Reads the node's state. If a lease was once found over, it stays over (rule 8, lease), and the worker is told. */
-  read(): SnapshotReading {
+  /** Once a lease was seen expired, it stays expired (rule 8, lease), and the worker is notified. */
+  #read(): SnapshotReading {
     const reading = this.#sharedStatus.read();
     const { snapshot, at } = reading;
     if (snapshot.lease === undefined) return reading;
-    if (this.#lapsedTerm !== snapshot.term) {
-      if (leaseLeftMs(snapshot.lease, at) > 0 && !this.#closed) return reading;
-      this.#lapsedTerm = snapshot.term;
-      this.#link.post({ kind: 'lapsed', term: snapshot.term });
+    if (this.#expiredTerm !== snapshot.term) {
+      if (leaseLeftMs(snapshot.lease, at) > 0 && !this.#isClosed) return reading;
+      this.#expiredTerm = snapshot.term;
+      this.#link.post({ kind: 'leaseExpired', term: snapshot.term });
     }
     return { snapshot: { ...snapshot, lease: undefined }, at };
   }
 
-  /** Tells whether this node leads `term` at this instant. */
-  leads(term: Term): boolean {
-    const { snapshot } = this.read();
-    return snapshot.lease !== undefined && snapshot.term === term;
+  #readView(): { view: StatusView; at: Instant; delay: SnapshotReading['snapshot']['delay'] } {
+    const { snapshot, at } = this.#read();
+    const { leader, heir, delay } = snapshot;
+    const ids = { leader: isNodeId(leader) ? leader : undefined, heir: isNodeId(heir) ? heir : undefined };
+    const view = new StatusView({ ...this.#facts, ...snapshot, ...ids }, this.#facts.startedAtMs);
+    if (this.#isClosed) view.close();
+    return { view, at, delay };
   }
 
-  /** The term in which work under `lead()` may begin at this instant. */
-  get workTerm(): Term | undefined {
-    return this.#workTerm !== undefined && this.leads(this.#workTerm) ? this.#workTerm : undefined;
+  // ---------------------------------------------------------------- calls to the worker
+
+  async transfer(_term: Term, to: NodeId | undefined): Promise<NodeId> {
+    const successor = await this.#link.call({ what: 'transfer', to });
+    if (successor !== undefined) return successor;
+    throw new GraftError('INTERNAL', `transfer() of node ${this.settings.id} resolved without a successor`);
   }
 
-  /** The number of errors of each code, in both threads. */
-  get errorCounts(): NodeStatus['errors'] {
-    const counts = new Map(Object.entries(this.#workerErrors));
-    for (const [code, count] of Object.entries(this.notifier.errorCounts))
-      counts.set(code, (counts.get(code) ?? 0) + count);
-    return Object.fromEntries(counts);
-  }
-
-  /** The delays that the node has measured, as of a second ago. */
-  get measured(): NodeStatus['measured'] {
-    return this.#measured;
-  }
-
-  // ---------------------------------------------------------------- actions
-
-  /**
-   * Gives the node an order. Rejects with the node's error, or with `THREAD_FAILED` when the thread has ended by
-   * itself.
-   */
-  call(call: NodeCall): Promise<NodeId | undefined> {
-    return this.#link.call(call);
-  }
-
-  /** Steps down. Never rejects: if the thread has ended, leadership is gone too. */
+  /** Never rejects: if the thread has exited, leadership is gone too. */
   stepDown(): Promise<void> {
-    return this.#tell({ what: 'stepDown' });
+    return this.#callIgnoringErrors({ what: 'stepDown' });
   }
 
-  async #tell(call: NodeCall): Promise<void> {
-    await this.call(call).catch(() => undefined);
+  close(): Promise<void> {
+    this.#closing ??= this.#close(undefined);
+    return this.#closing;
   }
 
-  /** Cancels the start. `started` rejects soon, unless the node has joined already. */
-  abandon(): void {
-    this.#link.post({ kind: 'abandon' });
-    const settled = this.started.then(
-      () => undefined,
-      () => undefined,
-    );
-    // Importing the user's module may take for ever.
-    void within(processClock, END_LIMIT_MS, settled).then((isInTime) =>
-      isInTime ? undefined : this.#link.terminate(),
-    );
+  /** Makes {@link started} reject soon, unless the node has already joined. */
+  cancelStart(): void {
+    this.#link.post({ kind: 'cancelStart' });
+    // Importing the user's module may never finish.
+    const settled = within(processClock, EXIT_TIMEOUT_MS, Promise.allSettled([this.started]));
+    void settled.then((isInTime) => (isInTime ? undefined : this.#link.terminate()));
   }
 
-  /** Lets the worker end, after its node has closed. Ends it by force if a driver has left something running there. */
-  async end(): Promise<void> {
-    this.#pulse.stop();
-    this.#link.allowEnd();
-    if (!(await within(processClock, END_LIMIT_MS, this.#link.gone)))
-      await within(processClock, END_LIMIT_MS, this.#link.terminate());
+  async #callIgnoringErrors(call: NodeCall): Promise<void> {
+    await this.#link.call(call).catch(() => undefined);
   }
 
-  // ---------------------------------------------------------------- messages of the worker
+  /** @param failure the error that makes the worker's node close by itself. `lead()` rejects with it. */
+  async #close(failure: GraftError | undefined): Promise<void> {
+    await this.leaderTasks.stop(`node ${this.settings.id} is closing`, failure);
+    // If the thread has exited by itself, that was reported, and nothing is left to close.
+    await this.#callIgnoringErrors({ what: 'close' });
+    await this.#endWorker();
+  }
 
-  #take(message: Exclude<FromWorker, { kind: 'answer' | 'failure' }>): void {
-    switch (message.kind) {
-      case 'started':
-        this.#hasStarted = true;
-        this.notifier.identify(
-          { cluster: message.settings.membership.name, id: message.settings.id, incarnation: message.incarnation },
-          this.#writeLine,
-        );
-        this.#starting.resolve(message);
+  /** Waits for the worker to exit, and terminates it if a driver has left something running there. */
+  async #endWorker(): Promise<void> {
+    clearInterval(this.#pulse);
+    this.#link.expectExit();
+    if (await within(processClock, EXIT_TIMEOUT_MS, this.#link.exited)) return;
+    await within(processClock, EXIT_TIMEOUT_MS, this.#link.terminate());
+  }
+
+  // ---------------------------------------------------------------- messages from the worker
+
+  onWorkerEvent(event: WorkerEvent): void {
+    switch (event.kind) {
+      case 'started': {
+        const { settings, incarnation } = event;
+        const origin = { cluster: settings.membership.name, id: settings.id, incarnation };
+        this.#joined = event;
+        this.reporter.identify(origin, this.#options.writeLine);
+        this.#resolveStart();
         return;
-      case 'refused':
-        this.#refuse(unpackError(message.error));
+      }
+      case 'startFailed':
+        this.#hasStartFailed = true;
+        // The worker ends first, since a rejected start must leave nothing running.
+        void this.#endWorker().then(() => this.#rejectStart(unpackError(event.error)));
         return;
       case 'stateChange':
-        this.#onStateChange(message.change);
+        this.#onStateChange(event.change);
         return;
       case 'leaderChange':
-        this.notifier.leaderChange({ leader: message.leader, term: message.term });
+        this.reporter.leaderChange(event);
         return;
       case 'error':
-        this.notifier.deliver(unpackGraftError(message.error));
+        this.reporter.deliver(unpackGraftError(event.error));
         return;
       case 'failed':
-        this.#fail(unpackGraftError(message.error));
+        this.#closing ??= this.#close(unpackGraftError(event.error));
         return;
       case 'trace':
-        this.#relayed[message.channel]?.publish(unpackTrace(message.message));
+        this.#relayed[event.channel]?.publish(unpackTrace(event.message));
         return;
       case 'errorCounts':
-        this.#workerErrors = message.counts;
+        this.#workerErrors = event.counts;
         return;
       case 'measured':
-        this.#measured = message.measured;
+        this.#measured = event.measured;
         return;
       case 'lead':
-        this.#workTerm = message.term;
-        if (this.leads(message.term)) this.leaderTasks.resume(message.term);
+        this.#workTerm = event.term;
+        if (this.fencingToken === event.term) this.leaderTasks.resume(event.term);
         return;
       case 'drain':
         this.#workTerm = undefined;
-        void this.leaderTasks.drain().then(() => this.#link.post({ kind: 'drained', term: message.term }));
+        void this.leaderTasks.drain().then(() => this.#link.post({ kind: 'drained', term: event.term }));
         return;
       case 'grantVote':
-        this.#link.post({
-          kind: 'verdict',
-          number: message.number,
-          granted: this.notifier.hooks.grants(message.position),
-        });
+        this.#link.post({ kind: 'verdict', number: event.number, granted: this.reporter.hooks.grants(event.position) });
         return;
       default:
-        message satisfies never;
+        event satisfies never;
     }
   }
 
-  /** Rejects the start. The worker ends first, since a rejected start must leave nothing running. */
-  #refuse(reason: Error): void {
-    this.#isRefused = true;
-    void this.end().then(() => this.#starting.reject(reason));
+  onWorkerExit(failure: GraftError | undefined): void {
+    clearInterval(this.#pulse);
+    if (this.#joined === undefined) {
+      if (!this.#hasStartFailed) this.#rejectStart(failure ?? new GraftError('NODE_CLOSED', 'start() was cancelled'));
+      return;
+    }
+    if (failure === undefined || this.#isClosed) return;
+    const { term } = this;
+    this.#isClosed = true;
+    // The other voters still wait for the lease to expire, but here leadership ends at once.
+    void this.leaderTasks.stop(failure.message, failure);
+    this.reporter.report(failure);
+    this.reporter.closed(term);
   }
 
-  #onStateChange(change: Extract<FromWorker, { kind: 'stateChange' }>['change']): void {
+  #onStateChange(change: StateChange): void {
     if (change.from === 'LEADER') {
       this.#workTerm = undefined;
       this.leaderTasks.abort(`leadership of term ${change.term} is over: ${change.reason}`);
     }
     if (change.to === 'LEADER') this.leaderTasks.renew();
-    if (change.to === 'CLOSED') this.#closed = true;
-    this.notifier.stateChange(change);
-  }
-
-  #onEnd(failure: GraftError | undefined): void {
-    this.#pulse.stop();
-    if (!this.#hasStarted && !this.#isRefused) {
-      this.#starting.reject(failure ?? new GraftError('NODE_CLOSED', 'start() was given up'));
-    }
-    if (!this.#hasStarted || failure === undefined || this.#closed) return;
-    const { term } = this.read().snapshot;
-    this.#closed = true;
-    // The other voters still wait for the end of the lease. Here leadership ends at once.
-    void this.leaderTasks.stop(failure.message, failure);
-    this.notifier.report(failure);
-    this.notifier.closed(term);
-  }
-}
-
-function workerStart(
-  { election, id, log, drainTimeoutMs, rpc, mainThreadTimeoutMs, positionMaxAgeMs }: ThreadedSettings,
-  shared: Pick<WorkerStart, 'memory' | 'hooks' | 'position'>,
-): WorkerStart {
-  const { cluster, timings, priority, observer, interop, preVote, firstTerm } = election;
-  return {
-    election: { cluster, timings, priority, observer, interop, preVote, firstTerm },
-    id,
-    log: log === undefined ? undefined : resolve(log),
-    drainTimeoutMs,
-    rpc,
-    mainThreadTimeoutMs,
-    positionMaxAgeMs,
-    ...shared,
-  };
-}
-
-/**
- * Publishes the application's position in advance. The worker cannot wait for this thread when it asks for votes (rule
- * 13, application position).
- */
-export class PublishedPosition {
-  readonly #hooks: UserHooks;
-  readonly #publish: (position: Position) => void;
-  #last: Position;
-
-  constructor(hooks: UserHooks, publish: (position: Position) => void) {
-    this.#hooks = hooks;
-    this.#publish = publish;
-    this.#last = this.#ask();
-  }
-
-  /** The position that was published last. */
-  get last(): Position {
-    return this.#last;
-  }
-
-  /** Asks the application anew, and publishes its position if it has changed. */
-  renew(): void {
-    const position = this.#ask();
-    if (areEqual(position, this.#last)) return;
-    this.#last = position;
-    this.#publish(position);
-  }
-
-  /** Asks the application. Copies the bytes, since the application may go on writing into them. */
-  #ask(): Position {
-    const position = this.#hooks.position();
-    return position instanceof Uint8Array ? position.slice() : position;
-  }
-}
-
-function areEqual(one: Position, other: Position): boolean {
-  if (!(one instanceof Uint8Array) || !(other instanceof Uint8Array)) return one === other;
-  return Buffer.compare(one, other) === 0;
-}
-
-/** Calls a function again and again while the event loop of this thread turns. Keeps no process alive. */
-export class Pulse {
-  readonly #timer: NodeJS.Timeout;
-
-  /** @param intervalMs the time between two calls, in milliseconds. The first call comes at once. */
-  constructor(intervalMs: number, beat: () => void) {
-    beat();
-    this.#timer = setInterval(beat, intervalMs).unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
+    if (change.to === 'CLOSED') this.#isClosed = true;
+    this.reporter.stateChange(change);
   }
 }

@@ -1,22 +1,37 @@
 import { types } from 'node:util';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames, type OptionTable } from '../../base/options.js';
-import { COMMON_OPTIONS, type CommonSettings, type NodeOptions, parseCommonOptions } from '../../node/options.js';
+import {
+  checkOptions,
+  checkValue,
+  invalidOption,
+  milliseconds,
+  type OptionGroup,
+  type OptionTable,
+  ofType,
+  orNull,
+} from '../../base/options.js';
+import {
+  COMMON_OPTIONS,
+  type CommonSettings,
+  missingLog,
+  type NodeOptions,
+  parseCommonOptions,
+} from '../../node/options.js';
 import type { ModuleDescription, RpcDescription } from '../between/messages.js';
 
-/** Limits for a node and the user's thread, in milliseconds. */
+/** How unresponsive the user's thread may be, in milliseconds. */
 export interface ThreadOptions {
   /**
-   * The longest time that the main thread may show no life. After it, the node hands leadership over, and only votes
-   * until the thread is back. Set it to more than the longest pause of your service, and to less than the time for
-   * which a hung service may lead. 100 to 600000. Default 5000.
+   * How long the main thread may be unresponsive. After that, the node transfers leadership, and only votes until the
+   * thread recovers. Set it above the longest pause of your service, and below the time for which a hung service may
+   * lead. 100 to 600000. Default 5000.
    */
   readonly mainThreadTimeoutMs?: number | undefined;
   /**
-   * The greatest age of the position that `handler.currentState` returned. With an older one, the node does not ask for
-   * votes (rule 13, application position). While the main thread runs, the position is a tenth of a second old at most.
-   * 100 to 600000. Default 1000.
+   * The maximum age of the position that `handler.currentState` returned. With an older one, the node does not campaign
+   * (rule 13, application position). While the main thread runs, the position is at most a tenth of a second old. 100
+   * to 600000. Default 1000.
    */
   readonly positionMaxAgeMs?: number | undefined;
 }
@@ -25,14 +40,14 @@ export interface ThreadOptions {
  * Options of `ThreadedNode.start`. They are those of `Node.start`, but `rpc` describes the driver, and `log` is a path.
  */
 export interface ThreadedNodeOptions extends Omit<NodeOptions, 'rpc' | 'log' | 'clock' | 'rng'> {
-  /** Describes the driver that the worker makes. */
+  /** Describes the driver that the worker creates. */
   readonly rpc: RpcDescription;
-  /** The path of the log file, relative to the present working directory. Observers need none. */
+  /** The path of the log file, relative to the current working directory. Observers need none. */
   readonly log?: string | undefined;
   readonly thread?: ThreadOptions | undefined;
 }
 
-/** {@link ThreadedNodeOptions} after their check, as far as this thread can check them. */
+/** Validated {@link ThreadedNodeOptions}, as far as this thread can check them. */
 export interface ThreadedSettings extends CommonSettings {
   readonly rpc: RpcDescription;
   readonly log: string | undefined;
@@ -40,11 +55,12 @@ export interface ThreadedSettings extends CommonSettings {
   readonly positionMaxAgeMs: number;
 }
 
+const THREAD_LIMIT = orNull(milliseconds(100, 600_000));
 const THREAD_GROUP: OptionGroup = {
   prefix: 'thread.',
-  names: { mainThreadTimeoutMs: true, positionMaxAgeMs: true } satisfies OptionNames<ThreadOptions>,
+  names: { mainThreadTimeoutMs: THREAD_LIMIT, positionMaxAgeMs: THREAD_LIMIT } satisfies OptionTable<ThreadOptions>,
 };
-/** All options that are known. `clock` and `rng` are among them because they get an error of their own. */
+/** `clock` and `rng` are listed because they get a more specific error. */
 const THREADED_OPTIONS: OptionTable<ThreadedNodeOptions & Pick<NodeOptions, 'clock' | 'rng'>> = {
   ...COMMON_OPTIONS,
   rpc: true,
@@ -54,9 +70,6 @@ const THREADED_OPTIONS: OptionTable<ThreadedNodeOptions & Pick<NodeOptions, 'clo
   rng: true,
 };
 
-const SHORTEST_MS = 100;
-const LONGEST_MS = 600_000;
-
 /**
  * Checks the options.
  * @throws GraftError `CANNOT_CROSS_THREADS` for an option that cannot go into a worker; otherwise as `Node.start`.
@@ -65,34 +78,19 @@ export function parseThreadedOptions(options: ThreadedNodeOptions): ThreadedSett
   const common = parseCommonOptions(options, THREADED_OPTIONS, [THREAD_GROUP]);
   const { rpc, log, observer, thread = {} } = options;
   for (const name of ['clock', 'rng'] as const) {
-    if (name in options && Reflect.get(options, name) !== undefined) {
-      throw notTransferable(
-        name,
-        'made of functions',
-        "a node in a thread goes by the machine's; simulate with Node.start",
-      );
-    }
+    if (Reflect.get(options, name) === undefined) continue;
+    throw notTransferable(name, 'made of functions', "a threaded node uses the machine's; simulate with Node.start");
   }
   if (typeof log === 'object' && log !== null) throw notTransferable('log', 'an object', 'give the path of a file');
-  if (log === '' || (log === undefined && observer !== true) || (log !== undefined && typeof log !== 'string')) {
-    throw new GraftError(
-      'MISSING_LOG',
-      `log is ${describe(log)}: give the path of a file that survives restarts; without it a vote could be given twice`,
-    );
-  }
-  if (typeof thread !== 'object' || thread === null) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `thread is ${describe(thread)}: give { mainThreadTimeoutMs, ... }, or nothing`,
-    );
-  }
+  if (log === undefined ? observer !== true : typeof log !== 'string' || log === '') throw missingLog(log);
+  checkValue('thread', thread, ofType('object', 'give { mainThreadTimeoutMs, ... }, or nothing'));
   checkOptions(thread, THREAD_GROUP);
   return {
     ...common,
     rpc: parseRpc(rpc),
     log,
-    mainThreadTimeoutMs: parseMs('mainThreadTimeoutMs', thread.mainThreadTimeoutMs ?? 5000),
-    positionMaxAgeMs: parseMs('positionMaxAgeMs', thread.positionMaxAgeMs ?? 1000),
+    mainThreadTimeoutMs: thread.mainThreadTimeoutMs ?? 5000,
+    positionMaxAgeMs: thread.positionMaxAgeMs ?? 1000,
   };
 }
 
@@ -101,7 +99,7 @@ const EXAMPLES =
 
 function parseRpc(rpc: RpcDescription): RpcDescription {
   if (typeof rpc !== 'object' || rpc === null) {
-    throw new GraftError('MISSING_DRIVER', `rpc is ${describe(rpc)}: ${EXAMPLES}`);
+    throw invalidOption('rpc', rpc, EXAMPLES, 'MISSING_DRIVER');
   }
   if ('init' in rpc && typeof rpc.init === 'function') {
     throw notTransferable('rpc', 'a driver of this thread', `the worker makes its own: ${EXAMPLES}`);
@@ -109,7 +107,7 @@ function parseRpc(rpc: RpcDescription): RpcDescription {
   const kinds = (['nats', 'http', 'module'] as const).filter((kind) => kind in rpc);
   if (kinds.length !== 1) {
     const found = kinds.length === 0 ? Object.keys(rpc).join(', ') || 'nothing' : kinds.join(' and ');
-    throw new GraftError('MISSING_DRIVER', `rpc describes no one driver, but ${found}: ${EXAMPLES}`);
+    throw new GraftError('MISSING_DRIVER', `rpc must describe exactly one driver, but has ${found}: ${EXAMPLES}`);
   }
   if ('module' in rpc) return parseModule(rpc);
   if ('nats' in rpc) checkNats(rpc.nats);
@@ -120,7 +118,7 @@ function parseRpc(rpc: RpcDescription): RpcDescription {
 
 function checkNats(nats: unknown): void {
   if (typeof nats !== 'object' || nats === null) {
-    throw new GraftError('INVALID_OPTION', `rpc.nats is ${describe(nats)}: give the options of the client's connect`);
+    throw invalidOption('rpc.nats', nats, "give the options of the client's connect");
   }
   if ('publish' in nats && typeof nats.publish === 'function') {
     throw notTransferable('rpc.nats', 'an open connection', 'the worker opens its own: give the options of connect()');
@@ -136,10 +134,7 @@ function checkNats(nats: unknown): void {
 
 function checkHttp(http: unknown): void {
   if (typeof http !== 'object' || http === null) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `rpc.http is ${describe(http)}: give { peers: { a: 'https://a:7400', ... } }`,
-    );
+    throw invalidOption('rpc.http', http, "give { peers: { a: 'https://a:7400', ... } }");
   }
   if ('listen' in http && http.listen === 'mounted') {
     const what = "'mounted', into a server of this thread";
@@ -153,61 +148,37 @@ function parseModule(rpc: ModuleDescription): ModuleDescription {
   if (!URL.canParse(url)) {
     throw new GraftError(
       'INVALID_OPTION',
-      `rpc.module is ${describe(module)}, which is found from the worker, not from here: ` +
+      `rpc.module is ${describe(module)}, which would be resolved relative to the worker: ` +
         "give a whole URL, new URL('./my-driver.js', import.meta.url)",
     );
   }
   if (typeof name !== 'string' || name === '') {
-    throw new GraftError('INVALID_OPTION', `rpc.export is ${describe(name)}: give the name of an export`);
+    throw invalidOption('rpc.export', name, 'give the name of an export');
   }
   checkTransferable('rpc.options', options);
   return { module: url, export: name, options };
 }
 
-function parseMs(name: keyof ThreadOptions, value: number): number {
-  if (typeof value === 'number' && value >= SHORTEST_MS && value <= LONGEST_MS) return value;
-  throw new GraftError(
-    'INVALID_OPTION',
-    `thread.${name} is ${describe(value)}: milliseconds, from ${SHORTEST_MS} to ${LONGEST_MS}`,
-  );
-}
-
-/** A part of an option that cannot be copied into another thread. */
-interface NotTransferable {
-  /** The path of the part, such as `rpc.nats.tls`. */
-  readonly path: string;
-  readonly what: string;
-}
-
 /** @throws GraftError `CANNOT_CROSS_THREADS` for the first part of `value` that cannot be copied into a worker. */
-export function checkTransferable(path: string, value: unknown): void {
-  const found = findNotTransferable(path, value, new Set());
-  if (found !== undefined) throw notTransferable(found.path, found.what);
+function checkTransferable(path: string, value: unknown, seen = new Set<object>()): void {
+  if (typeof value === 'function') throw notTransferable(path, `a function (${value.name || 'anonymous'})`);
+  if (typeof value === 'symbol') throw notTransferable(path, 'a symbol');
+  if (typeof value !== 'object' || value === null || seen.has(value) || isCopied(value)) return;
+  seen.add(value);
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (!Array.isArray(value) && prototype !== Object.prototype && prototype !== null) {
+    throw notTransferable(path, `an instance of ${describe(value.constructor?.name)}`);
+  }
+  for (const [key, part] of Object.entries(value)) {
+    checkTransferable(Array.isArray(value) ? `${path}[${key}]` : `${path}.${key}`, part, seen);
+  }
 }
 
-/** Makes the error for an option. `path` names the option, and `what` says what was given. */
-export function notTransferable(path: string, what: string, advice = 'describe it with plain data'): GraftError {
+function notTransferable(path: string, what: string, advice = 'describe it with plain data'): GraftError {
   return new GraftError('CANNOT_CROSS_THREADS', `${path} is ${what}, which cannot go into a worker thread: ${advice}`);
 }
 
-function findNotTransferable(path: string, value: unknown, seen: Set<object>): NotTransferable | undefined {
-  if (typeof value === 'function') return { path, what: `a function (${value.name || 'anonymous'})` };
-  if (typeof value === 'symbol') return { path, what: 'a symbol' };
-  if (typeof value !== 'object' || value === null || seen.has(value)) return undefined;
-  seen.add(value);
-  if (isCopied(value)) return undefined;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (!Array.isArray(value) && prototype !== Object.prototype && prototype !== null) {
-    return { path, what: `an instance of ${describe(value.constructor?.name)}` };
-  }
-  for (const [key, part] of Object.entries(value)) {
-    const found = findNotTransferable(Array.isArray(value) ? `${path}[${key}]` : `${path}.${key}`, part, seen);
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-/** Tells whether structured cloning copies an object of this class as it is. */
+/** Whether structured cloning preserves objects of this class. */
 function isCopied(value: object): boolean {
   return ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value) || types.isDate(value) || types.isRegExp(value);
 }

@@ -1,16 +1,14 @@
 import { Worker } from 'node:worker_threads';
 import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { FromWorker, NodeCall, ToWorker, WorkerStart } from '../between/messages.js';
+import type { FromWorker, NodeCall, ToWorker, WorkerEvent, WorkerStart } from '../between/messages.js';
 import { unpackError } from '../between/messages.js';
+import type { SharedStatus } from '../between/shared-status.js';
 
-/** Receives the worker's messages, and its end. */
-export interface WorkerLinkPorts {
-  readonly take: (message: Exclude<FromWorker, { kind: 'answer' | 'failure' }>) => void;
-  /** The thread has ended. `failure` is set if it ended by itself. */
-  readonly ended: (failure: GraftError | undefined) => void;
-  /** A message was read. */
-  readonly read: () => void;
+export interface WorkerListener {
+  onWorkerEvent(event: WorkerEvent): void;
+  /** @param failure set if the thread exited by itself. */
+  onWorkerExit(failure: GraftError | undefined): void;
 }
 
 interface Pending {
@@ -18,42 +16,41 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
-/** Flags by which a program is given on the command line. A worker that runs a file refuses them. */
-const FLAG_OF_EVAL = /^(?:--input-type|--eval|-e|--print|-p|-pe)(?:=|$)/;
+/** Flags that pass a program on the command line. A worker that runs a file rejects them. */
+const EVAL_FLAG = /^(?:--input-type|--eval|-e|--print|-p|-pe)(?:=|$)/;
 
-/** Starts the worker, sends messages and orders to it, and notices its end. */
+/** Starts the worker, sends messages and calls to it, and detects its exit. */
 export class WorkerLink {
-  /** Resolves when the thread has ended. */
-  readonly gone: Promise<void>;
+  readonly exited: Promise<void>;
   readonly #worker: Worker;
   readonly #calls = new Map<number, Pending>();
   #called = 0;
-  #isWanted = true;
-  #isGone = false;
+  #isExitExpected = false;
+  #hasExited = false;
 
   /**
    * @throws GraftError `CANNOT_CROSS_THREADS` when an option cannot be copied; `THREAD_FAILED` when the thread cannot
    *   be started.
    */
-  constructor(start: WorkerStart, { take, ended, read }: WorkerLinkPorts) {
+  constructor(listener: WorkerListener, sharedStatus: SharedStatus, start: WorkerStart) {
     this.#worker = open(start);
     this.#worker.on('message', (message: FromWorker) => {
-      read();
+      sharedStatus.countMessage();
       if (message.kind === 'answer') this.#settle(message.number)?.resolve(message.result);
       else if (message.kind === 'failure') this.#settle(message.number)?.reject(unpackError(message.error));
-      else take(message);
+      else listener.onWorkerEvent(message);
     });
     let cause: unknown;
     this.#worker.on('error', (error) => {
       cause = error;
     });
-    this.gone = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => {
       this.#worker.once('exit', (code) => {
-        this.#isGone = true;
-        const failure = this.#isWanted ? threadFailed(code, cause) : undefined;
+        this.#hasExited = true;
+        const failure = this.#isExitExpected ? undefined : threadFailed(code, cause);
         for (const number of [...this.#calls.keys()])
           this.#settle(number)?.reject(failure ?? threadFailed(code, cause));
-        ended(failure);
+        listener.onWorkerExit(failure);
         resolve();
       });
     });
@@ -63,12 +60,9 @@ export class WorkerLink {
     this.#worker.postMessage(message);
   }
 
-  /**
-   * Gives the node an order. Rejects with the node's error, or with `THREAD_FAILED` when the thread ends before it has
-   * answered.
-   */
+  /** Rejects with the node's error, or with `THREAD_FAILED` if the thread exits before it has responded. */
   call(call: NodeCall): Promise<NodeId | undefined> {
-    if (this.#isGone) return Promise.reject(threadFailed(undefined, undefined));
+    if (this.#hasExited) return Promise.reject(threadFailed(undefined, undefined));
     this.#called += 1;
     const number = this.#called;
     const answered = new Promise<NodeId | undefined>((resolve, reject) => this.#calls.set(number, { resolve, reject }));
@@ -76,14 +70,13 @@ export class WorkerLink {
     return answered;
   }
 
-  /** Allows the thread to end. From now on its end is no failure. */
-  allowEnd(): void {
-    this.#isWanted = false;
+  /** From now on, the thread's exit is not a failure. */
+  expectExit(): void {
+    this.#isExitExpected = true;
   }
 
-  /** Ends the thread by force, even if a driver of the user's has left something running in it. */
   async terminate(): Promise<void> {
-    this.allowEnd();
+    this.expectExit();
     await this.#worker.terminate();
   }
 
@@ -99,9 +92,9 @@ function open(start: WorkerStart): Worker {
     return new Worker(new URL('../worker/main.js', import.meta.url), {
       name: 'graft-election',
       workerData: start,
-      // Without this, a worker inherits all flags, and would refuse these. Passing on the others by name is no way out:
-      // a worker refuses flags that hold for the whole process.
-      ...(process.execArgv.some((flag) => FLAG_OF_EVAL.test(flag)) && { execArgv: [] }),
+      // By default a worker inherits all flags, and would reject these. Passing on the others explicitly does not work
+      // either: a worker rejects flags that apply to the whole process.
+      ...(process.execArgv.some((flag) => EVAL_FLAG.test(flag)) && { execArgv: [] }),
     });
   } catch (cause) {
     const text = causeText(cause);
@@ -116,7 +109,7 @@ function threadFailed(code: number | undefined, cause: unknown): GraftError {
   const text = isError(cause) ? `: ${cause.message}` : '';
   return new GraftError(
     'THREAD_FAILED',
-    `the worker thread of the node ended by itself, with code ${code ?? 'unknown'}${text}; start the node anew`,
+    `the worker thread of the node ended by itself, with code ${code ?? 'unknown'}${text}; start the node again`,
     { cause },
   );
 }

@@ -5,9 +5,9 @@ import { type DriverContext, type RpcDriver, warmUpDriver } from '../../transpor
 import type { ModuleDescription, RpcDescription } from '../between/messages.js';
 
 /**
- * Makes the driver that was described.
- * @throws GraftError `DRIVER_FAILED` when the user's module does not load, or fails; `INVALID_OPTION` when it has no
- *   such export; errors of the driver's constructor.
+ * Creates the described driver.
+ * @throws GraftError `DRIVER_FAILED` if the user's module fails to load or throws; `INVALID_OPTION` if it has no such
+ *   export; errors of the driver's constructor.
  */
 export async function makeDriver(description: RpcDescription): Promise<RpcDriver> {
   if ('nats' in description) {
@@ -18,12 +18,12 @@ export async function makeDriver(description: RpcDescription): Promise<RpcDriver
     const { HttpRpcDriver } = await import('../../transport/http/index.js');
     return new HttpRpcDriver(description.http);
   }
-  return await makeByModule(description);
+  return await importDriver(description);
 }
 
-async function makeByModule({ module, export: name = 'default', options }: ModuleDescription): Promise<RpcDriver> {
+async function importDriver({ module, export: name = 'default', options }: ModuleDescription): Promise<RpcDriver> {
   const url = String(module);
-  const loaded: Record<string, unknown> = await attempt(`rpc.module ${url} does not load`, () => import(url));
+  const loaded: Record<string, unknown> = await asDriverFailure(`rpc.module ${url} does not load`, () => import(url));
   const make = loaded[name];
   if (typeof make !== 'function') {
     throw new GraftError(
@@ -31,10 +31,10 @@ async function makeByModule({ module, export: name = 'default', options }: Modul
       `rpc.module ${url} exports ${describe(make)} as ${describe(name)}: name a function that makes the driver in rpc.export`,
     );
   }
-  return await attempt(`${describe(name)} of rpc.module ${url} failed`, async () => await make(options));
+  return await asDriverFailure(`${describe(name)} of rpc.module ${url} failed`, async () => await make(options));
 }
 
-async function attempt<T>(what: string, call: () => Promise<T>): Promise<T> {
+async function asDriverFailure<T>(what: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (cause) {
@@ -44,16 +44,15 @@ async function attempt<T>(what: string, call: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Asks the user's `grantVote` before a request for a vote reaches the node (rule 13, application position).
+ * Calls the user's `grantVote` before a vote request reaches the node (rule 13, application position).
  *
- * The node needs the answer at once when it takes the request, but the user's hook runs in another thread. So the
- * request waits here until the answer is in. It then reaches the node later than other messages, as may happen in any
- * network.
+ * The node needs the result synchronously, but the hook runs in another thread, so the request is held here until the
+ * result arrives. Other messages may overtake it, as they may in any network.
  */
 export class GrantVoteDriver implements RpcDriver {
   readonly #driver: RpcDriver;
   readonly #askUser: (position: Uint8Array) => Promise<boolean>;
-  /** The answers, by the very bytes that the node will ask about. */
+  /** Keyed by the identity of the buffer that the node will pass to {@link grantVote}. */
   readonly #verdicts = new WeakMap<Uint8Array, boolean>();
 
   /** @param askUser asks the hook. Must not reject. */
@@ -68,7 +67,7 @@ export class GrantVoteDriver implements RpcDriver {
   }
 
   async init(context: DriverContext, signal?: AbortSignal): Promise<void> {
-    await this.#driver.init({ ...context, receive: (message) => this.#take(message, context) }, signal);
+    await this.#driver.init({ ...context, receive: (message) => this.#intercept(message, context) }, signal);
   }
 
   broadcast(message: Message): void {
@@ -87,7 +86,7 @@ export class GrantVoteDriver implements RpcDriver {
     return this.#driver.close();
   }
 
-  #take(message: Message, { receive }: DriverContext): void {
+  #intercept(message: Message, { receive }: DriverContext): void {
     if (message.kind !== 'voteRequest' && message.kind !== 'preVoteRequest') {
       receive(message);
       return;

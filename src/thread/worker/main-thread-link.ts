@@ -2,10 +2,10 @@ import type { Clock, Timer } from '../../runtime/clock.js';
 import type { FromWorker } from '../between/messages.js';
 import type { SharedStatus } from '../between/shared-status.js';
 
-/**
- * The number of messages that may be unread in the main thread. Beyond it, messages that can be spared are left out.
- */
-const MOST_UNREAD = 256;
+// The worker's view of the main thread, which may be slow or hung: nothing here waits for it without a bound.
+
+/** Beyond this many unread messages, dispensable ones are dropped. */
+const MAX_UNREAD = 256;
 
 /** The part of a `MessagePort` that is needed. */
 export interface OutboxPort {
@@ -13,11 +13,11 @@ export interface OutboxPort {
 }
 
 /**
- * Sends messages to the main thread, in order. The queue of a main thread that hangs for ever must not grow for ever.
+ * Sends messages to the main thread in order, and bounds the queue of a main thread that hangs.
  *
- * While too many messages are unread, errors and traces are left out. Errors are counted all the same. Of the changes
- * of leader, only the newest is kept, and sent later. Answers and messages about leadership are always sent. Their
- * number is limited, since a node whose main thread hangs soon stops leading.
+ * While too many messages are unread, errors and traces are dropped; errors are still counted. Only the newest leader
+ * change is kept, and sent later. Responses and messages about leadership are always sent. They are bounded, since a
+ * node whose main thread hangs soon stops leading.
  */
 export class WorkerOutbox {
   readonly #port: OutboxPort;
@@ -31,7 +31,7 @@ export class WorkerOutbox {
   }
 
   get isFull(): boolean {
-    return ((this.#posted - this.#sharedStatus.messagesRead) | 0) >= MOST_UNREAD;
+    return ((this.#posted - this.#sharedStatus.messagesRead) | 0) >= MAX_UNREAD;
   }
 
   post(message: FromWorker): void {
@@ -53,28 +53,25 @@ export class WorkerOutbox {
   }
 }
 
-/** Options of a {@link MainThreadWatch}. */
 export interface MainThreadWatchOptions {
   readonly sharedStatus: SharedStatus;
   readonly clock: Clock;
-  /** The longest time that the main thread may show no life, in milliseconds. */
+  /** How long the main thread may be unresponsive. */
   readonly timeoutMs: number;
   readonly onSilent: (silentMs: number) => void;
-  readonly onLife: () => void;
+  readonly onResponsive: () => void;
   /** Called at every check. */
   readonly onCheck: () => void;
 }
 
-/** The number of checks in one timeout. */
 const CHECKS_PER_TIMEOUT = 20;
-const LONGEST_INTERVAL_MS = 250;
+const MAX_CHECK_INTERVAL_MS = 250;
 
 /**
- * Finds out whether the main thread shows life. Its life sign is a counter in shared memory, which a timer of the main
- * thread increases.
+ * Detects an unresponsive main thread by its pulse, a counter in shared memory that one of its timers increments.
  *
- * Only time in which this thread has run counts as silence. If the whole process was stopped, the clock has gone on
- * when it wakes up, and the counter has not: that is no sign of a hung main thread.
+ * Only time in which this thread was running counts. If the whole process was paused, the clock has advanced and the
+ * counter has not, but the main thread is not hung.
  */
 export class MainThreadWatch {
   readonly #options: MainThreadWatchOptions;
@@ -87,7 +84,7 @@ export class MainThreadWatch {
 
   constructor(options: MainThreadWatchOptions) {
     this.#options = options;
-    this.#intervalMs = Math.min(LONGEST_INTERVAL_MS, options.timeoutMs / CHECKS_PER_TIMEOUT);
+    this.#intervalMs = Math.min(MAX_CHECK_INTERVAL_MS, options.timeoutMs / CHECKS_PER_TIMEOUT);
     this.#beats = options.sharedStatus.beats;
     this.#checkedAtMs = options.clock.nowMs();
   }
@@ -103,7 +100,7 @@ export class MainThreadWatch {
     this.#timer?.cancel();
   }
 
-  /** The time for which the main thread has shown no life, in milliseconds. */
+  /** How long the main thread has been unresponsive. */
   silentMs(): number {
     const { sharedStatus, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -116,47 +113,42 @@ export class MainThreadWatch {
   }
 
   #check(): void {
-    const { timeoutMs, onSilent, onLife, onCheck } = this.#options;
+    const { timeoutMs, onSilent, onResponsive, onCheck } = this.#options;
     const silentMs = this.silentMs();
     const silent = silentMs > timeoutMs;
     if (silent !== this.#silent) {
       this.#silent = silent;
       if (silent) onSilent(silentMs);
-      else onLife();
+      else onResponsive();
     }
     onCheck();
   }
 }
 
-/** The number of requests that may wait for an answer. */
-const MOST_WAITING = 64;
+const MAX_PENDING_VOTES = 64;
 
-/** Asks the user's `grantVote` in the main thread. If the answer does not come in time, the vote is refused. */
+/** Calls the user's `grantVote` in the main thread. On timeout, the vote request is rejected. */
 export class GrantVoteRequests {
   readonly #outbox: WorkerOutbox;
   readonly #clock: Clock;
-  readonly #limitMs: number;
-  readonly #waiting = new Map<number, (granted: boolean) => void>();
-  #asked = 0;
+  readonly #timeoutMs: number;
+  readonly #pending = new Map<number, (granted: boolean) => void>();
+  #lastNumber = 0;
 
-  constructor({
-    outbox,
-    clock,
-    limitMs,
-  }: { readonly outbox: WorkerOutbox; readonly clock: Clock; readonly limitMs: number }) {
+  constructor(outbox: WorkerOutbox, clock: Clock, timeoutMs: number) {
     this.#outbox = outbox;
     this.#clock = clock;
-    this.#limitMs = limitMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   ask(position: Uint8Array): Promise<boolean> {
-    // A main thread that hangs would find these questions only later, when nobody needs the answer.
-    if (this.#waiting.size >= MOST_WAITING || this.#outbox.isFull) return Promise.resolve(false);
-    this.#asked += 1;
-    const number = this.#asked;
+    // A hung main thread would see these requests only when they are obsolete.
+    if (this.#pending.size >= MAX_PENDING_VOTES || this.#outbox.isFull) return Promise.resolve(false);
+    this.#lastNumber += 1;
+    const number = this.#lastNumber;
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(this.#limitMs, () => this.answer(number, false));
-      this.#waiting.set(number, (granted) => {
+      const timer = this.#clock.setTimer(this.#timeoutMs, () => this.answer(number, false));
+      this.#pending.set(number, (granted) => {
         timer.cancel();
         resolve(granted);
       });
@@ -164,10 +156,10 @@ export class GrantVoteRequests {
     });
   }
 
-  /** Takes an answer. One that comes too late has no effect. */
+  /** A late response is ignored. */
   answer(number: number, granted: boolean): void {
-    const settle = this.#waiting.get(number);
-    this.#waiting.delete(number);
+    const settle = this.#pending.get(number);
+    this.#pending.delete(number);
     settle?.(granted);
   }
 }

@@ -1,4 +1,4 @@
-/** The program of a {@link ThreadedNode}'s worker thread. */
+/** The entry point of a `ThreadedNode`'s worker thread. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { GraftError } from '../../base/errors.js';
 import type { WorkerStart } from '../between/messages.js';
@@ -13,5 +13,5 @@ const workerSide = new WorkerSide(start, {
   outbox: new WorkerOutbox(port, new SharedStatus(start.memory)),
   end: () => port.close(),
 });
-port.on('message', (message) => workerSide.take(message));
+port.on('message', (message) => workerSide.receive(message));
 void workerSide.run();

@@ -4,9 +4,9 @@ import { MAX_TIMER_MS } from '../../base/instants.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { parseTimings } from '../../base/timings.js';
+import { NodeApi } from '../../node/election-node.js';
+import { ElectorShell } from '../../node/elector-shell.js';
 import type { Handler } from '../../node/handler.js';
-import type { HostedNode } from '../../node/node.js';
-import { Node } from '../../node/node.js';
 import { steplessClock } from '../../runtime/clock.js';
 import type { Leadership } from '../../runtime/work/leader-task.js';
 import type { RpcDriver } from '../../transport/rpc-driver.js';
@@ -17,12 +17,11 @@ import { GrantVoteDriver, makeDriver } from './drivers.js';
 import type { WorkerOutbox } from './main-thread-link.js';
 import { GrantVoteRequests, MainThreadWatch } from './main-thread-link.js';
 
-/** The greatest age of the measurements in the main thread. Percentiles of an hour change little in a second. */
+/** How stale the measurements in the main thread may be. Percentiles over an hour change little in a second. */
 const MEASURED_INTERVAL_MS = 1000;
 
 /**
- * The part of a `ThreadedNode` in the worker thread. It runs the node, and exchanges messages with its
- * counterpart, `MainThreadSide`.
+ * The half of a `ThreadedNode` in the worker thread. It runs the node, and exchanges messages with `MainThreadSide`.
  */
 export class WorkerSide {
   readonly #start: WorkerStart;
@@ -30,12 +29,20 @@ export class WorkerSide {
   readonly #outbox: WorkerOutbox;
   readonly #grantVoteRequests: GrantVoteRequests;
   readonly #watch: MainThreadWatch;
-  readonly #relay: TraceRelay;
+  /** Relays each diagnostics channel to the user's thread, if it has a subscriber there. */
+  readonly #relays = RELAYED.map((name, channel) => ({
+    name,
+    listener: (message: unknown): void => {
+      if (!this.#sharedStatus.isWanted(channel) || typeof message !== 'object' || message === null) return;
+      this.#outbox.post({ kind: 'trace', channel, message: packTrace(message) });
+    },
+  }));
   readonly #startAborted = new AbortController();
   readonly #end: () => void;
-  #hosted: HostedNode | undefined;
+  #shell: ElectorShell | undefined;
+  #node: NodeApi | undefined;
   #position: Position;
-  /** The handover that waits for the user's work to end. */
+  /** The transfer that is waiting for the user's work to return. */
   #draining: { readonly term: Term; readonly end: () => void } | undefined;
   #errorsSent = 0;
   #nextMeasuredMs = Number.NEGATIVE_INFINITY;
@@ -47,53 +54,51 @@ export class WorkerSide {
     this.#outbox = outbox;
     this.#end = end;
     this.#position = start.position;
-    this.#relay = new TraceRelay(outbox, this.#sharedStatus);
-    this.#grantVoteRequests = new GrantVoteRequests({
-      outbox,
-      clock: processClock,
-      // The candidate repeats its request after this time. A later answer would belong to a request that is over.
-      limitMs: parseTimings(start.election.timings ?? {}).heartbeatIntervalMs,
-    });
+    // The candidate retransmits its request after this time, so a later response would be obsolete.
+    const { heartbeatIntervalMs } = parseTimings(start.election.timings ?? {});
+    this.#grantVoteRequests = new GrantVoteRequests(outbox, processClock, heartbeatIntervalMs);
     this.#watch = new MainThreadWatch({
       sharedStatus: this.#sharedStatus,
       clock: processClock,
       timeoutMs: start.mainThreadTimeoutMs,
       onSilent: (silentMs) => this.#onSilent(silentMs),
-      onLife: () => this.#hosted?.setHostAlive(true),
-      onCheck: () => this.#sendFigures(),
+      onResponsive: () => this.#shell?.eligibility.setAvailable(true),
+      onCheck: () => this.#sendStatistics(),
     });
   }
 
   /** Starts the node, and reports the success or the error. Never rejects. */
   async run(): Promise<void> {
     try {
-      this.#hosted = await this.#startNode(await makeDriver(this.#start.rpc));
+      this.#shell = await this.#startNode(await makeDriver(this.#start.rpc));
     } catch (error) {
-      this.#outbox.post({ kind: 'refused', error: packError(error) });
+      this.#outbox.post({ kind: 'startFailed', error: packError(error) });
       this.#end();
       return;
     }
-    this.#relay.start();
-    const { node, settings } = this.#hosted;
+    for (const { name, listener } of this.#relays) subscribe(name, listener);
+    const node = new NodeApi(this.#shell);
+    const { settings } = this.#shell;
+    this.#node = node;
     const { incarnation, uptimeMs } = node.status();
     node.on('leaderChange', ({ leader, term }) => this.#outbox.post({ kind: 'leaderChange', leader, term }));
     this.#outbox.post({ kind: 'started', settings, incarnation, startedAtMs: processClock.nowMs() - uptimeMs });
     this.#watch.start();
-    this.#hosted.onFailure((error) => this.#outbox.post({ kind: 'failed', error: packError(error) }));
-    // This rejects only when the node closes by itself, which the main thread has been told then.
-    if (!settings.observer) await node.lead((leadership) => this.#lendLeadership(leadership)).catch(() => undefined);
+    this.#shell.onFailure((error) => this.#outbox.post({ kind: 'failed', error: packError(error) }));
+    // This rejects only if the node closes by itself, which is reported to the main thread as `failed`.
+    if (!settings.observer) await node.lead((leadership) => this.#relayLeadership(leadership)).catch(() => undefined);
   }
 
-  take(message: ToWorker): void {
+  receive(message: ToWorker): void {
     switch (message.kind) {
       case 'call':
-        void this.#answer(message.number, message.call);
+        void this.#respond(message.number, message.call);
         return;
-      case 'abandon':
-        this.#startAborted.abort(new GraftError('NODE_CLOSED', 'start() was given up'));
+      case 'cancelStart':
+        this.#startAborted.abort(new GraftError('NODE_CLOSED', 'start() was cancelled'));
         return;
       case 'drained':
-        // Work of an earlier term, which the node no longer waits for, may end only now.
+        // Work of an earlier term, which the node has stopped waiting for, may return only now.
         if (message.term === this.#draining?.term) this.#draining.end();
         return;
       case 'verdict':
@@ -102,15 +107,15 @@ export class WorkerSide {
       case 'position':
         this.#position = message.position;
         return;
-      case 'lapsed':
-        this.#onLapsed(message.term);
+      case 'leaseExpired':
+        this.#onLeaseExpired(message.term);
         return;
       default:
         message satisfies never;
     }
   }
 
-  async #startNode(driver: RpcDriver): Promise<HostedNode> {
+  async #startNode(driver: RpcDriver): Promise<ElectorShell> {
     const { election, id, log, drainTimeoutMs, mainThreadTimeoutMs, hooks } = this.#start;
     const grantVoteDriver = new GrantVoteDriver(driver, (position) => this.#grantVoteRequests.ask(position));
     const handler: Handler = {
@@ -124,8 +129,7 @@ export class WorkerSide {
       ...(hooks.grantVote && { grantVote: (position) => grantVoteDriver.grantVote(position) }),
     };
     const clock = steplessClock(processClock);
-    return await Node.startFor(
-      { shown: (elector, delay) => this.#sharedStatus.show(snapshotOf(elector, delay, clock.wallTime.comparison)) },
+    return await ElectorShell.start(
       {
         ...election,
         id,
@@ -133,22 +137,21 @@ export class WorkerSide {
         rpc: hooks.grantVote ? grantVoteDriver : driver,
         handler,
         clock,
-        // The main thread keeps to drainTimeoutMs itself. It may be blocked meanwhile, for as long as it may show no
-        // life.
+        // The main thread enforces drainTimeoutMs itself, but may be blocked for up to mainThreadTimeoutMs meanwhile.
         drainTimeoutMs: Math.min(drainTimeoutMs + mainThreadTimeoutMs, MAX_TIMER_MS),
         signal: this.#startAborted.signal,
+      },
+      {
+        publish: (elector, delay) => this.#sharedStatus.publish(snapshotOf(elector, delay, clock.wallTime.comparison)),
       },
     );
   }
 
-  /**
-   * Passes leadership on to the main thread: tells it when work may begin and when it should end, and waits for that
-   * end.
-   */
-  async #lendLeadership({ term, signal, isLeader }: Leadership): Promise<void> {
+  /** Tells the main thread when work may start and when it should stop, and waits until it has stopped. */
+  async #relayLeadership({ term, signal, isLeader }: Leadership): Promise<void> {
     this.#outbox.post({ kind: 'lead', term });
     await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
-    // A leadership that was lost is reported as a change of state, and waits for nothing.
+    // Lost leadership is reported as a state change, and needs no drain.
     if (!isLeader()) return;
     await new Promise<void>((resolve) => {
       this.#draining = { term, end: resolve };
@@ -157,7 +160,7 @@ export class WorkerSide {
     this.#draining = undefined;
   }
 
-  async #answer(number: number, call: NodeCall): Promise<void> {
+  async #respond(number: number, call: NodeCall): Promise<void> {
     try {
       this.#outbox.post({ kind: 'answer', number, result: await this.#perform(call) });
     } catch (error) {
@@ -167,7 +170,7 @@ export class WorkerSide {
   }
 
   async #perform(call: NodeCall): Promise<NodeId | undefined> {
-    const node = this.#hosted?.node;
+    const node = this.#node;
     switch (call.what) {
       case 'transfer':
         return await node?.transfer({ to: call.to });
@@ -175,62 +178,57 @@ export class WorkerSide {
         await node?.stepDown();
         return undefined;
       case 'noteWork':
-        await this.#hosted?.noteWork(call.work);
+        await this.#shell?.eligibility.noteWork(call.work);
         return undefined;
       case 'close':
         await node?.close();
         this.#watch.stop();
-        this.#relay.stop();
-        this.#sendFigures();
+        for (const { name, listener } of this.#relays) unsubscribe(name, listener);
+        this.#sendStatistics();
         return undefined;
     }
   }
 
   #onSilent(silentMs: number): void {
-    this.#hosted?.setHostAlive(false);
-    this.#hosted?.report(
+    this.#shell?.eligibility.setAvailable(false);
+    this.#shell?.reporter.report(
       new GraftError(
         'MAIN_THREAD_SILENT',
-        `the main thread has shown no life for ${Math.round(silentMs)} ms, and thread.mainThreadTimeoutMs is ` +
-          `${this.#start.mainThreadTimeoutMs}: this node hands over if it leads, and only votes until the main thread ` +
+        `the main thread has been unresponsive for ${Math.round(silentMs)} ms, and thread.mainThreadTimeoutMs is ` +
+          `${this.#start.mainThreadTimeoutMs}: this node transfers leadership if it leads, and only votes until the main thread ` +
           'is back; break long work up, or raise the limit',
       ),
     );
   }
 
   /**
-   * Ends a leadership whose lease the main thread has seen run out.
-   *
-   * The user was told then that this node no longer leads. An answer to a heartbeat that had arrived a moment earlier
-   * may have prolonged the lease here. But a lease that has lapsed is never revived (rule 8, lease).
+   * Ends a leadership whose lease the main thread has seen expire. A heartbeat response that arrived a moment earlier
+   * may have renewed the lease here, but the user already knows that it is over, and an expired lease is never revived
+   * (rule 8, lease).
    */
-  #onLapsed(term: Term): void {
-    const node = this.#hosted?.node;
+  #onLeaseExpired(term: Term): void {
+    const node = this.#node;
     if (node?.fencingToken === term) void node.stepDown();
   }
 
-  /**
-   * The latest position of the application.
-   * @throws when the application cannot tell it, or it is too old. The node then does not ask for votes (rule 13,
-   *   application position).
-   */
+  /** @throws if the position is unknown or too old. The node then does not campaign (rule 13, application position). */
   #freshPosition(): Uint8Array | undefined {
     const silentMs = this.#watch.silentMs();
     const { positionMaxAgeMs } = this.#start;
     if (silentMs > positionMaxAgeMs) {
       throw new Error(
-        `the position is ${Math.round(silentMs)} ms old, since the main thread shows no life, and ` +
+        `the position is ${Math.round(silentMs)} ms old, since the main thread is unresponsive, and ` +
           `thread.positionMaxAgeMs is ${positionMaxAgeMs}`,
       );
     }
-    if (this.#position === 'unknown') throw new Error('the application could not tell its position');
+    if (this.#position === 'unknown') throw new Error('the application could not provide its position');
     return this.#position;
   }
 
-  #sendFigures(): void {
+  #sendStatistics(): void {
     this.#outbox.release();
-    if (this.#hosted === undefined) return;
-    const { errors: counts, measured } = this.#hosted.node.status();
+    if (this.#shell === undefined) return;
+    const { errors: counts, measured } = this.#shell.status();
     const total = Object.values(counts).reduce((sum, count) => sum + count, 0);
     if (total !== this.#errorsSent && !this.#outbox.isFull) {
       this.#errorsSent = total;
@@ -240,28 +238,5 @@ export class WorkerSide {
     if (nowMs < this.#nextMeasuredMs || this.#outbox.isFull) return;
     this.#nextMeasuredMs = nowMs + MEASURED_INTERVAL_MS;
     this.#outbox.post({ kind: 'measured', measured });
-  }
-}
-
-/** Sends the node's messages on diagnostics channels to the user's thread, if the channel has a subscriber there. */
-export class TraceRelay {
-  readonly #listeners: readonly (readonly [name: string, listener: (message: unknown) => void])[];
-
-  constructor(outbox: WorkerOutbox, sharedStatus: SharedStatus) {
-    this.#listeners = RELAYED.map((name, channel) => [
-      name,
-      (message) => {
-        if (!sharedStatus.isWanted(channel) || typeof message !== 'object' || message === null) return;
-        outbox.post({ kind: 'trace', channel, message: packTrace(message) });
-      },
-    ]);
-  }
-
-  start(): void {
-    for (const [name, listener] of this.#listeners) subscribe(name, listener);
-  }
-
-  stop(): void {
-    for (const [name, listener] of this.#listeners) unsubscribe(name, listener);
   }
 }

@@ -3,8 +3,9 @@ import { expect, test } from 'vitest';
 import * as elector from '../../../../src/core/election/elector.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
-import * as loop from '../../../../src/node/elector-shell.js';
+import * as writer from '../../../../src/node/log-writer.js';
 import * as view from '../../../../src/node/status.js';
+import * as loop from '../../../../src/runtime/step-loop.js';
 import { GroupCommit } from '../../../../src/storage/wal/group-commit.js';
 import { drawPlan } from '../../../../src/testing/nodes/draw-plan.js';
 import { everyInvariant } from '../../../../src/testing/nodes/invariants/index.js';
@@ -20,7 +21,8 @@ import * as poolParts from './pool-parts.js';
 /** The modules that bugs name. */
 const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {
   'src/core/election/elector': elector,
-  'src/node/elector-shell': loop,
+  'src/runtime/step-loop': loop,
+  'src/node/log-writer': writer,
   'src/node/status': view,
   'test/core/election/mutants/without': electors,
   'test/verification/simulation/bugs/nodes': nodes,

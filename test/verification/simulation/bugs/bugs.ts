@@ -39,7 +39,8 @@ function part(replaces: ClassAt, className: string, name: string, rule: string, 
   return { name, rule, replaces, by: { module: 'test/verification/simulation/bugs/nodes', className }, ...caught };
 }
 
-const LOOP: ClassAt = { module: 'src/node/elector-shell', className: 'Loop' };
+const LOOP: ClassAt = { module: 'src/runtime/step-loop', className: 'StepLoop' };
+const WRITER: ClassAt = { module: 'src/node/log-writer', className: 'LogWriter' };
 const VIEW: ClassAt = { module: 'src/node/status', className: 'StatusView' };
 
 /** The deliberate bugs, each of which the worlds of the first seeds must catch. They are in no code that ships. */
@@ -169,12 +170,12 @@ export const BUGS: readonly Bug[] = [
     firstSeed: 16,
     withinSeeds: 500,
   }),
-  part(LOOP, 'LoopThatDoesNotWait', 'write not waited for', '1', {
+  part(WRITER, 'WriterThatDoesNotWait', 'write not waited for', '1', {
     breaks: ['durable before shown'],
     firstSeed: 1,
     withinSeeds: 20,
   }),
-  part(LOOP, 'LoopThatIgnoresFailedWrites', 'failed write taken for done', '1', {
+  part(WRITER, 'WriterThatIgnoresFailedWrites', 'failed write taken for done', '1', {
     breaks: ['durable before shown'],
     firstSeed: 4,
     withinSeeds: 100,

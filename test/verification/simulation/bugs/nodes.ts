@@ -1,8 +1,9 @@
 import type { Instant } from '../../../../src/base/instants.js';
 import type { Elector } from '../../../../src/core/election/elector.js';
-import { Loop, type LoopPorts } from '../../../../src/node/elector-shell.js';
+import { LogWriter, type LogWriterDeps } from '../../../../src/node/log-writer.js';
 import { StatusView } from '../../../../src/node/status.js';
 import type { Clock } from '../../../../src/runtime/clock.js';
+import { type StepHandler, StepLoop } from '../../../../src/runtime/step-loop.js';
 
 // Parts of a node with one duty left undone each. Everything else is the real thing.
 
@@ -21,26 +22,26 @@ export class ViewByTheLastEvent extends StatusView {
 }
 
 /** Rule 1, term and vote: messages that rely on a write are sent while it is under way. */
-export class LoopThatDoesNotWait extends Loop {
-  constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
+export class WriterThatDoesNotWait extends LogWriter {
+  constructor(deps: LogWriterDeps) {
     let before: Promise<void> = Promise.resolve();
-    const persist: LoopPorts['persist'] = async (effect) => {
-      before = before.then(() => ports.persist(effect)).catch(() => undefined);
+    const persist: LogWriterDeps['persist'] = async (effect) => {
+      before = before.then(() => deps.persist(effect)).catch(() => undefined);
     };
-    super(elector, clock, { ...ports, persist });
+    super({ ...deps, persist });
   }
 }
 
-/** Section 5 of the design: a write that fails is taken for one that has not. */
-export class LoopThatIgnoresFailedWrites extends Loop {
-  constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
-    super(elector, clock, { ...ports, persist: (effect) => ports.persist(effect).catch(() => undefined) });
+/** Section 5 of the design: a failed write is treated as successful. */
+export class WriterThatIgnoresFailedWrites extends LogWriter {
+  constructor(deps: LogWriterDeps) {
+    super({ ...deps, persist: (effect) => deps.persist(effect).catch(() => undefined) });
   }
 }
 
-/** Section 2 of the design: a timer that comes due acts before the messages that lie ready to be read. */
-export class LoopThatLetsNoInputIn extends Loop {
-  constructor(elector: Elector, clock: Clock, ports: LoopPorts) {
+/** Section 2 of the design: a timer that is due acts before the messages that have already arrived. */
+export class LoopThatLetsNoInputIn<Input, Effect> extends StepLoop<Input, Effect> {
+  constructor(clock: Clock, handler: StepHandler<Input, Effect>) {
     let due: (() => void) | undefined;
     const impatient: Clock = {
       nowMs: () => clock.nowMs(),
@@ -61,6 +62,6 @@ export class LoopThatLetsNoInputIn extends Loop {
         };
       },
     };
-    super(elector, impatient, ports);
+    super(impatient, handler);
   }
 }
