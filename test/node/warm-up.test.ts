@@ -306,7 +306,14 @@ const { nowMs, wallMs, setTimer, afterPendingInput } = STILL;
 const neverLate: Clock = { nowMs, wallMs, setTimer, afterPendingInput };
 
 describe('a node that has started and elected nobody', () => {
-  const ELECTION = ['campaign', 'onGrant', 'standByCandidate', 'acceptLeader', 'handOver', 'loseLeadership'];
+  const ELECTION = [
+    'campaign',
+    'onGrant',
+    'grantLeaseWithVote',
+    'acceptLeader',
+    'transferLeadership',
+    'loseLeadership',
+  ];
 
   async function start(options: { readonly clock?: Clock; readonly observer?: boolean; readonly interop?: boolean }) {
     const node = await Node.start({
