@@ -2,9 +2,9 @@ import { realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { directFileSystem } from '../files/direct-file-system.js';
 import type { SegmentFileSystem } from '../files/log-file-system.js';
 import { makeDirectory } from '../files/make-directory.js';
+import { nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { logFailure } from '../log-failure.js';
 import type { LogOwner, LogPorts, LogStorage, StoredLog } from './log-storage.js';
@@ -56,7 +56,7 @@ export class DirectoryLogStorage implements LogStorage {
     await makeDirectory(this.#directory);
     const directory = await realpath(this.#directory);
     const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
-    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = directFileSystem(process.platform) } = this.#options;
+    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = nodeFileSystem(process.platform) } = this.#options;
     try {
       const release = () => lock.release();
       const nowMs = () => performance.now();
