@@ -206,9 +206,6 @@ export class SegmentedLog implements StoredLog {
   }
 
   async #append(records: readonly LogRecord[]): Promise<void> {
-    // Let a leader's messages leave first, since their way is the longer one. The NATS client sends them in a microtask
-    // that is queued after this call, so this waits for two.
-    await Promise.resolve().then();
     const file = this.#file;
     // The file is kept only if the write succeeds. After a failure nobody knows its content.
     this.#file = undefined;
