@@ -64,7 +64,7 @@ const expensive = [
   'test/replica/nats/message-size.test.ts',
   'test/verification/simulation/bugs/caught.test.ts',
   'test/verification/simulation/timings.test.ts',
-  'test/storage/{disk-faults,lock-race}.test.ts',
+  'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
   'test/thread/{end,hooks,node,renewed-credentials}.test.ts',
 ];

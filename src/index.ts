@@ -34,6 +34,6 @@ export type { Waiting } from './runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from './runtime/work/lead-options.js';
 export type { Leadership, Work } from './runtime/work/leader-task.js';
 export { FileLog } from './storage/vote-file/file-log.js';
-export { MemoryLog } from './storage/vote-file/memory-log.js';
 export type { DurableState, TermLog } from './storage/vote-file/term-log.js';
+export { MemoryLog } from './storage/vote-file/term-log.js';
 export type { DriverContext, RpcDriver } from './transport/rpc-driver.js';

@@ -10,7 +10,7 @@ const [compiled, id, priority, clock] = process.argv.slice(2);
 const at = (path) => import(pathToFileURL(join(compiled, path)).href);
 const { Node } = await at('node/node.js');
 const { systemClock } = await at('runtime/clock.js');
-const { MemoryLog } = await at('storage/vote-file/memory-log.js');
+const { MemoryLog } = await at('storage/vote-file/term-log.js');
 const { decodeFrame, encodeFrame } = await at('wire/election/codec.js');
 
 const say = (message) => process.connected && process.send(message);

@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { untilAborted } from '../../src/runtime/timeouts.js';
 import type { Leadership } from '../../src/runtime/work/leader-task.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { FaultyLog } from './faulty-log.js';
 import { Recorder, Sim } from './sim.js';

@@ -1,5 +1,5 @@
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
 import type { DurableState, TermLog } from '../../src/storage/vote-file/term-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 
 /** A log whose disk can be made to fail or hang. */
 export class FaultyLog implements TermLog {

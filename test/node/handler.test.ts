@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { GraftError } from '../../src/base/errors.js';
 import type { StateChange } from '../../src/base/node-events.js';
 import type { Handler } from '../../src/node/handler.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { JumpingClock } from './jumping-clock.js';
 import { processWarnings, Recorder, Sim } from './sim.js';
 

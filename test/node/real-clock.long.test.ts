@@ -202,7 +202,7 @@ describe('a process with one node', () => {
     const compiled = await compiledSourceDir();
     const script = `
       const at = (path) => import(${JSON.stringify(`file://${compiled}/`)} + path);
-      const [{ Node }, { MemoryLog }] = await Promise.all([at('node/node.js'), at('storage/vote-file/memory-log.js')]);
+      const [{ Node }, { MemoryLog }] = await Promise.all([at('node/node.js'), at('storage/vote-file/term-log.js')]);
       const rpc = { init: async () => {}, broadcast() {}, send() {}, close: async () => {} };
       const cluster = { name: 'x', voters: ['a'] };
       const node = await Node.start({ cluster, id: 'a', rpc, log: new MemoryLog() });

@@ -6,7 +6,7 @@ import type { StateChange } from '../../src/base/node-events.js';
 import type { Handler } from '../../src/node/handler.js';
 import { Node } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';

@@ -10,7 +10,7 @@ import { parseNodeId } from '../../src/base/names.js';
 import { Node } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import type { DriverContext, RpcDriver } from '../../src/transport/rpc-driver.js';
 import { compiledSourceDir } from '../support/compiled.js';

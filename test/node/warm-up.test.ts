@@ -7,7 +7,7 @@ import { Node } from '../../src/node/node.js';
 import { WarmUp } from '../../src/node/warm-up.js';
 import { type Clock, systemClock, type Timer } from '../../src/runtime/clock.js';
 import { LastWarmUp, WarmUpSchedule } from '../../src/runtime/warm-up.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { processClock } from '../../src/thread/between/shared-status.js';

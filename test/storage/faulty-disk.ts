@@ -3,7 +3,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
-import type { SegmentFileSystem } from '../../src/storage/files/log-file-system.js';
+import type { SegmentFileSystem } from '../../src/storage/files/file-system.js';
 import { nodeFileSystem } from '../../src/storage/files/node-file-system.js';
 import { scratchDirectory } from './scratch.js';
 

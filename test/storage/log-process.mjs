@@ -17,7 +17,7 @@ const isRelease = existsSync(join(compiled, 'storage/image.js'));
 const load = (path) => import(pathToFileURL(join(compiled, path)).href);
 const { FileLog } = await load(isRelease ? 'storage/file-log.js' : 'storage/vote-file/file-log.js');
 const { nodeFileSystem } = await load('storage/files/node-file-system.js');
-const { encodeLog } = await load(isRelease ? 'storage/image.js' : 'storage/vote-file/image.js');
+const { encodeLog } = await load(isRelease ? 'storage/image.js' : 'storage/vote-file/format.js');
 
 let stopAt;
 const real = nodeFileSystem(process.platform);

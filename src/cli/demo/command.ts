@@ -1,7 +1,7 @@
 import { Node } from '../../node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
-import { MemoryLog } from '../../storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../storage/vote-file/term-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../testing/index.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';

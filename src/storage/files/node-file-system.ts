@@ -1,8 +1,21 @@
 import { constants, statSync } from 'node:fs';
-import nodeFs from 'node:fs/promises';
+import nodeFs, { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { KEPT_BY_THE_KERNEL } from '../lock/volume.js';
-import type { LogFileHandle, SegmentFileSystem } from './log-file-system.js';
+import type { LogFileHandle, SegmentFileSystem } from './file-system.js';
+import { errnoOf } from './file-system.js';
+
+/**
+ * The magic numbers (statfs(2)) and names of file systems on the disks, or in the memory, of one machine. The kernel
+ * that has one mounted keeps it. A second kernel must not mount it meanwhile, as that would destroy it.
+ */
+export const KEPT_BY_THE_KERNEL: ReadonlyMap<number, string> = new Map([
+  [0xef53, 'ext'],
+  [0x58465342, 'xfs'],
+  [0x9123683e, 'btrfs'],
+  [0xf2f52010, 'f2fs'],
+  [0x2fc12fc1, 'zfs'],
+  [0x01021994, 'tmpfs'],
+]);
 
 /** The part of Node's `FileHandle` that is used. */
 export interface NodeFile extends Omit<LogFileHandle, 'overwrite'> {
@@ -90,3 +103,12 @@ export function nodeFileSystem(
 const { O_RDWR, O_WRONLY, O_CREAT, O_TRUNC, O_DSYNC } = constants;
 /** Node's flags of the same name, and O_DSYNC. */
 const SYNCHRONOUS = { 'r+': O_RDWR | O_DSYNC, w: O_WRONLY | O_CREAT | O_TRUNC | O_DSYNC };
+
+/** Makes a directory if it is missing. Its parent must exist: a mistyped path is an error, and no new place. */
+export async function makeDirectory(directory: string): Promise<void> {
+  try {
+    await mkdir(directory);
+  } catch (error) {
+    if (errnoOf(error) !== 'EEXIST') throw error;
+  }
+}

@@ -2,10 +2,9 @@ import { createHash } from 'node:crypto';
 import { readlink, symlink, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
-import { errnoOf } from '../files/errno.js';
-import { LifeSign, removeLifeSign } from './life-sign.js';
-import { describeSelf, formatOwner, type LockOwner, parseOwner } from './lock-owner.js';
-import { lifeOf, type OwnerLife } from './owner-life.js';
+import { errnoOf } from '../files/file-system.js';
+import { LifeSign, removeLifeSign } from './liveness-socket.js';
+import { describeSelf, formatOwner, type LockOwner, lifeOf, type OwnerLife, parseOwner } from './lock-owner.js';
 
 /** The words with which errors name a locked file and its user. */
 export interface LockNames {

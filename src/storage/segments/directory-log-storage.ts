@@ -2,13 +2,19 @@ import { realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import type { SegmentFileSystem } from '../files/log-file-system.js';
-import { makeDirectory } from '../files/make-directory.js';
-import { nodeFileSystem } from '../files/node-file-system.js';
+import type { ReplicaSeat } from '../../core/membership/seats.js';
+import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
+import type { SegmentFileSystem } from '../files/file-system.js';
+import { logFailure } from '../files/file-system.js';
+import { makeDirectory, nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
-import { logFailure } from '../log-failure.js';
-import type { LogOwner, LogPorts, LogStorage, StoredLog } from './log-storage.js';
+import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
+import { type EntryRange, entriesIn } from './entry-places.js';
+import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
+import { decodeWrite } from './records.js';
 import { SegmentedLog } from './segmented-log.js';
+import { readSegments, type Segment } from './segments.js';
+import { readSnapshotPlaces } from './snapshot-files.js';
 
 /** The name of the file for which the lock of a directory stands. */
 export const LOCKED_NAME = 'log';
@@ -66,4 +72,52 @@ export class DirectoryLogStorage implements LogStorage {
       throw error;
     }
   }
+}
+
+/** The content of a log's directory, without the commands. */
+export interface LogInspection {
+  readonly owner: LogOwner;
+  readonly storageId: number;
+  readonly hardState: HardState;
+  /** True if the cluster takes this directory for the log of its replica (docs/internals/replication.md, rule 22, lost disk). */
+  readonly isSeated: boolean;
+  /** The oldest entry of the segments, and the newest with its term; undefined if they have none. */
+  readonly entries: { readonly first: LogIndex; readonly last: LogIndex; readonly lastTerm: number } | undefined;
+  /** The oldest first. Usually there is one. */
+  readonly snapshots: readonly SnapshotPlace[];
+  readonly segments: readonly Segment[];
+}
+
+/** Stands for the place of the last write, whose records are at hand. */
+const AT_HAND = { at: 0, seed: 0, segment: '', length: 0 };
+
+/**
+ * Reads and checks a log as the next start of its node will, and changes nothing.
+ * @throws GraftError `LOG_CORRUPT`; `LOG_READ_FAILED` if the directory has no log; or the system's error.
+ */
+export async function inspectLog(fs: SegmentFileSystem, directory: string): Promise<LogInspection> {
+  const stored = await readSegments({ fs, directory });
+  if (stored === undefined) {
+    const text = `directory ${directory} has no log of a replica: there is no file like 0000000000000000.log`;
+    throw new GraftError('LOG_READ_FAILED', text);
+  }
+  const { owner, storageId, segments, places, lastWrite } = stored;
+  const snapshots = await readSnapshotPlaces({ fs, directory, owner });
+  places.apply(lastWrite.records, AT_HAND);
+  const { hardState, voters, firstIndex, nextIndex } = places;
+  const isOwn = (seat: ReplicaSeat): boolean => seat.voter === owner.id && seat.storageId === storageId;
+  const isSeated = voters?.isInForce === true && voters.seats.some(isOwn);
+  const content = { owner, storageId, hardState, isSeated, snapshots, segments };
+  const [newest] = places.from(nextIndex - 1, 0);
+  if (newest === undefined) return { ...content, entries: undefined };
+  const records = newest.place === AT_HAND ? lastWrite.records : await readRecords(fs, newest);
+  const lastTerm = entriesIn(records, newest).at(-1)?.term ?? 0;
+  return { ...content, entries: { first: firstIndex, last: nextIndex - 1, lastTerm } };
+}
+
+async function readRecords(fs: SegmentFileSystem, { place }: EntryRange): Promise<readonly LogRecord[]> {
+  const { segment, at: position, seed, length } = place;
+  const bytes = await fs.readAt(segment, { position, length: blocksOf(length) * BATCH_BLOCK_BYTES });
+  const batch = readBatch(bytes, { at: 0, seed });
+  return batch === undefined ? [] : decodeWrite(batch.payload).records;
 }

@@ -1,6 +1,6 @@
 import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
-import type { BatchPlace } from '../wal/batches.js';
+import type { BatchPlace } from '../wal/batch-file.js';
 
 /** The place of a write on the disk. */
 export interface WritePlace extends BatchPlace {

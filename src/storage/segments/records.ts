@@ -4,7 +4,7 @@ import { refuse } from '../../wire/fields.js';
 import { readPayload, WireWriter } from '../../wire/protobuf.js';
 import { fromWireEntry, roomFor, toWireEntry } from '../../wire/replica/codec.js';
 import * as wire from '../../wire/replica/replica.pb.js';
-import type { ReusedMemory } from '../wal/reused-memory.js';
+import type { ReusedMemory } from '../wal/batch-file.js';
 import type { LogOwner } from './log-storage.js';
 
 /** The newest version of the format, and the only one so far. */

@@ -1,17 +1,23 @@
 import { GraftError } from '../../base/errors.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../../core/replication/log.js';
-import type { LogFileHandle } from '../files/log-file-system.js';
-import { logFailure } from '../log-failure.js';
+import type { LogFileHandle } from '../files/file-system.js';
+import { logFailure } from '../files/file-system.js';
 import type { BatchFile } from '../wal/batch-file.js';
-import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batches.js';
+import { BATCH_BLOCK_BYTES, blocksOf, ReusedMemory, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
-import { ReusedMemory } from '../wal/reused-memory.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter } from './entry-places.js';
 import type { LogOwner, LogPorts, SnapshotPlace, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
-import { type SegmentDirectory, SegmentFiles } from './segment-files.js';
-import { damaged, readSegments, type Segment, type StoredSegments, segmentPath } from './segments.js';
+import {
+  damaged,
+  readSegments,
+  type Segment,
+  type SegmentDirectory,
+  SegmentFiles,
+  type StoredSegments,
+  segmentPath,
+} from './segments.js';
 import { SnapshotFiles } from './snapshot-files.js';
 
 /** The arguments of {@link SegmentedLog.open}. */

@@ -4,10 +4,10 @@ import type { LogSnapshot } from '../../core/replication/log.js';
 import { refuse } from '../../wire/fields.js';
 import { WireReader, WireWriter } from '../../wire/protobuf.js';
 import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
-import type { LogFileHandle } from '../files/log-file-system.js';
-import { readIfThere } from '../files/read-if-there.js';
-import { replaceFile } from '../files/replace-file.js';
-import { encodeBatchFile, readBatches } from '../wal/batches.js';
+import { replaceFile } from '../files/durable-writes.js';
+import type { LogFileHandle } from '../files/file-system.js';
+import { readIfThere } from '../files/file-system.js';
+import { encodeBatchFile, readBatches } from '../wal/batch-file.js';
 import type { SnapshotPlace } from './log-storage.js';
 import type { LogDirectory } from './segments.js';
 

@@ -2,12 +2,12 @@ import { lstat, readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { errnoOf } from '../files/errno.js';
-import type { LogFileSystem } from '../files/log-file-system.js';
+import { type Overwrite, OverwrittenFile, replaceFile } from '../files/durable-writes.js';
+import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
+import { errnoOf, logFailure } from '../files/file-system.js';
 import { nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
-import { logFailure } from '../log-failure.js';
-import { TermFile } from './term-file.js';
+import { blockByBlock, decodeImage, encodeImage, encodeOverwrite, type LogImage, NO_IMAGE } from './format.js';
 import type { DurableState, TermLog } from './term-log.js';
 
 interface OpenLog {
@@ -129,5 +129,157 @@ async function isLink(path: string): Promise<boolean> {
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return false;
     throw error;
+  }
+}
+
+/** A file that the next save can be written over. */
+interface Place {
+  readonly file: OverwrittenFile;
+  /** The number of the last save in it. */
+  readonly save: number;
+}
+
+/** The part of the bytes that is written at once. */
+type InParts = (whole: Overwrite) => readonly Overwrite[];
+
+interface OpenedFile {
+  readonly handle: LogFileHandle;
+  readonly isWritable: boolean;
+}
+
+/**
+ * The file in which a log keeps its state (rule 1). The first save makes a new file and puts it in the old one's place.
+ * Later saves are written over it, over a part that a crash may spoil (see `image.ts`). No name and no length changes
+ * then, so a save takes a fifth of the time or less. An election waits for two saves, one after the other.
+ *
+ * After any failure the next save makes a new file again.
+ */
+export class TermFile {
+  readonly #fs: LogFileSystem;
+  readonly #file: string;
+  readonly #directory: LogFileHandle;
+  #place: Place | undefined;
+
+  private constructor(fs: LogFileSystem, file: string, directory: LogFileHandle) {
+    this.#fs = fs;
+    this.#file = file;
+    this.#directory = directory;
+  }
+
+  /**
+   * Reads `file`, whose symbolic links are resolved, and makes sure that its content is durable. Removes the remains of
+   * an unfinished save. Rejects with the system's error, or with a GraftError `LOG_CORRUPT` or `LOG_TERM_TOO_LARGE`.
+   */
+  static async open(fs: LogFileSystem, file: string): Promise<{ termFile: TermFile; state: DurableState }> {
+    const termFile = new TermFile(fs, file, await fs.open(dirname(file), 'r'));
+    try {
+      return { termFile, state: await termFile.#read() };
+    } catch (error) {
+      await termFile.close();
+      throw error;
+    }
+  }
+
+  /** Resolves once `state` survives a crash. Rejects with the system's error. Calls never overlap. */
+  async save(state: DurableState): Promise<void> {
+    const place = this.#place;
+    await this.#write(state, place && { ...place, save: place.save + 1 }, (whole) => [whole]);
+  }
+
+  /** Closes the file. Call it once, when no save is under way. */
+  async close(): Promise<void> {
+    try {
+      await this.#place?.file.close();
+    } finally {
+      await this.#directory.close();
+    }
+  }
+
+  /** Writes `state` over the file as save number `place.save`, or into a new file where that is not possible. */
+  async #write(state: DurableState, place: Place | undefined, inParts: InParts): Promise<void> {
+    const overwrite = place && encodeOverwrite(state, place.save);
+    // Forget the place until the write has worked. After a failure nobody knows what the file holds, and the only whole
+    // copy must not be overwritten next.
+    this.#place = undefined;
+    if (place !== undefined) {
+      if (overwrite !== undefined && (await this.#overwrite(place, inParts(overwrite)))) {
+        this.#place = place;
+        return;
+      }
+      await place.file.close();
+    }
+    await this.#replace(state);
+  }
+
+  get #temporaryFile(): string {
+    return `${this.#file}.tmp`;
+  }
+
+  async #read(): Promise<DurableState> {
+    // The last owner may have been killed between its rename and its sync. The content would then be shown to others,
+    // and a power cut could still take it back.
+    await this.#directory.sync();
+    const opened = await this.#openToRead();
+    const image = opened === undefined ? NO_IMAGE : await this.#readImage(opened);
+    await this.#fs.rm(this.#temporaryFile, { force: true });
+    // The same can have happened to a write over the file. A sync alone would not do: after one that has failed, the
+    // next may succeed with nothing on the disk (Linux). So the content is written again, which also repairs a torn
+    // write. It is written as the same save, since that save may not be on the disk at all, and the copy of the save
+    // before it must stay. One block is written after the other: the save may be in those two blocks alone, and a disk
+    // can spoil the block that it is writing.
+    if (image.isOurs) await this.#write(image.state, this.#place, blockByBlock);
+    return image.state;
+  }
+
+  async #readImage({ handle, isWritable }: OpenedFile): Promise<LogImage> {
+    try {
+      await handle.sync();
+      const image = decodeImage(await handle.readFile(), this.#file);
+      if (isWritable && image.save !== undefined) await this.#keep(handle, image.save);
+      return image;
+    } finally {
+      if (this.#place === undefined) await handle.close();
+    }
+  }
+
+  /** A file that can only be read is replaced by the first save. */
+  async #openToRead(): Promise<OpenedFile | undefined> {
+    try {
+      return { handle: await this.#fs.open(this.#file, 'r+'), isWritable: true };
+    } catch (error) {
+      const errno = errnoOf(error);
+      if (errno === 'ENOENT') return undefined;
+      if (errno !== 'EACCES' && errno !== 'EPERM' && errno !== 'EROFS') throw error;
+      return { handle: await this.#fs.open(this.#file, 'r'), isWritable: false };
+    }
+  }
+
+  /**
+   * @returns true when the bytes are in the log. False if somebody has removed the file, cut it, or put another in
+   *   its place.
+   */
+  async #overwrite({ file }: Place, parts: readonly Overwrite[]): Promise<boolean> {
+    for (const part of parts) if (!(await file.write(part))) return false;
+    return true;
+  }
+
+  async #replace(state: DurableState): Promise<void> {
+    const { bytes, save } = encodeImage(state);
+    const handle = await replaceFile(this.#fs, {
+      file: this.#file,
+      temporaryFile: this.#temporaryFile,
+      directory: this.#directory,
+      bytes,
+    });
+    try {
+      if (save !== undefined) await this.#keep(handle, save);
+    } finally {
+      if (this.#place === undefined) await handle.close();
+    }
+  }
+
+  /** Notes that the next save can be written over the file of `handle`. */
+  async #keep(handle: LogFileHandle, save: number): Promise<void> {
+    this.#place = { file: await OverwrittenFile.of(this.#fs, this.#file, handle), save };
   }
 }

@@ -1,3 +1,4 @@
+import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 
@@ -17,6 +18,11 @@ export interface DurableState {
   readonly isNew: boolean;
 }
 
+/**
+ * The state of an absent or empty log: term 0 and no vote. Its node waits longer before it votes (rule 7, stickiness).
+ */
+export const NEW_STATE: DurableState = { term: 0, votedFor: undefined, nodeId: undefined, isNew: true };
+
 /** The place of term and vote. A log belongs to one node, and one process at a time has it open. */
 export interface TermLog {
   /**
@@ -32,4 +38,37 @@ export interface TermLog {
   save(state: DurableState): Promise<void>;
   /** Gives up ownership, and keeps everything that was saved. Can be called twice, and without a successful `open`. */
   close(): Promise<void>;
+}
+
+/**
+ * Keeps term and vote in memory, for tests. The state outlives `close` in this object, but not the process.
+ *
+ * After a restart the log is new. Its node waits for `electionTimeoutMax` before it votes (rule 7, stickiness). Two leases
+ * still never overlap. Fencing tokens rise as long as the clocks are right (docs/guide/elections.md).
+ */
+export class MemoryLog implements TermLog {
+  #state: DurableState = NEW_STATE;
+  #isOpen = false;
+
+  /** @throws GraftError `LOG_LOCKED` while it is open already. */
+  async open(): Promise<DurableState> {
+    if (this.#isOpen) {
+      throw new GraftError(
+        'LOG_LOCKED',
+        `this MemoryLog is already open in this process, pid ${process.pid}: give every node a log of its own`,
+      );
+    }
+    this.#isOpen = true;
+    return this.#state;
+  }
+
+  /** @throws GraftError `LOG_WRITE_FAILED` unless it is open. */
+  async save(state: DurableState): Promise<void> {
+    if (!this.#isOpen) throw new GraftError('LOG_WRITE_FAILED', 'this MemoryLog is not open: open it before save');
+    this.#state = { ...state };
+  }
+
+  async close(): Promise<void> {
+    this.#isOpen = false;
+  }
 }

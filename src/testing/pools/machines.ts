@@ -7,14 +7,14 @@ import type { MembershipStatus } from '../../pool/member/pool.js';
 import { Pool } from '../../pool/member/pool.js';
 import { Voter } from '../../pool/voter/voter.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogFileSystem } from '../../storage/files/log-file-system.js';
+import type { LogFileSystem } from '../../storage/files/file-system.js';
 import {
   DirectoryJournal,
   decodeJournal,
   encodeEverything,
   type JournalLocation,
 } from '../../storage/journal/directory-journal.js';
-import { encodeBatchFile } from '../../storage/wal/batches.js';
+import { encodeBatchFile } from '../../storage/wal/batch-file.js';
 import { SimulatedDisk, type WriteStep } from '../disk/simulated-disk.js';
 import { WriteFaults } from '../disk/write-faults.js';
 import type { FaultyMachine } from '../engine/fault-injector.js';

@@ -1,8 +1,8 @@
 /** docs/operations/deploying.md: what a rollout does to a cluster, pod by pod as Kubernetes does it. Rules 1, 3, 7, 9. */
 import { describe, expect, test } from 'vitest';
 import type { Node } from '../../../src/node/node.js';
-import { MemoryLog } from '../../../src/storage/vote-file/memory-log.js';
 import type { TermLog } from '../../../src/storage/vote-file/term-log.js';
+import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { type Member, Sim } from '../../node/sim.js';
 
 /** How long a container takes to start. */

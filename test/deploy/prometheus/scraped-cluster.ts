@@ -5,7 +5,7 @@ import { NodeMetrics } from '../../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../../src/metrics/pool-metrics.js';
 import { Node } from '../../../src/node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
-import { MemoryLog } from '../../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { type Samples, samplesOf } from '../../metrics/exposition.js';

@@ -3,7 +3,7 @@ import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Node } from '../../../src/index.js';
-import { decodeLog } from '../../../src/storage/vote-file/image.js';
+import { decodeLog } from '../../../src/storage/vote-file/format.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { goLog, scratchDirectory } from '../../storage/scratch.js';
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import type { JournalRecord } from '../../../src/core/pool/voter/journal.js';
 import { JournalFile } from '../../../src/storage/journal/directory-journal.js';
-import { readBatches } from '../../../src/storage/wal/batches.js';
+import { readBatches } from '../../../src/storage/wal/batch-file.js';
 import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { seededRng } from '../../../src/testing/random.js';
 import { header, remembered, vote } from './scenes.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { GraftError } from '../../../src/base/errors.js';
 import type { JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { LogFileSystem } from '../../../src/storage/files/log-file-system.js';
+import type { LogFileSystem } from '../../../src/storage/files/file-system.js';
 import { DirectoryJournal } from '../../../src/storage/journal/directory-journal.js';
 import { devFull, fullDisk, procInstead, readOnlyDisk } from '../faulty-disk.js';
 import { scratchDirectory } from '../scratch.js';

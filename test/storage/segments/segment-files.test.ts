@@ -1,12 +1,9 @@
 /** The files of old segments become new ones (docs/internals/replication.md, section 4). Crashes are in crashes.test.ts. */
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';
 import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
-import { segmentPath } from '../../../src/storage/segments/segments.js';
-import { BatchFile } from '../../../src/storage/wal/batch-file.js';
-import { encodeFirstBatch, readBatches } from '../../../src/storage/wal/batches.js';
-import { ReusedMemory } from '../../../src/storage/wal/reused-memory.js';
+import { SegmentFiles, segmentPath } from '../../../src/storage/segments/segments.js';
+import { BatchFile, encodeFirstBatch, ReusedMemory, readBatches } from '../../../src/storage/wal/batch-file.js';
 import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
 import { seededRng } from '../../../src/testing/random.js';

@@ -2,9 +2,8 @@
  * The simulated disk is as bad as POSIX allows: a save keeps rule 1 through a crash at each of its steps, and only so.
  */
 import { describe, expect, test } from 'vitest';
-import { replaceFile } from '../../../src/storage/files/replace-file.js';
-import { encodeEnvelope } from '../../../src/storage/vote-file/envelope.js';
-import { decodeLog, encodeLog, LOG_BLOCK_BYTES } from '../../../src/storage/vote-file/image.js';
+import { replaceFile } from '../../../src/storage/files/durable-writes.js';
+import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/storage/vote-file/format.js';
 import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.js';
 import { WRITE_STEPS } from '../../../src/testing/nodes/plan.js';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
-import type { LogFileHandle, SegmentFileSystem } from '../../../src/storage/files/log-file-system.js';
+import type { LogFileHandle, SegmentFileSystem } from '../../../src/storage/files/file-system.js';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
 
 /**

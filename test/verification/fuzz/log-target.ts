@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { GraftError } from '../../../src/base/errors.js';
 import { isNodeId, parseNodeId } from '../../../src/base/names.js';
 import { FileLog } from '../../../src/storage/vote-file/file-log.js';
-import { decodeLog, encodeLog } from '../../../src/storage/vote-file/image.js';
+import { decodeLog, encodeLog } from '../../../src/storage/vote-file/format.js';
 import type { DurableState } from '../../../src/storage/vote-file/term-log.js';
 import { logFiles } from './corpus.js';
 import { mutateBytes } from './mutate-bytes.js';

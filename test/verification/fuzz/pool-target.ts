@@ -8,7 +8,7 @@ import { parseVoterSettings } from '../../../src/core/pool/options.js';
 import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
 import { encodeRecords } from '../../../src/storage/journal/records.js';
-import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batches.js';
+import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batch-file.js';
 import type { ControlMessage } from '../../../src/wire/pool/codec.js';
 import { decodePoolMessage, encodePoolMessage } from '../../../src/wire/pool/codec.js';
 import { mutateBytes } from './mutate-bytes.js';

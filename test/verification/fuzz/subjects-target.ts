@@ -3,7 +3,7 @@ import { GraftError, type GraftErrorCode } from '../../../src/base/errors.js';
 import type { Message, MessageKind } from '../../../src/base/messages.js';
 import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { Node } from '../../../src/node/node.js';
-import { MemoryLog } from '../../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { encodeQuestion } from '../../../src/transport/control/protocol.js';
 import { senderOf } from '../../../src/transport/http/protocol.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Timings } from '../../../src/index.js';
-import { decodeLog } from '../../../src/storage/vote-file/image.js';
+import { decodeLog } from '../../../src/storage/vote-file/format.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { type Sighting, spansOfAnswers, violations } from '../processes/history.js';
 import { Member } from '../processes/member.js';

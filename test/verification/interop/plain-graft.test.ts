@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { connect, type NatsConnection } from 'nats';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { decodeLog } from '../../../src/storage/vote-file/image.js';
+import { decodeLog } from '../../../src/storage/vote-file/format.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { CLUSTER } from './mixed-cluster.js';

@@ -3,7 +3,7 @@
 import { connect, type NatsConnection } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Node, type NodeOptions } from '../../../src/index.js';
-import { MemoryLog } from '../../../src/storage/vote-file/memory-log.js';
+import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { decodeMessage } from '../../../src/wire/election/codec.js';
 import { CLUSTER, MixedCluster } from './mixed-cluster.js';

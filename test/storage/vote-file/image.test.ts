@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
+import { parseNodeId } from '../../../src/base/names.js';
 import {
   decodeImage,
   decodeLog,
@@ -11,10 +11,10 @@ import {
   encodeLog,
   encodeOverwrite,
   LOG_BLOCK_BYTES,
-} from '../../src/storage/vote-file/image.js';
-import type { DurableState } from '../../src/storage/vote-file/term-log.js';
-import { rounds } from '../support/rounds.js';
-import { goLog } from './scratch.js';
+} from '../../../src/storage/vote-file/format.js';
+import type { DurableState } from '../../../src/storage/vote-file/term-log.js';
+import { rounds } from '../../support/rounds.js';
+import { goLog } from '../scratch.js';
 
 const nodeId = parseNodeId('a');
 const stateOf = (term: number): DurableState => ({ term, votedFor: `n${term}`, nodeId, isNew: false });

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { describeSelf, formatOwner } from '../../src/storage/lock/lock-owner.js';
-import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { compiledSourceDir } from '../support/compiled.js';
-import { LogProcess } from './log-process.js';
-import { scratchDirectory } from './scratch.js';
+import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
+import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { LogProcess } from '../log-process.js';
+import { scratchDirectory } from '../scratch.js';
 
 const opened = { ok: { term: 0, isNew: true } };
 

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { encodeBatch, encodeBatchFile } from '../../src/storage/wal/batches.js';
-import { ReusedMemory } from '../../src/storage/wal/reused-memory.js';
+import { encodeBatch, encodeBatchFile, ReusedMemory } from '../../../src/storage/wal/batch-file.js';
 
 test('the next write gets the same memory', () => {
   const memory = new ReusedMemory();

@@ -3,11 +3,11 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { decodeEnvelope, encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
-import type { DurableState } from '../../src/storage/vote-file/term-log.js';
-import { rounds } from '../support/rounds.js';
-import { goLog } from './scratch.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/storage/vote-file/format.js';
+import type { DurableState } from '../../../src/storage/vote-file/term-log.js';
+import { rounds } from '../../support/rounds.js';
+import { goLog } from '../scratch.js';
 
 const go = { nodeId: undefined, isNew: false };
 const ours: DurableState = { term: 7, votedFor: 'b', nodeId: parseNodeId('a'), isNew: true };

@@ -2,13 +2,12 @@
 import { chmod, chown, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
-import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { decodeLog, encodeLog } from '../../src/storage/vote-file/image.js';
-import { devFull, fullDisk, procInstead, readOnlyDisk } from './faulty-disk.js';
-import { LogProcess, unprivileged } from './log-process.js';
-import { scratchDirectory } from './scratch.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { decodeLog, encodeEnvelope, encodeLog } from '../../../src/storage/vote-file/format.js';
+import { devFull, fullDisk, procInstead, readOnlyDisk } from '../faulty-disk.js';
+import { LogProcess, unprivileged } from '../log-process.js';
+import { scratchDirectory } from '../scratch.js';
 
 const before = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const after = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };

@@ -3,12 +3,11 @@
  * synced, and of the rest any part, in any order, as POSIX allows.
  */
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../src/storage/files/log-file-system.js';
-import { replaceFile } from '../../src/storage/files/replace-file.js';
-import { encodeEnvelope } from '../../src/storage/vote-file/envelope.js';
-import { decodeLog, encodeLog, LOG_BLOCK_BYTES } from '../../src/storage/vote-file/image.js';
-import { TermFile } from '../../src/storage/vote-file/term-file.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { replaceFile } from '../../../src/storage/files/durable-writes.js';
+import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../../src/storage/files/file-system.js';
+import { TermFile } from '../../../src/storage/vote-file/file-log.js';
+import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/storage/vote-file/format.js';
 
 const old = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const next = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };

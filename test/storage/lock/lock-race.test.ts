@@ -3,12 +3,12 @@ import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isAlive, LifeSign } from '../../src/storage/lock/life-sign.js';
-import { describeSelf, formatOwner, parseOwner } from '../../src/storage/lock/lock-owner.js';
-import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { rounds } from '../support/rounds.js';
-import { LogProcess } from './log-process.js';
-import { scratchDirectory } from './scratch.js';
+import { isAlive, LifeSign } from '../../../src/storage/lock/liveness-socket.js';
+import { describeSelf, formatOwner, parseOwner } from '../../../src/storage/lock/lock-owner.js';
+import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { rounds } from '../../support/rounds.js';
+import { LogProcess } from '../log-process.js';
+import { scratchDirectory } from '../scratch.js';
 
 const RACERS = 6;
 const ROUNDS = rounds({ quick: 3, all: 150 });

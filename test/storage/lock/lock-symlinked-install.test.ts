@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { compiledSourceDir } from '../support/compiled.js';
+import { compiledSourceDir } from '../../support/compiled.js';
 
 test('after a process has taken over the lock of a crashed one, its imports still resolve symbolic links', async () => {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'graft-linked-')));

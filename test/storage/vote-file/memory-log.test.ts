@@ -1,7 +1,7 @@
 /** Term and vote in memory: rules 1 and 7. */
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { MemoryLog } from '../../src/storage/vote-file/memory-log.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 
 const saved = { term: 3, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };
 

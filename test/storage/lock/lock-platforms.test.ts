@@ -4,13 +4,13 @@ import { readdir, symlink } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FileLock } from '../../src/storage/lock/lock.js';
-import { describeSelf, formatOwner } from '../../src/storage/lock/lock-owner.js';
-import { withAlias } from '../../src/storage/lock/short-path.js';
-import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { imitatePlatform } from '../support/platform.js';
-import { LogProcess } from './log-process.js';
-import { directoryOfLength, scratchDirectory } from './scratch.js';
+import { withAlias } from '../../../src/storage/lock/liveness-socket.js';
+import { FileLock } from '../../../src/storage/lock/lock.js';
+import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
+import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { imitatePlatform } from '../../support/platform.js';
+import { LogProcess } from '../log-process.js';
+import { directoryOfLength, scratchDirectory } from '../scratch.js';
 
 /** The longest path of a socket on this machine. Node.js 20 truncates a longer one. */
 const SOCKET_PATH_BYTES = process.platform === 'linux' ? 108 : 104;

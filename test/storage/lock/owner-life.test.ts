@@ -2,11 +2,9 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { LifeSign } from '../../src/storage/lock/life-sign.js';
-import { describeSelf, type LockOwner } from '../../src/storage/lock/lock-owner.js';
-import { lifeOf } from '../../src/storage/lock/owner-life.js';
-import { isOfOneKernel, volumeOf } from '../../src/storage/lock/volume.js';
-import { scratchDirectory } from './scratch.js';
+import { LifeSign } from '../../../src/storage/lock/liveness-socket.js';
+import { describeSelf, isOfOneKernel, type LockOwner, lifeOf, volumeOf } from '../../../src/storage/lock/lock-owner.js';
+import { scratchDirectory } from '../scratch.js';
 
 /** As `volumeOf` has them: a disk, and two mounts of a network share. */
 const [DISK, SHARE, SHARE_AGAIN] = ['ext', '6969:45', '6969:46'];

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../src/storage/wal/batches.js';
+import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batch-file.js';
 
 const ROOM_BYTES = 11 * BATCH_BLOCK_BYTES;
 

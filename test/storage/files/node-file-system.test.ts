@@ -3,16 +3,16 @@ import { constants } from 'node:fs';
 import nodeFs, { readdir, readFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
+import { parseNodeId } from '../../../src/base/names.js';
 import {
   type NodeCalls,
   type NodeFile,
   nodeFileSystem,
   type OpenNodeFile,
-} from '../../src/storage/files/node-file-system.js';
-import { FileLog } from '../../src/storage/vote-file/file-log.js';
-import { decodeLog } from '../../src/storage/vote-file/image.js';
-import { scratchDirectory } from './scratch.js';
+} from '../../../src/storage/files/node-file-system.js';
+import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { scratchDirectory } from '../scratch.js';
 
 const first = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const second = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };

@@ -1,0 +1,220 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { lstat, mkdtemp, open, readlink, rm, rmdir, symlink, unlink } from 'node:fs/promises';
+import { connect, createServer, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { GraftError } from '../../base/errors.js';
+import { errnoOf, unlessMissing } from '../files/file-system.js';
+
+/**
+ * A socket in a directory, which answers for as long as this process lives. The kernel closes it when the process has
+ * ended in any way, and none of its threads can touch a file any more. Process ids would not do: they are used again,
+ * are all 1 in containers, and mean nothing in another container.
+ */
+export class LifeSign {
+  readonly name: string;
+  readonly #path: string;
+  readonly #server: Server;
+
+  private constructor(directory: string, name: string, server: Server) {
+    this.name = name;
+    this.#path = join(directory, name);
+    this.#server = server;
+  }
+
+  /** Resolves when {@link isAlive} would return true. Rejects with the system's error. */
+  static async start(directory: string): Promise<LifeSign> {
+    const name = `.graft-lock-${randomBytes(8).toString('hex')}`;
+    const server = createServer((visitor) => visitor.destroy());
+    await withShortPath(join(directory, name), async (path) => {
+      // exclusive: in a worker of node:cluster, the socket would otherwise belong to the primary process and outlive
+      // the worker. writableAll: a restart as another user must be able to see that the former process is gone.
+      server.listen({ path, exclusive: true, writableAll: true });
+      await once(server, 'listening');
+    });
+    // A visitor that cannot be accepted, for want of file descriptors, was connected all the same. That is all it
+    // needs.
+    server.on('error', () => undefined);
+    server.unref();
+    const sign = new LifeSign(directory, name, server);
+    try {
+      await linkTruncatedNames(sign.#path);
+    } catch (error) {
+      await sign.stop();
+      throw error;
+    }
+    return sign;
+  }
+
+  async stop(): Promise<void> {
+    const closed = once(this.#server, 'close');
+    this.#server.close();
+    await closed;
+    await removeLifeSign(this.#path);
+  }
+}
+
+/** Removes the files of a life sign that no longer listens. */
+export async function removeLifeSign(path: string): Promise<void> {
+  await unlinkTruncatedNames(path);
+  // Not `rm`, which calls lstat first. On Node.js 20 that leaves "socket" in a buffer that the module loader reads, and
+  // the next import then fails to resolve symbolic links, as in a project that pnpm has installed.
+  await unlessMissing(unlink(path));
+}
+
+/** Tells whether the process with the life sign `name` still runs. It must run, or have run, on this kernel. */
+export async function isAlive(directory: string, name: string): Promise<boolean> {
+  const path = join(directory, name);
+  const errno = await withShortPath(path, tryConnect);
+  if (errno !== 'ENOENT') return mayListen(errno);
+  // If the socket is there, its short path was what went missing, for example to a cleaner of temporary files.
+  if ((await unlessMissing(lstat(path))) !== undefined) return true;
+  const errnos = await Promise.all((await findTruncatedSockets(path)).map(tryConnect));
+  return errnos.some(mayListen);
+}
+
+/** Any other error, such as a full queue of a stopped process, does not prove that the process has ended. */
+function mayListen(errno: string | undefined): boolean {
+  return errno !== 'ECONNREFUSED' && errno !== 'ENOENT';
+}
+
+/** Connects to a socket and hangs up. Resolves with the system's name of the error, if there was one. */
+async function tryConnect(path: string): Promise<string | undefined> {
+  const visitor = connect({ path });
+  try {
+    await once(visitor, 'connect');
+    return undefined;
+  } catch (error) {
+    return errnoOf(error);
+  } finally {
+    visitor.destroy();
+  }
+}
+
+/** The longest socket path on macOS and the BSDs: `sun_path` has 104 bytes, including the terminating zero. */
+const MAX_PATH_BYTES = 103;
+
+type UsePath<T> = (path: string) => Promise<T>;
+
+/**
+ * Calls `use` with a path to the socket `path` that is short enough to bind or connect to. The short path is valid only
+ * during the call; the socket itself is always in its own directory. Changing the working directory would also do, but
+ * that affects every thread of the process.
+ */
+export async function withShortPath<T>(path: string, use: UsePath<T>): Promise<T> {
+  if (process.platform === 'linux') return withDescriptor(path, use);
+  // TMPDIR can itself be too long, or missing.
+  return fits(path) ? use(path) : withAlias(path, [...new Set([tmpdir(), '/tmp'])], use);
+}
+
+/** On Linux, an open directory has a short name in /proc. */
+async function withDescriptor<T>(path: string, use: UsePath<T>): Promise<T> {
+  const handle = await open(dirname(path), 'r');
+  try {
+    return await use(`/proc/self/fd/${handle.fd}/${basename(path)}`);
+  } finally {
+    await handle.close();
+  }
+}
+
+/**
+ * Reaches `path` through a temporary symbolic link to its directory. The link is made in the first usable one of
+ * `roots`, inside a private folder, so that no other user can redirect it.
+ * @throws GraftError `LOG_READ_FAILED` when none of `roots` is both writable and short enough.
+ */
+export async function withAlias<T>(path: string, roots: readonly string[], use: UsePath<T>): Promise<T> {
+  const link = await makeAlias(path, roots);
+  try {
+    return await use(join(link, basename(path)));
+  } finally {
+    await removeAlias(link);
+  }
+}
+
+async function makeAlias(path: string, roots: readonly string[]): Promise<string> {
+  let cause: unknown;
+  for (const root of roots) {
+    const prefix = resolve(root, 'graft-');
+    // mkdtemp appends six characters.
+    if (!fits(join(`${prefix}XXXXXX`, 'd', basename(path)))) continue;
+    let link: string | undefined;
+    try {
+      link = join(await mkdtemp(prefix), 'd');
+      await symlink(resolve(dirname(path)), link);
+      return link;
+    } catch (error) {
+      cause = error;
+      if (link !== undefined) await removeAlias(link);
+    }
+  }
+  throw new GraftError(
+    'LOG_READ_FAILED',
+    `the path ${dirname(path)} is too long for the socket of a lock (${MAX_PATH_BYTES} bytes with its name), and no ` +
+      `link to it could be made in ${roots.join(' or ')}: use a shorter path, or set TMPDIR to a short, writable one`,
+    { cause },
+  );
+}
+
+/** Never rejects: a leftover link is harmless, whereas an error here would abandon a socket that is listening. */
+async function removeAlias(link: string): Promise<void> {
+  await unlink(link).catch(() => undefined);
+  await rmdir(dirname(link)).catch(() => undefined);
+}
+
+function fits(path: string): boolean {
+  return Buffer.byteLength(path) <= MAX_PATH_BYTES;
+}
+
+// Outside Linux, releases up to 03c27d7 pass the full path of a lock's socket to Node.js, and Node.js 20 silently
+// truncates a long one. Such a process listens at the truncated path, and looks for other owners there too. Unless both
+// sides find each other's socket, one of them takes the other for dead and the log gets two owners.
+
+/** `sun_path` has 104 or 108 bytes, depending on the system. Some versions of libuv keep one for a terminating zero. */
+const TRUNCATED_LENGTHS: readonly number[] = [103, 104, 107, 108];
+
+/** A socket's name that was truncated in its random part. */
+const TRUNCATED_NAME = /^\.graft-lock-[0-9a-f]+$/;
+
+/** Finds the sockets that an earlier release may have made when it was asked to listen at `path`. */
+export async function findTruncatedSockets(path: string): Promise<readonly string[]> {
+  const sockets: string[] = [];
+  for (const truncated of truncatedPaths(path)) {
+    if ((await unlessMissing(lstat(truncated)))?.isSocket() === true) sockets.push(truncated);
+  }
+  return sockets;
+}
+
+/** Lets an earlier release reach the socket `path`, by a symbolic link at each truncated name. */
+export async function linkTruncatedNames(path: string): Promise<void> {
+  for (const link of truncatedNames(path)) {
+    try {
+      await symlink(basename(path), link);
+    } catch (error) {
+      // Another socket in this directory begins with the same digits.
+      if (errnoOf(error) !== 'EEXIST') throw error;
+    }
+  }
+}
+
+/** Removes the links of {@link linkTruncatedNames}, and leaves those of other sockets. */
+export async function unlinkTruncatedNames(path: string): Promise<void> {
+  for (const link of truncatedNames(path)) {
+    const target = await readlink(link).catch(() => undefined);
+    if (target === basename(path)) await rm(link, { force: true });
+  }
+}
+
+/**
+ * A path that is cut before the random part needs no link. It is the same for every owner, so the earlier release
+ * reaches its own socket there and concludes that the owner runs.
+ */
+function truncatedNames(path: string): readonly string[] {
+  return truncatedPaths(path).filter((each) => dirname(each) === dirname(path) && TRUNCATED_NAME.test(basename(each)));
+}
+
+function truncatedPaths(path: string): readonly string[] {
+  if (process.platform === 'linux') return [];
+  const bytes = Buffer.from(path);
+  return TRUNCATED_LENGTHS.filter((length) => length < bytes.length).map((length) => bytes.toString('utf8', 0, length));
+}
