@@ -8,7 +8,7 @@ export type WireInteger = number | bigint;
 const SAFE_VARINT_BYTES = 7;
 
 /** The longest string whose length takes one byte on the wire. Longer ones, which are rare, are left to protobufjs. */
-const LONGEST_SHORT_STRING = 127;
+const MAX_SHORT_STRING = 127;
 
 /** protobufjs's reader, with allocation-free fast paths for safe integers and short ASCII strings. */
 export class WireReader extends protobuf.Reader {
@@ -62,13 +62,16 @@ export class WireReader extends protobuf.Reader {
     return longInteger(buf.subarray(pos, this.pos));
   }
 
-  /** Reads a string. Throws for invalid UTF-8. */
+  /**
+   * Reads a string. Throws for invalid UTF-8. Most strings are short ASCII ids, for which this unrolled loop is faster
+   * than `stringVerify`.
+   */
   text(): string {
     const { buf, pos } = this;
     const length = pos < this.len ? (buf[pos] as number) : 0xff;
     let at = pos + 1;
     const end = at + length;
-    if (length > LONGEST_SHORT_STRING || end > this.len) return this.stringVerify();
+    if (length > MAX_SHORT_STRING || end > this.len) return this.stringVerify();
     let text = '';
     let bits = 0;
     for (; end - at >= 4; at += 4) {

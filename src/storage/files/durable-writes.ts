@@ -1,21 +1,21 @@
 import type { FileIdentity, LogFileHandle, LogFileSystem } from './file-system.js';
 import { unlessMissing } from './file-system.js';
 
-/** The mode that Go graft gives its log: a service's group can share the file. */
+/** The mode that Go graft gives its vote file, so that a service's group can share it. */
 export const LOG_FILE_MODE = 0o660;
 
 export interface Replacement {
   readonly file: string;
-  /** The temporary file. It is in the same directory, so that the rename is atomic. If it exists, it is overwritten. */
+  /** Must be in the same directory, so that the rename is atomic. Overwritten if it exists. */
   readonly temporaryFile: string;
-  /** The open directory of both files. The caller keeps it open, which spares every save an open and a close. */
+  /** The directory of both files. The caller keeps it open, which saves an open and a close per write. */
   readonly directory: LogFileHandle;
   readonly bytes: Uint8Array;
 }
 
 /**
- * Replaces the content of a file, and resolves once it survives a power cut (rule 1). A crash leaves the old bytes or
- * the new ones. Rejects with the system's error, and tries to remove the temporary file.
+ * Atomically replaces a file's content, and resolves once that is durable (rule 1). A crash leaves the old bytes or the
+ * new ones. Rejects with the system error, after trying to remove the temporary file.
  * @returns the new file, open for writing.
  */
 export async function replaceFile(fs: LogFileSystem, replacement: Replacement): Promise<LogFileHandle> {
@@ -23,35 +23,34 @@ export async function replaceFile(fs: LogFileSystem, replacement: Replacement): 
   let handle: LogFileHandle | undefined;
   try {
     handle = await fs.open(temporaryFile, 'w', LOG_FILE_MODE);
-    // The mode that is given to open is cut by the umask.
+    // The mode passed to open is reduced by the umask.
     await handle.chmod(LOG_FILE_MODE);
     await handle.writeFile(bytes);
-    // Sync before the rename: a file system may swap the two, and the new name would then point at an empty file.
+    // Sync first: a file system may reorder the write and the rename, leaving the new name on an empty file.
     await handle.sync();
     await fs.rename(temporaryFile, file);
-    // Until the directory is on disk, a power cut can bring the old file back, and a vote that was seen would be
-    // forgotten.
+    // Until the directory is synced, a power cut can bring back the old file and lose a vote that others have seen.
     await directory.sync();
     return handle;
   } catch (error) {
-    // The first error is the one that counts. A leftover file is harmless.
+    // Report the first error. A leftover file is harmless.
     await handle?.close().catch(() => undefined);
     await fs.rm(temporaryFile, { force: true }).catch(() => undefined);
     throw error;
   }
 }
 
-/** Bytes, and their place in a file. */
+/** Bytes to write, and their offset in a file. */
 export interface Overwrite {
   readonly position: number;
   readonly bytes: Uint8Array;
-  /** False to leave out the check of the file's name. Default: true. */
+  /** False to skip the check of the file's name. Default: true. */
   readonly checksName?: boolean;
 }
 
 /**
- * An open file whose bytes are written over in place. A write checks that the file's name still stands for this
- * file. Otherwise votes would go into a file that somebody has moved away, and a restart would not find them.
+ * An open file that is overwritten in place. A write checks that the path still refers to this file. Otherwise votes
+ * could go into a file that has been moved away, and a restart would not find them.
  */
 export class OverwrittenFile {
   readonly #fs: LogFileSystem;
@@ -72,9 +71,9 @@ export class OverwrittenFile {
   }
 
   /**
-   * Resolves once `bytes` survive a power cut. Rejects with the system's error, and then the file is closed.
+   * Resolves once `bytes` are durable. On a system error, closes the file and rejects.
    *
-   * @returns false if the check finds that somebody has removed the file, cut it, or put another in its place.
+   * @returns false if the file has been removed, truncated or replaced.
    */
   async write({ position, bytes, checksName = true }: Overwrite): Promise<boolean> {
     try {
@@ -82,9 +81,9 @@ export class OverwrittenFile {
         await this.#handle.overwrite(bytes, position);
         return true;
       }
-      // Both run side by side, and the write begins first, since it takes longer. If somebody removes the file in
-      // between, that is no worse than right after the write. Both have to end before an error is thrown, so that
-      // nothing is written after the write was reported as failed.
+      // Run both concurrently, starting with the slower write. If the file is removed in between, that is no worse than
+      // a removal right after the write. Wait for both before throwing, so that nothing is written after a failure has
+      // been reported.
       const [written, found] = await Promise.allSettled([
         this.#handle.overwrite(bytes, position),
         unlessMissing(this.#fs.stat(this.#path, { bigint: true })),

@@ -1,8 +1,8 @@
 import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.js';
 
 /**
- * The file operations that a log needs. They are a port, so that tests can record them, stop or fail each of them, or
- * put a simulated disk in their place. All but `overwrite` are as in `node:fs/promises`.
+ * The file operations that a log needs. Tests substitute them to record, pause or fail calls, or to simulate a disk.
+ * All but `overwrite` behave as in `node:fs/promises`.
  */
 export interface LogFileSystem {
   open(path: string, flags: 'r' | 'r+' | 'w', mode?: number): Promise<LogFileHandle>;
@@ -13,20 +13,20 @@ export interface LogFileSystem {
 
 /** The operations of a log that consists of several files. */
 export interface SegmentFileSystem extends LogFileSystem {
-  /** Reads a part of a file: fewer bytes if the file ends before. */
+  /** Reads a range of a file; returns fewer bytes if the file ends first. */
   readAt(path: string, range: ByteRange): Promise<Uint8Array>;
   readdir(path: string): Promise<readonly string[]>;
 }
 
-/** An open file. When a write has ended, the caller may use its bytes for the next one. */
+/** An open file. The caller may reuse a write's buffer once the write has settled. */
 export interface LogFileHandle {
   chmod(mode: number): Promise<void>;
   readFile(): Promise<Uint8Array>;
   /** Writes from the beginning. The file is empty. */
   writeFile(bytes: Uint8Array): Promise<void>;
   /**
-   * Writes over existing bytes, and resolves once the new ones survive a power cut. When it rejects, any part of them
-   * may be on the disk, even if all of them can be read.
+   * Overwrites existing bytes, and resolves once the new ones are durable. After a rejection, any part of them may be
+   * on disk, even if all of them can be read back.
    */
   overwrite(bytes: Uint8Array, position: number): Promise<void>;
   sync(): Promise<void>;
@@ -34,20 +34,19 @@ export interface LogFileHandle {
   close(): Promise<void>;
 }
 
-/** A part of a file. */
 export interface ByteRange {
   readonly position: number;
   readonly length: number;
 }
 
-/** The file for which a name or a handle stands, and its length. */
+/** Identifies the file behind a path or a handle, and gives its length. */
 export interface FileIdentity {
   readonly dev: bigint;
   readonly ino: bigint;
   readonly size: bigint;
 }
 
-/** Reads a whole file. Resolves with undefined if there is none, and rejects with the system's error otherwise. */
+/** Reads a whole file; undefined if it does not exist. Rejects with any other system error. */
 export async function readIfThere(fs: LogFileSystem, path: string): Promise<Uint8Array | undefined> {
   const handle = await unlessMissing(fs.open(path, 'r'));
   if (handle === undefined) return undefined;
@@ -58,12 +57,12 @@ export async function readIfThere(fs: LogFileSystem, path: string): Promise<Uint
   }
 }
 
-/** The system's name of an error, such as `ENOENT`; undefined for any other error. */
+/** The code of a system error, such as `ENOENT`; undefined for any other error. */
 export function errnoOf(error: unknown): string | undefined {
   return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** Waits for a call on a file. Resolves with undefined if there is no such file. */
+/** Turns `ENOENT` into undefined. */
 export async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
@@ -73,10 +72,7 @@ export async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined>
   }
 }
 
-/**
- * Makes the error that a log or a journal throws after `error`. An error of this library stays as it is. One of the
- * system gets `code`, and keeps its own words and number.
- */
+/** Wraps a system error in a GraftError with `code`, keeping its message and errno. A GraftError passes through. */
 export function logFailure(code: GraftErrorCode, what: string, error: unknown): GraftError {
   if (error instanceof GraftError) return error;
   const reason = causeText(error);

@@ -5,10 +5,10 @@ import type { LogFileHandle, SegmentFileSystem } from './file-system.js';
 import { errnoOf } from './file-system.js';
 
 /**
- * The magic numbers (statfs(2)) and names of file systems on the disks, or in the memory, of one machine. The kernel
- * that has one mounted keeps it. A second kernel must not mount it meanwhile, as that would destroy it.
+ * Local file systems, by their statfs(2) magic number. Only one kernel can have such a file system mounted at a time; a
+ * second mount would destroy it.
  */
-export const KEPT_BY_THE_KERNEL: ReadonlyMap<number, string> = new Map([
+export const LOCAL_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
   [0xef53, 'ext'],
   [0x58465342, 'xfs'],
   [0x9123683e, 'btrfs'],
@@ -20,7 +20,7 @@ export const KEPT_BY_THE_KERNEL: ReadonlyMap<number, string> = new Map([
 /** The part of Node's `FileHandle` that is used. */
 export interface NodeFile extends Omit<LogFileHandle, 'overwrite'> {
   readonly fd: number;
-  /** Can write less than it is given, and then says so. */
+  /** May write fewer bytes than requested. */
   write(bytes: Uint8Array, from: number, length: number, position: number): Promise<{ readonly bytesWritten: number }>;
   datasync(): Promise<void>;
 }
@@ -28,22 +28,22 @@ export interface NodeFile extends Omit<LogFileHandle, 'overwrite'> {
 /** `open` of `node:fs/promises`. */
 export type OpenNodeFile = (path: string, flags: string | number, mode?: number) => Promise<NodeFile>;
 
-/** The part of `node:fs/promises` that is used. Tests hand in another. */
+/** The part of `node:fs/promises` that is used. Tests substitute it. */
 export interface NodeCalls {
   readonly open: OpenNodeFile;
   readonly statfs: (path: string) => Promise<{ readonly type: number }>;
 }
 
 /**
- * The file system of this machine, which runs `platform`.
+ * The real file system, on `platform`.
  *
- * On Linux files are opened with O_DSYNC, so a write is durable when it returns, "as though each write(2) was followed
- * by a call to fdatasync(2)" (open(2)). That is one trip through Node's thread pool instead of two, and saves 20 µs of
- * a vote. It holds where the kernel itself keeps the file. A FUSE daemon or a 9p server is handed the flag and may
- * ignore it, while it is asked for every fdatasync.
+ * On Linux, files are opened with O_DSYNC, so a write is durable when it returns, "as though each write(2) was followed
+ * by a call to fdatasync(2)" (open(2)). That is one trip through Node's thread pool instead of two, and saves 20 µs per
+ * vote. It is only safe on local file systems: a FUSE daemon or a 9p server may ignore the flag, whereas it receives
+ * every fdatasync.
  *
- * There, and on other systems, a sync follows the write. On macOS the sync is F_FULLFSYNC, which is more than O_DSYNC.
- * Windows has no O_DSYNC.
+ * There, and on other systems, each write is followed by a sync. On macOS that is F_FULLFSYNC, which is stronger than
+ * O_DSYNC. Windows has no O_DSYNC.
  */
 export function nodeFileSystem(
   platform: NodeJS.Platform,
@@ -55,7 +55,7 @@ export function nodeFileSystem(
       (found) => found.type,
       () => undefined,
     );
-    return type !== undefined && KEPT_BY_THE_KERNEL.has(type);
+    return type !== undefined && LOCAL_FILE_SYSTEMS.has(type);
   };
   /** The directories in which a file was opened with O_DSYNC. */
   const local = new Set<string>();
@@ -73,7 +73,7 @@ export function nodeFileSystem(
           const { length } = bytes;
           const { bytesWritten } = await file.write(bytes, 0, length, position);
           if (bytesWritten !== length) throw new Error(`${bytesWritten} of ${length} bytes could be written`);
-          // Length and place of the file stay as they were, so only its bytes have to reach the disk.
+          // The file's length and blocks are unchanged, so only the data has to be synced.
           if (!isSynchronous) await file.datasync();
         },
         sync: () => file.sync(),
@@ -93,18 +93,18 @@ export function nodeFileSystem(
     readdir: (path) => nodeFs.readdir(path),
     rename: nodeFs.rename,
     rm: nodeFs.rm,
-    // A write asks whether its file still has its name. Where the kernel keeps the file, it knows that without the
-    // disk, and answers in less time than it takes to wake a thread. A server or a FUSE daemon could hang.
+    // Writes check that their file still has its name. On a local file system, the kernel answers from memory, faster
+    // than a thread can be woken. A network server or a FUSE daemon could block, so those use the thread pool.
     stat: async (path, options) =>
       local.has(dirname(path)) ? statSync(path, options) : await nodeFs.stat(path, options),
   };
 }
 
 const { O_RDWR, O_WRONLY, O_CREAT, O_TRUNC, O_DSYNC } = constants;
-/** Node's flags of the same name, and O_DSYNC. */
+/** Node's flags of the same name, plus O_DSYNC. */
 const SYNCHRONOUS = { 'r+': O_RDWR | O_DSYNC, w: O_WRONLY | O_CREAT | O_TRUNC | O_DSYNC };
 
-/** Makes a directory if it is missing. Its parent must exist: a mistyped path is an error, and no new place. */
+/** Creates a directory if it is missing. The parent must exist, so that a mistyped path is an error. */
 export async function makeDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory);

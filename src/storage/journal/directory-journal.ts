@@ -7,7 +7,7 @@ import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
 import { logFailure, readIfThere } from '../files/file-system.js';
 import { makeDirectory, nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
-import { BatchFile, type Damage, readBatches } from '../wal/batch-file.js';
+import { BatchFile, type Corruption, readBatches } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { decodeRecords, encodeRecords } from './records.js';
 import type { JournalPorts, VoterJournal } from './voter-journal.js';
@@ -220,8 +220,8 @@ export function encodeEverything(durable: VoterDurableState): Uint8Array {
 
 /** @throws GraftError `LOG_CORRUPT`. */
 export function decodeJournal(bytes: Uint8Array, path: string): VoterDurableState {
-  const { batches, damage } = readBatches(bytes);
-  if (damage !== undefined) throw damaged(path, damage);
+  const { batches, corruption } = readBatches(bytes);
+  if (corruption !== undefined) throw damaged(path, corruption);
   let durable: VoterDurableState | undefined;
   for (const { payload } of batches) {
     const { header, records } = decode(payload, path);
@@ -247,7 +247,7 @@ function decode(payload: Uint8Array, path: string): ReturnType<typeof decodeReco
   }
 }
 
-function damaged(path: string, { expected, found }: Damage): GraftError {
+function damaged(path: string, { expected, found }: Corruption): GraftError {
   return new GraftError(
     'LOG_CORRUPT',
     `journal ${path} is damaged: expected ${expected}, found ${found}. The file is left as it is, and this voter does ` +

@@ -8,11 +8,11 @@ import { GraftError } from '../../base/errors.js';
 import { errnoOf, unlessMissing } from '../files/file-system.js';
 
 /**
- * A socket in a directory, which answers for as long as this process lives. The kernel closes it when the process has
- * ended in any way, and none of its threads can touch a file any more. Process ids would not do: they are used again,
- * are all 1 in containers, and mean nothing in another container.
+ * A Unix socket that accepts connections for as long as this process lives. The kernel closes it once the process has
+ * ended, however that happens, and none of its threads can touch a file any more. A pid would not do: pids are reused,
+ * are usually 1 in containers, and mean nothing in another container.
  */
-export class LifeSign {
+export class LivenessSocket {
   readonly name: string;
   readonly #path: string;
   readonly #server: Server;
@@ -23,52 +23,51 @@ export class LifeSign {
     this.#server = server;
   }
 
-  /** Resolves when {@link isAlive} would return true. Rejects with the system's error. */
-  static async start(directory: string): Promise<LifeSign> {
+  /** Resolves once {@link isAlive} would return true. Rejects with the system error. */
+  static async start(directory: string): Promise<LivenessSocket> {
     const name = `.graft-lock-${randomBytes(8).toString('hex')}`;
-    const server = createServer((visitor) => visitor.destroy());
+    const server = createServer((client) => client.destroy());
     await withShortPath(join(directory, name), async (path) => {
       // exclusive: in a worker of node:cluster, the socket would otherwise belong to the primary process and outlive
       // the worker. writableAll: a restart as another user must be able to see that the former process is gone.
       server.listen({ path, exclusive: true, writableAll: true });
       await once(server, 'listening');
     });
-    // A visitor that cannot be accepted, for want of file descriptors, was connected all the same. That is all it
-    // needs.
+    // A client that cannot be accepted, for lack of file descriptors, has still connected, which is all it needs.
     server.on('error', () => undefined);
     server.unref();
-    const sign = new LifeSign(directory, name, server);
+    const socket = new LivenessSocket(directory, name, server);
     try {
-      await linkTruncatedNames(sign.#path);
+      await linkTruncatedNames(socket.#path);
     } catch (error) {
-      await sign.stop();
+      await socket.stop();
       throw error;
     }
-    return sign;
+    return socket;
   }
 
   async stop(): Promise<void> {
     const closed = once(this.#server, 'close');
     this.#server.close();
     await closed;
-    await removeLifeSign(this.#path);
+    await removeLivenessSocket(this.#path);
   }
 }
 
-/** Removes the files of a life sign that no longer listens. */
-export async function removeLifeSign(path: string): Promise<void> {
+/** Removes the files of a socket that no longer listens. */
+export async function removeLivenessSocket(path: string): Promise<void> {
   await unlinkTruncatedNames(path);
   // Not `rm`, which calls lstat first. On Node.js 20 that leaves "socket" in a buffer that the module loader reads, and
   // the next import then fails to resolve symbolic links, as in a project that pnpm has installed.
   await unlessMissing(unlink(path));
 }
 
-/** Tells whether the process with the life sign `name` still runs. It must run, or have run, on this kernel. */
+/** Whether the process behind the socket `name` is still running. It must run, or have run, on this kernel. */
 export async function isAlive(directory: string, name: string): Promise<boolean> {
   const path = join(directory, name);
   const errno = await withShortPath(path, tryConnect);
   if (errno !== 'ENOENT') return mayListen(errno);
-  // If the socket is there, its short path was what went missing, for example to a cleaner of temporary files.
+  // If the socket exists, its short path went missing, for example to a cleaner of temporary files.
   if ((await unlessMissing(lstat(path))) !== undefined) return true;
   const errnos = await Promise.all((await findTruncatedSockets(path)).map(tryConnect));
   return errnos.some(mayListen);
@@ -79,16 +78,16 @@ function mayListen(errno: string | undefined): boolean {
   return errno !== 'ECONNREFUSED' && errno !== 'ENOENT';
 }
 
-/** Connects to a socket and hangs up. Resolves with the system's name of the error, if there was one. */
+/** Connects and disconnects. Resolves with the errno, if there was an error. */
 async function tryConnect(path: string): Promise<string | undefined> {
-  const visitor = connect({ path });
+  const client = connect({ path });
   try {
-    await once(visitor, 'connect');
+    await once(client, 'connect');
     return undefined;
   } catch (error) {
     return errnoOf(error);
   } finally {
-    visitor.destroy();
+    client.destroy();
   }
 }
 
@@ -119,9 +118,9 @@ async function withDescriptor<T>(path: string, use: UsePath<T>): Promise<T> {
 }
 
 /**
- * Reaches `path` through a temporary symbolic link to its directory. The link is made in the first usable one of
+ * Reaches `path` through a temporary symbolic link to its directory. The link is created in the first usable one of
  * `roots`, inside a private folder, so that no other user can redirect it.
- * @throws GraftError `LOG_READ_FAILED` when none of `roots` is both writable and short enough.
+ * @throws GraftError `LOG_READ_FAILED` if none of `roots` is both writable and short enough.
  */
 export async function withAlias<T>(path: string, roots: readonly string[], use: UsePath<T>): Promise<T> {
   const link = await makeAlias(path, roots);

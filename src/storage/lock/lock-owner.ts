@@ -1,6 +1,6 @@
 import { readFile, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { KEPT_BY_THE_KERNEL } from '../files/node-file-system.js';
+import { LOCAL_FILE_SYSTEMS } from '../files/node-file-system.js';
 import { isAlive } from './liveness-socket.js';
 
 /** The record of a lock's owner. */
@@ -9,7 +9,7 @@ export interface LockOwner {
   readonly host: string;
   /** The id of the running kernel. It changes at every boot, and is the same in most containers of one machine. */
   readonly kernel: string;
-  /** The name of the owner's {@link LifeSign}. It is random, so no two owners have the same record. */
+  /** The name of the owner's {@link LivenessSocket}. It is random, so no two owners have the same record. */
   readonly socket: string;
   /** The file system through which the owner reaches the lock: see `volumeOf`. */
   readonly volume: string;
@@ -17,19 +17,18 @@ export interface LockOwner {
 
 const SOCKET_NAME = /^\.graft-lock-[0-9a-f]{16}$/;
 
-/** Makes the record of an owner in this process. Its life sign `socket` is in `directory`. */
+/** Describes this process as an owner, whose liveness socket `socket` is in `directory`. */
 export async function describeSelf(directory: string, socket: string): Promise<LockOwner> {
   const host = hostname();
   const [kernel, volume] = await Promise.all([runningKernel(host), volumeOf(directory)]);
   return { pid: process.pid, host, kernel, socket, volume };
 }
 
-/** Writes a record as text. */
 export function formatOwner({ pid, host, kernel, socket, volume }: LockOwner): string {
   return JSON.stringify({ pid, host, kernel, socket, volume });
 }
 
-/** Reads a record; undefined when it was not written by a process that follows this protocol. */
+/** Parses a record; undefined if it was not written by this protocol. */
 export function parseOwner(text: string): LockOwner | undefined {
   let value: unknown;
   try {
@@ -49,55 +48,50 @@ async function runningKernel(host: string): Promise<string> {
   try {
     return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
   } catch {
-    // Outside of Linux, a pure Node program can learn no more than the name of its machine.
+    // Outside Linux, the host name is the best that Node.js can determine.
     return `host ${host}`;
   }
 }
 
-/** The state of a lock's owner; `unknown` where it cannot be seen from here. */
+/** Whether a lock's owner is running; `unknown` if that cannot be determined from here. */
 export type OwnerLife = 'runs' | 'ended' | 'unknown';
 
 /**
- * Looks at the life sign of `owner`, in the directory of the lock, as `self` would see it.
+ * Probes the liveness socket of `owner` in the lock's directory, on behalf of `self`.
  *
- * An answer proves that the owner runs. Silence proves that it has ended only if its sign could be heard here. The
- * kernel finds a socket by its file, as it has that file in memory: so not from another machine, and not through
- * another instance of a file system.
+ * A connection proves that the owner is running. A failure proves that it has ended only if its socket would be
+ * reachable from here. The kernel finds a socket by the in-memory inode of its file, so it is unreachable from another
+ * machine, or through another instance of a file system. There are three cases:
  *
- * Three cases follow.
- *
- * 1. Both processes reach the directory through a file system that only one kernel can have mounted. Then a living
- * owner runs on this kernel and has the same file in memory, whatever host names and boot ids the two have: containers
- * can have boot ids of their own. So the owner has ended if its machine lost its power, or gave its disk to another
- * machine.
- *
- * 2. Both reach it through one instance of any other file system, on one kernel. Then the same holds.
- *
- * 3. Everything else is unknown: another machine on a network share, a second mount of the same share, or the folder
- * beneath it.
+ * 1. Both processes use a local file system. A live owner then runs on this kernel and shares the inode, whatever their
+ * host names and boot ids (containers can have their own). So the owner has ended, even if its machine lost power or
+ * its disk moved to another machine.
+ * 2. Both use the same instance of any other file system, on one kernel. The same holds.
+ * 3. Anything else is unknown: another machine on a network share, a second mount of the same share, or the folder
+ * beneath the mount point.
  */
 export async function lifeOf(owner: LockOwner, self: LockOwner, directory: string): Promise<OwnerLife> {
   if (await isAlive(directory, owner.socket)) return 'runs';
   if (owner.volume !== self.volume) return 'unknown';
-  return isOfOneKernel(self.volume) || owner.kernel === self.kernel ? 'ended' : 'unknown';
+  return isLocalVolume(self.volume) || owner.kernel === self.kernel ? 'ended' : 'unknown';
 }
 
-/** The file system that containers have at `/`. Its upper layer lies on one of the above, and belongs to one mount. */
+/** The root file system of a container. Its upper layer is on a local file system, and belongs to one mount. */
 const OVERLAY = { type: 0x794c7630, name: 'overlay' };
 
 /**
- * Names the file system through which this process reaches `directory`. Two processes of one kernel get the same name
- * only if they reach it through the same instance of the file system. Where only one kernel can have it mounted, the
- * name outlives a restart and a move to another machine. Outside of Linux nothing is known.
+ * Names the file system through which this process reaches `directory`. Two processes on one kernel get the same name
+ * only if they use the same instance of it. The name of a local file system survives a reboot and a move to another
+ * machine. Outside Linux, nothing is known.
  */
 export async function volumeOf(directory: string): Promise<string> {
   if (process.platform !== 'linux') return process.platform;
   const [{ type }, { dev }] = await Promise.all([statfs(directory), stat(directory)]);
   if (type === OVERLAY.type) return OVERLAY.name;
-  return KEPT_BY_THE_KERNEL.get(type) ?? `${type.toString(16)}:${dev}`;
+  return LOCAL_FILE_SYSTEMS.get(type) ?? `${type.toString(16)}:${dev}`;
 }
 
-/** Tells whether only one kernel can have `volume` mounted. */
-export function isOfOneKernel(volume: string): boolean {
-  return volume === OVERLAY.name || [...KEPT_BY_THE_KERNEL.values()].includes(volume);
+/** Whether only one kernel can have `volume` mounted. */
+export function isLocalVolume(volume: string): boolean {
+  return volume === OVERLAY.name || [...LOCAL_FILE_SYSTEMS.values()].includes(volume);
 }

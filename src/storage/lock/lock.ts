@@ -3,10 +3,10 @@ import { readlink, symlink, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { errnoOf } from '../files/file-system.js';
-import { LifeSign, removeLifeSign } from './liveness-socket.js';
+import { LivenessSocket, removeLivenessSocket } from './liveness-socket.js';
 import { describeSelf, formatOwner, type LockOwner, lifeOf, type OwnerLife, parseOwner } from './lock-owner.js';
 
-/** The words with which errors name a locked file and its user. */
+/** What error messages call the locked file and its user. */
 export interface LockNames {
   readonly what: string;
   readonly user: string;
@@ -15,70 +15,70 @@ export interface LockNames {
 const LOG_NAMES: LockNames = { what: 'log', user: 'node' };
 
 /**
- * Gives a file one owner process (rule 4, identity). The lock is a symbolic link, `<file>.lock`, whose target is the
- * owner's record. `symlink` makes it whole or not at all, and for one process only, so there is no half-written lock.
- * The record names the owner's {@link LifeSign}, by which a lock that a crash has left is recognised, and removed.
+ * Gives a file a single owner process (rule 4, identity). The lock is a symbolic link, `<file>.lock`, whose target is
+ * the owner's record. `symlink` is atomic and exclusive, so a lock is never half-written. The record names the owner's
+ * {@link LivenessSocket}, which is how a lock left by a crash is detected and removed.
  *
- * Two processes never both win. The file system gives the one link to one of them. It remains to show that nobody
- * removes the link of a living owner.
+ * Two processes never both win. The file system grants the link to only one, so it remains to show that nobody removes
+ * the link of a live owner.
  *
- * An owner counts as dead only where {@link lifeOf} can prove it. Everywhere else the second process is refused, since
- * two owners could forget each other's votes.
+ * An owner counts as dead only if {@link lifeOf} can prove it. Otherwise the second process is rejected, because two
+ * owners could overwrite each other's votes.
  *
- * The record T of a dead owner is removed only by the holder of the guard, `<file>.lock.<digest of T>`. The guard is
- * itself a lock by these same rules. Its holder first reads T there once more. From then on the link stays T until this
- * holder removes it, since its owner is dead and nobody else has the guard. A process that comes late finds another
- * record than T, gives the guard back and looks again. T never returns, because records are unique.
+ * The record T of a dead owner is removed only by the holder of the guard `<file>.lock.<digest of T>`, which is itself
+ * a lock under these rules. The holder first reads the link again. If it is still T, it stays T until the holder
+ * removes it, because its owner is dead and nobody else has the guard. A process that arrives late finds a different
+ * record, releases the guard and retries. T never reappears, because records are unique.
  *
- * A process that dies with a guard leaves a dead lock, which is removed in the same way. A guard whose T is gone is
- * needed by nobody and does no harm.
+ * A process that dies holding a guard leaves a stale lock, which is removed in the same way. A guard whose T is gone is
+ * harmless.
  *
- * These rules rely on three things. `symlink` is atomic for all machines that share the file system. No two running
- * kernels have the same boot id. Nobody removes these files by hand while their owner runs.
+ * This assumes that `symlink` is atomic across all machines that share the file system, that no two running kernels
+ * have the same boot id, and that nobody removes these files by hand while their owner runs.
  */
 export class FileLock {
   readonly #path: string;
   readonly #record: string;
-  readonly #lifeSign: LifeSign;
+  readonly #socket: LivenessSocket;
 
-  private constructor(path: string, record: string, lifeSign: LifeSign) {
+  private constructor(path: string, record: string, socket: LivenessSocket) {
     this.#path = path;
     this.#record = record;
-    this.#lifeSign = lifeSign;
+    this.#socket = socket;
   }
 
   /**
-   * Takes `file`, whose symbolic links are resolved, or refuses at once. It never waits for another process.
-   * @throws GraftError `LOG_LOCKED` with the owner's pid and host; `LOG_READ_FAILED` where no lock can be made.
+   * Locks `file`, a path with symbolic links already resolved, or fails immediately. Never waits for another process.
+   * @throws GraftError `LOG_LOCKED` with the owner's pid and host; `LOG_READ_FAILED` if no lock can be created.
    */
   static async acquire(file: string, names = LOG_NAMES): Promise<FileLock> {
     const path = `${file}.lock`;
-    const lifeSign = await startLifeSign(file, names);
+    const socket = await startLivenessSocket(file, names);
     try {
-      const self = await describeSelf(dirname(file), lifeSign.name);
+      const self = await describeSelf(dirname(file), socket.name);
       const holder = await claim(path, self);
       if (holder !== undefined) throw locked({ file, path, ...names }, holder, self);
-      return new FileLock(path, formatOwner(self), lifeSign);
+      return new FileLock(path, formatOwner(self), socket);
     } catch (error) {
-      await lifeSign.stop();
+      await socket.stop();
       throw error;
     }
   }
 
   /**
-   * Gives the file back. Call it once only. If somebody has removed the lock by hand, and another process has taken it
-   * since, that one is left alone.
+   * Releases the lock. Call it only once. If the lock was removed by hand and another process has taken it since, that
+   * process keeps it.
    */
   async release(): Promise<void> {
     try {
       if ((await readRecord(this.#path)) === this.#record) await unlink(this.#path);
     } finally {
-      await this.#lifeSign.stop();
+      await this.#socket.stop();
     }
   }
 }
 
-/** The error code of a directory in which no file can be made. */
+/** Why no file can be created in a directory, by errno. */
 const UNWRITABLE: ReadonlyMap<string, string> = new Map([
   ['EROFS', 'is on a read-only disk'],
   ['EACCES', 'may not be written by this user'],
@@ -86,7 +86,7 @@ const UNWRITABLE: ReadonlyMap<string, string> = new Map([
   ['ENOENT', 'does not exist'],
 ]);
 
-async function startLifeSign(file: string, { what }: LockNames): Promise<LifeSign> {
+async function startLivenessSocket(file: string, { what }: LockNames): Promise<LivenessSocket> {
   if (process.platform === 'win32') {
     throw new GraftError(
       'LOG_READ_FAILED',
@@ -96,11 +96,11 @@ async function startLifeSign(file: string, { what }: LockNames): Promise<LifeSig
   }
   const directory = dirname(file);
   try {
-    return await LifeSign.start(directory);
+    return await LivenessSocket.start(directory);
   } catch (error) {
     if (error instanceof GraftError) throw error;
     const errno = errnoOf(error) ?? 'unknown';
-    const why = UNWRITABLE.get(errno) ?? 'takes no socket';
+    const why = UNWRITABLE.get(errno) ?? 'does not allow sockets';
     throw new GraftError(
       'LOG_READ_FAILED',
       `${what} ${file} could not be locked: ${directory} ${why} (${errno}); it must be there, writable, and on a file ` +
@@ -110,7 +110,7 @@ async function startLifeSign(file: string, { what }: LockNames): Promise<LifeSig
   }
 }
 
-/** The owner of a lock, as long as it may still run. */
+/** An owner that may still be running. */
 interface Holder {
   readonly owner: LockOwner;
   readonly life: Exclude<OwnerLife, 'ended'>;
@@ -147,10 +147,7 @@ async function tryLink(path: string, record: string): Promise<boolean> {
   }
 }
 
-/**
- * Reads the target of the link. Undefined when there is none. A record without an owner when something else is in its
- * place.
- */
+/** Reads the link's target; undefined if there is no link. Any other kind of file gives an unparsable record. */
 async function readRecord(path: string): Promise<string | undefined> {
   try {
     return await readlink(path);
@@ -162,14 +159,14 @@ async function readRecord(path: string): Promise<string | undefined> {
 }
 
 async function removeDead(link: string, owner: LockOwner | undefined): Promise<void> {
-  // Close the socket first: if this process is killed in between, the link still names it.
-  if (owner !== undefined) await removeLifeSign(join(dirname(link), owner.socket));
+  // Remove the socket first: if this process is killed in between, the link still names it.
+  if (owner !== undefined) await removeLivenessSocket(join(dirname(link), owner.socket));
   await unlink(link);
 }
 
 interface LockedFile extends LockNames {
   readonly file: string;
-  /** The record in the lock. */
+  /** The path of the lock. */
   readonly path: string;
 }
 

@@ -16,13 +16,13 @@ import { SegmentedLog } from './segmented-log.js';
 import { readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';
 
-/** The name of the file for which the lock of a directory stands. */
+/** The nominal file that a directory's lock is named after. */
 export const LOCKED_NAME = 'log';
 const DEFAULT_SEGMENT_BYTES = 4 * 1_048_576;
 
 /** Options of {@link DirectoryLogStorage}. */
 export interface DirectoryLogStorageOptions {
-  /** The path of the directory. It is made if it is missing, but its parent must exist. */
+  /** The path of the directory. It is created if it is missing, but its parent must exist. */
   readonly directory: string;
   readonly owner: LogOwner;
   /** The length of a segment, in bytes. Default: 4 MiB. */
@@ -32,14 +32,14 @@ export interface DirectoryLogStorageOptions {
 }
 
 /**
- * Keeps a replicated log in a directory, as segments (docs/internals/replication.md, section 4). It needs a POSIX file system.
- * While the log is open, a lock stands beside the segments (see {@link FileLock}).
+ * Keeps a replicated log in a directory, as segments (docs/internals/replication.md, section 4). It needs a POSIX file
+ * system. The directory is locked while the log is open (see {@link FileLock}).
  */
 export class DirectoryLogStorage implements LogStorage {
   readonly #options: DirectoryLogStorageOptions;
   readonly #directory: string;
 
-  /** @throws GraftError `MISSING_LOG` when `directory` is no path. */
+  /** @throws GraftError `MISSING_LOG` unless `directory` is a non-empty string. */
   constructor(options: DirectoryLogStorageOptions) {
     const { directory } = options;
     if (typeof directory !== 'string' || directory === '') {
@@ -79,7 +79,9 @@ export interface LogInspection {
   readonly owner: LogOwner;
   readonly storageId: number;
   readonly hardState: HardState;
-  /** True if the cluster takes this directory for the log of its replica (docs/internals/replication.md, rule 22, lost disk). */
+  /**
+   * Whether this log's storage id is a voter in the configuration (docs/internals/replication.md, rule 22, lost disk).
+   */
   readonly isSeated: boolean;
   /** The oldest entry of the segments, and the newest with its term; undefined if they have none. */
   readonly entries: { readonly first: LogIndex; readonly last: LogIndex; readonly lastTerm: number } | undefined;
@@ -88,8 +90,8 @@ export interface LogInspection {
   readonly segments: readonly Segment[];
 }
 
-/** Stands for the place of the last write, whose records are at hand. */
-const AT_HAND = { at: 0, seed: 0, segment: '', length: 0 };
+/** A placeholder for the position of the last write, whose records are already in memory. */
+const IN_MEMORY = { at: 0, seed: 0, segment: '', length: 0 };
 
 /**
  * Reads and checks a log as the next start of its node will, and changes nothing.
@@ -103,14 +105,14 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
   }
   const { owner, storageId, segments, places, lastWrite } = stored;
   const snapshots = await readSnapshotPlaces({ fs, directory, owner });
-  places.apply(lastWrite.records, AT_HAND);
+  places.apply(lastWrite.records, IN_MEMORY);
   const { hardState, voters, firstIndex, nextIndex } = places;
   const isOwn = (seat: ReplicaSeat): boolean => seat.voter === owner.id && seat.storageId === storageId;
   const isSeated = voters?.isInForce === true && voters.seats.some(isOwn);
   const content = { owner, storageId, hardState, isSeated, snapshots, segments };
   const [newest] = places.from(nextIndex - 1, 0);
   if (newest === undefined) return { ...content, entries: undefined };
-  const records = newest.place === AT_HAND ? lastWrite.records : await readRecords(fs, newest);
+  const records = newest.place === IN_MEMORY ? lastWrite.records : await readRecords(fs, newest);
   const lastTerm = entriesIn(records, newest).at(-1)?.term ?? 0;
   return { ...content, entries: { first: firstIndex, last: nextIndex - 1, lastTerm } };
 }

@@ -2,7 +2,7 @@ import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { BatchPlace } from '../wal/batch-file.js';
 
-/** The place of a write on the disk. */
+/** The location of a write on disk. */
 export interface WritePlace extends BatchPlace {
   /** The path of the segment. */
   readonly segment: string;
@@ -10,17 +10,17 @@ export interface WritePlace extends BatchPlace {
   readonly length: number;
 }
 
-/** Entries that follow each other in the log, and that one write has. */
+/** Consecutive entries that belong to one write. */
 export interface EntryRange {
   readonly first: LogIndex;
-  /** It grows only while the write is taken in. */
+  /** Changes only while the write is being applied. */
   last: LogIndex;
   readonly place: WritePlace;
 }
 
 /**
- * Knows the state of a log, and where each of its entries is on the disk. The entries themselves stay there, so memory
- * grows with the number of writes, and not with their bytes.
+ * The in-memory index of a log: its state, and where each entry is on disk. Entries are not cached, so memory grows
+ * with the number of writes rather than their size.
  */
 export class EntryPlaces {
   #hardState: HardState;
@@ -51,7 +51,7 @@ export class EntryPlaces {
     return this.#nextIndex;
   }
 
-  /** Takes in a write, which {@link indexAfter} has found to be in order. */
+  /** Applies a write that {@link indexAfter} has accepted. */
   apply(records: readonly LogRecord[], place: WritePlace): void {
     for (const record of records) {
       if (record.kind === 'hardState') this.#hardState = { term: record.term, votedFor: record.votedFor };
@@ -79,7 +79,7 @@ export class EntryPlaces {
     return found;
   }
 
-  /** Tells whether a segment has an entry after `index`. */
+  /** Whether a segment has an entry after `index`. */
   hasEntryAfter(index: LogIndex, segment: string): boolean {
     return this.#ranges.some(({ place, last }) => place.segment === segment && last > index);
   }
@@ -115,8 +115,8 @@ export class EntryPlaces {
 }
 
 /**
- * Returns the index that follows after `records`, if `next` did before them. Returns undefined if an entry does not
- * follow the one before it, or if entries are removed that were never there.
+ * Returns the next index after `records`, given that it was `next` before them. Undefined if an entry is out of order,
+ * or if a truncation starts beyond the end of the log.
  */
 export function indexAfter(records: readonly LogRecord[], next: LogIndex): LogIndex | undefined {
   let following = next;

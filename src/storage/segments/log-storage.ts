@@ -14,50 +14,50 @@ export interface LogOwner {
   readonly id: NodeId;
 }
 
-/** The functions that connect a log to its node. None of them may throw. */
+/** The callbacks from a log to its node. None of them may throw. */
 export interface LogPorts {
   /** Draws the storage id of a new log: a random safe integer from 1 (docs/internals/replication.md, rule 22, lost disk). */
   readonly createStorageId: () => number;
-  /** Hears that all writes up to this number are durable. */
+  /** Called when all writes up to this number are durable. */
   readonly written: (upTo: number) => void;
   /**
-   * Hears once that the disk has refused a write (`LOG_WRITE_FAILED`). Nothing more is written. The node closes the log,
-   * and opens it again to find out what it holds (docs/internals/replication.md, rule 18, a write that failed).
+   * Called once when a write has failed (`LOG_WRITE_FAILED`). Nothing more is written. The node closes the log and
+   * reopens it to find out what it holds (docs/internals/replication.md, rule 18, a write that failed).
    */
   readonly failed: (error: GraftError) => void;
 }
 
 /**
- * The place of a replicated log. It belongs to one node, and one process at a time has it open. Anybody can write
- * another one: `describeLogStorage` has the tests that it must pass.
+ * Stores a replicated log. It belongs to one node, and is open in one process at a time. You can write your own
+ * implementation: `describeLogStorage` has the tests that it must pass.
  */
 export interface LogStorage {
   /**
-   * Takes ownership, and reads the log. Everything that it then has survives a power cut. A log that does not exist yet
-   * is made: term 0, no vote, no voters, no entries, next index 1.
+   * Takes ownership and reads the log. Everything it then contains is durable. A missing log is created: term 0, no
+   * vote, no voters, no entries, next index 1.
    * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_OWNED_BY_OTHER_ID`, `LOG_READ_FAILED`. Nothing was removed.
    */
   open(ports: LogPorts): Promise<StoredLog>;
 }
 
-/** An open log. What it says about itself is true of the writes that are durable. */
+/** An open log. Its properties reflect durable writes only. */
 export interface StoredLog {
-  /** The number that was drawn when this log was made. A log that was lost and made anew has another one. */
+  /** Drawn at random when the log was created. A log that was lost and recreated has a different one. */
   readonly storageId: StorageId;
   readonly hardState: HardState;
-  /** The list of the newest record `voters`; undefined if there was none. */
+  /** The configuration in the latest `voters` record; undefined if there was none. */
   readonly voters: SeatList | undefined;
   /** The index of the oldest entry; {@link nextIndex} if there is none. */
   readonly firstIndex: LogIndex;
   /** The index that the next entry gets. */
   readonly nextIndex: LogIndex;
-  /** The room that the log takes on the disk, in bytes. A snapshot is due when there is too much of it. */
+  /** The log's size on disk. A snapshot is due when it grows too large. */
   readonly diskBytes: number;
 
   /**
-   * Makes records durable as soon as possible. May be called at any time. Records that come during a write go into the
-   * next one together, and a crash leaves all records of a call or none.
-   * @param write the number by which `written` names it. The numbers must rise.
+   * Makes records durable as soon as possible. May be called at any time. Records that arrive during a write are
+   * batched into the next one, and a crash leaves all records of a call or none.
+   * @param write the number that `written` reports for it. The numbers must increase.
    * @throws GraftError `INTERNAL` if an entry does not follow the last one.
    */
   write(write: number, records: readonly LogRecord[]): void;
@@ -76,7 +76,7 @@ export interface StoredLog {
   /**
    * Makes a snapshot durable. It replaces the one before, unless that is newer. A crash leaves one of the two. Calls must
    * not overlap. No entry is removed: see {@link dropPrefix}.
-   * @throws GraftError `LOG_WRITE_FAILED`. It can be tried again.
+   * @throws GraftError `LOG_WRITE_FAILED`. It can be retried.
    */
   saveSnapshot(snapshot: LogSnapshot): Promise<void>;
 
@@ -87,12 +87,12 @@ export interface StoredLog {
   readSnapshot(): Promise<LogSnapshot | undefined>;
 
   /**
-   * Allows the log to remove all entries up to `upTo`, since a durable snapshot has them. It may keep some of them.
+   * Allows the log to compact away all entries up to `upTo`, which a durable snapshot covers. It may keep some of them.
    * Calls must not overlap.
-   * @throws GraftError `LOG_WRITE_FAILED`. It can be tried again.
+   * @throws GraftError `LOG_WRITE_FAILED`. It can be retried.
    */
   dropPrefix(upTo: LogIndex): Promise<void>;
 
-  /** Gives up ownership when a write under way has ended. Call it once, and nothing after it. */
+  /** Releases ownership once any write in flight has finished. Call it once, and call nothing after it. */
   close(): Promise<void>;
 }

@@ -11,7 +11,7 @@ import type { LogOwner } from './log-storage.js';
 const VERSION = 1;
 const WHAT = 'log record';
 
-/** The beginning of a segment: its owner, and the log before its first write. */
+/** A segment's owner, and the state of the log before the segment's first write. */
 export interface SegmentHeader {
   readonly owner: LogOwner;
   /** The number of the segment's first write. The writes of a log are counted from 0. */

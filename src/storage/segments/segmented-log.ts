@@ -10,7 +10,7 @@ import { EntryPlaces, type EntryRange, entriesIn, indexAfter } from './entry-pla
 import type { LogOwner, LogPorts, SnapshotPlace, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
 import {
-  damaged,
+  corruptSegment,
   readSegments,
   type Segment,
   type SegmentDirectory,
@@ -21,20 +21,19 @@ import {
 import { SnapshotFiles } from './snapshot-files.js';
 
 /** The arguments of {@link SegmentedLog.open}. */
-export interface SegmentedLogStart extends SegmentDirectory {
-  /** Gives the directory back to others. Called once, when an open log has been closed. */
+export interface SegmentedLogOptions extends SegmentDirectory {
+  /** Releases the directory's lock. Called once, after the log has been closed. */
   readonly release: () => Promise<void>;
   /** Reads a monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
 }
 
 /**
- * The milliseconds after a check of the segment's name in which entries are written without another. The check is a
- * `stat`. After one, Linux gives the next write a timestamp of its own, which makes that write much slower.
+ * How long entries are written without checking the segment's name again. The check is a `stat`, after which Linux
+ * gives the next write a fine-grained timestamp, which makes that write much slower.
  */
 const NAME_CHECK_MS = 20;
 
-/** A directory that was read. */
 interface OpenedDirectory {
   readonly directory: LogFileHandle;
   readonly stored: StoredSegments;
@@ -42,12 +41,12 @@ interface OpenedDirectory {
 }
 
 /**
- * A log in a directory, as segments that are written one after the other (docs/internals/replication.md, section 4). The caller
- * makes sure that nobody else has it open.
+ * A log stored as a sequence of segment files (docs/internals/replication.md, section 4). The caller ensures that
+ * nobody else has the directory open.
  */
 export class SegmentedLog implements StoredLog {
   readonly storageId: number;
-  readonly #start: SegmentedLogStart;
+  readonly #options: SegmentedLogOptions;
   readonly #directory: LogFileHandle;
   readonly #places: EntryPlaces;
   readonly #segments: Segment[];
@@ -56,9 +55,9 @@ export class SegmentedLog implements StoredLog {
   readonly #commits: GroupCommit<LogRecord>;
   readonly #payloadMemory = new ReusedMemory();
   #file: BatchFile | undefined;
-  /** The number of the next write on the disk. Several calls of `write` can become one of them. */
+  /** The number of the next disk write. Several calls of `write` may share one. */
   #nextWrite: number;
-  /** The index that follows after everything that `write` was given. */
+  /** The next index after everything passed to `write`, durable or not. */
   #nextGiven: LogIndex;
   /** The path of the newest segment that {@link dropPrefix} has begun to remove. */
   #leaving: string | undefined;
@@ -66,15 +65,19 @@ export class SegmentedLog implements StoredLog {
   #isSealed = false;
   #nameCheckedAtMs = Number.NEGATIVE_INFINITY;
 
-  private constructor(start: SegmentedLogStart, { directory, stored, snapshots }: OpenedDirectory, ports: LogPorts) {
+  private constructor(
+    options: SegmentedLogOptions,
+    { directory, stored, snapshots }: OpenedDirectory,
+    ports: LogPorts,
+  ) {
     const { storageId, places, segments, lastWrite } = stored;
     this.storageId = storageId;
-    this.#start = start;
+    this.#options = options;
     this.#directory = directory;
     this.#places = places;
     this.#segments = [...segments];
     this.#snapshots = snapshots;
-    this.#files = new SegmentFiles(start, directory);
+    this.#files = new SegmentFiles(options, directory);
     this.#nextWrite = lastWrite.number;
     this.#nextGiven = indexAfter(lastWrite.records, places.nextIndex) ?? places.nextIndex;
     this.#commits = new GroupCommit<LogRecord>({
@@ -82,26 +85,26 @@ export class SegmentedLog implements StoredLog {
       rewrite: undefined,
       written: ports.written,
       failed: (error) => {
-        ports.failed(logFailure('LOG_WRITE_FAILED', `the log in ${start.directory} could not be written`, error));
+        ports.failed(logFailure('LOG_WRITE_FAILED', `the log in ${options.directory} could not be written`, error));
       },
     });
   }
 
   /**
-   * Reads the log, or makes a new one.
-   * @throws GraftError `LOG_CORRUPT`, `LOG_OWNED_BY_OTHER_ID`, or the system's error.
+   * Reads the log, or creates it.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_OWNED_BY_OTHER_ID`, or the system error.
    */
-  static async open(start: SegmentedLogStart, ports: LogPorts): Promise<SegmentedLog> {
-    const directory = await start.fs.open(start.directory, 'r');
+  static async open(options: SegmentedLogOptions, ports: LogPorts): Promise<SegmentedLog> {
+    const directory = await options.fs.open(options.directory, 'r');
     try {
-      // The last owner may have died before it had synced the name of a segment that is read here.
+      // The previous owner may have died before it synced the name of a segment that is read here.
       await directory.sync();
-      const stored = (await readSegments(start)) ?? newLog(start.owner, ports.createStorageId());
-      const snapshots = await SnapshotFiles.open(start, directory);
-      const log = new SegmentedLog(start, { directory, stored, snapshots }, ports);
+      const stored = (await readSegments(options)) ?? newLog(options.owner, ports.createStorageId());
+      const snapshots = await SnapshotFiles.open(options, directory);
+      const log = new SegmentedLog(options, { directory, stored, snapshots }, ports);
       await log.#files.removeSpares();
-      // The last write may be in the system's cache alone. So a new segment begins with it. It is not written over the
-      // old place: a power cut in the middle of that could destroy a write that others rely on.
+      // The last write may be only in the page cache, so repeat it at the start of a new segment. Overwriting it in
+      // place is unsafe: a power cut during that could destroy a write that others rely on.
       await log.#beginSegment(stored.lastWrite.records);
       return log;
     } catch (error) {
@@ -139,7 +142,7 @@ export class SegmentedLog implements StoredLog {
     try {
       await this.#snapshots.save(snapshot);
     } catch (error) {
-      throw logFailure('LOG_WRITE_FAILED', `a snapshot in ${this.#start.directory} could not be written`, error);
+      throw logFailure('LOG_WRITE_FAILED', `a snapshot in ${this.#options.directory} could not be written`, error);
     }
   }
 
@@ -148,7 +151,7 @@ export class SegmentedLog implements StoredLog {
     try {
       return await this.#snapshots.read();
     } catch (error) {
-      throw logFailure('LOG_READ_FAILED', `the snapshot in ${this.#start.directory} could not be read`, error);
+      throw logFailure('LOG_READ_FAILED', `the snapshot in ${this.#options.directory} could not be read`, error);
     }
   }
 
@@ -156,7 +159,7 @@ export class SegmentedLog implements StoredLog {
   write(write: number, records: readonly LogRecord[]): void {
     const next = indexAfter(records, this.#nextGiven);
     if (next === undefined) {
-      const text = `write ${write} does not continue the log in ${this.#start.directory} at entry ${this.#nextGiven}`;
+      const text = `write ${write} does not continue the log in ${this.#options.directory} at entry ${this.#nextGiven}`;
       throw new GraftError('INTERNAL', text);
     }
     this.#nextGiven = next;
@@ -167,7 +170,7 @@ export class SegmentedLog implements StoredLog {
   async read({ from, maxBytes }: { readonly from: LogIndex; readonly maxBytes: number }): Promise<readonly LogEntry[]> {
     const entries: LogEntry[] = [];
     let bytes = 0;
-    for (const ranges of together(this.#places.from(from, maxBytes))) {
+    for (const ranges of groupRanges(this.#places.from(from, maxBytes))) {
       const found = await this.#readRanges(ranges);
       if (found === undefined) return entries;
       for (const entry of found) {
@@ -190,13 +193,13 @@ export class SegmentedLog implements StoredLog {
         this.#segments.shift();
       }
     } catch (error) {
-      throw logFailure('LOG_WRITE_FAILED', `old entries in ${this.#start.directory} could not be removed`, error);
+      throw logFailure('LOG_WRITE_FAILED', `old entries in ${this.#options.directory} could not be removed`, error);
     }
   }
 
   /**
-   * Closes the log. It adds an empty write, so that the one before is no longer the last. Otherwise damage to that one
-   * could be taken for a write that a crash has cut short.
+   * Appends an empty write before closing. Otherwise corruption of the last real write could be mistaken for a write
+   * torn by a crash.
    */
   async close(): Promise<void> {
     await this.#commits.settled();
@@ -207,13 +210,13 @@ export class SegmentedLog implements StoredLog {
       await this.#file?.close();
       await this.#directory.close();
     } finally {
-      await this.#start.release();
+      await this.#options.release();
     }
   }
 
   async #append(records: readonly LogRecord[]): Promise<void> {
     const file = this.#file;
-    // The file is kept only if the write succeeds. After a failure nobody knows its content.
+    // Keep the file only if the write succeeds. After a failure its content is unknown.
     this.#file = undefined;
     const payload = encodeWrite({ storageId: this.storageId, header: undefined, records }, this.#payloadMemory);
     if (file?.hasRoomFor(payload.length) !== true) {
@@ -225,7 +228,7 @@ export class SegmentedLog implements StoredLog {
     const place = { at, seed, segment, length: payload.length };
     if (!(await file.append(payload, { checksName: this.#decideNameCheck(records) }))) {
       await file.close();
-      throw new Error(`somebody has removed, cut or replaced ${segment}`);
+      throw new Error(`${segment} was removed, truncated or replaced`);
     }
     this.#file = file;
     this.#places.apply(records, place);
@@ -234,11 +237,11 @@ export class SegmentedLog implements StoredLog {
   }
 
   /**
-   * Decides whether this write checks that the segment still has its name, and notes the time if so. Entries without a
-   * check are lost if somebody has just removed or replaced the file (docs/internals/replication.md, section 4).
+   * Decides whether this write checks that the segment still has its name, and records the time if so. Unchecked
+   * entries are lost if the file has just been removed or replaced (docs/internals/replication.md, section 4).
    */
   #decideNameCheck(records: readonly LogRecord[]): boolean {
-    const nowMs = this.#start.nowMs();
+    const nowMs = this.#options.nowMs();
     const isDue = nowMs - this.#nameCheckedAtMs >= NAME_CHECK_MS || records.some(({ kind }) => kind !== 'entry');
     if (isDue) this.#nameCheckedAtMs = nowMs;
     return isDue;
@@ -246,14 +249,14 @@ export class SegmentedLog implements StoredLog {
 
   /** Writes `records` as the first write of a new segment. */
   async #beginSegment(records: readonly LogRecord[]): Promise<void> {
-    const { directory, owner } = this.#start;
+    const { directory, owner } = this.#options;
     const firstWrite = this.#nextWrite;
     const { nextIndex, hardState, voters } = this.#places;
     const header = { owner, firstWrite, nextIndex, hardState, voters };
     const payload = encodeWrite({ storageId: this.storageId, header, records }, this.#payloadMemory);
     const path = segmentPath(directory, firstWrite);
     const file = await this.#files.create(path, payload);
-    // A start replaces the last segment by an equal one, if that had a single write.
+    // At startup, a last segment with a single write is replaced by an identical one.
     if (this.#segments.at(-1)?.firstWrite === firstWrite) this.#segments.pop();
     this.#segments.push({ path, firstWrite, bytes: file.length });
     this.#file = file;
@@ -268,28 +271,29 @@ export class SegmentedLog implements StoredLog {
     if (first === undefined || last === undefined) return [];
     const { segment, at: position } = first.place;
     try {
-      const bytes = await this.#start.fs.readAt(segment, { position, length: endOf(last) - position });
+      const bytes = await this.#options.fs.readAt(segment, { position, length: endOf(last) - position });
       const [oldest = [], ...later] = ranges.map((range) => {
         const { at, seed } = range.place;
         const batch = readBatch(bytes, { at: at - position, seed });
-        if (batch === undefined) throw damaged(segment, { at, expected: 'the write that was there', found: 'another' });
+        if (batch === undefined)
+          throw corruptSegment(segment, { at, expected: 'the write that was there', found: 'another' });
         return entriesIn(decodeWrite(batch.payload).records, range);
       });
       // `flatMap` would copy the entries one by one.
       return oldest.concat(...later);
     } catch (error) {
-      // The file of a segment that has left the log may be gone, or be a later segment by now.
+      // The file of a compacted segment may be gone, or have been recycled as a later segment.
       if (segment === this.#leaving || !this.#segments.some(({ path }) => path === segment)) return undefined;
       throw logFailure('LOG_READ_FAILED', `log segment ${segment} could not be read`, error);
     }
   }
 }
 
-/** The most bytes of a segment that are read at once, unless a single write has more. */
+/** The maximum size of one read, unless a single write is larger. */
 const READ_BYTES = 4 * 1_048_576;
 
-/** Puts ranges together that can be read at once. Small writes have a block each, so reading them one by one is slow. */
-function together(ranges: readonly EntryRange[]): readonly (readonly EntryRange[])[] {
+/** Groups ranges that one read can cover. Each small write has its own block, so reading them one by one is slow. */
+function groupRanges(ranges: readonly EntryRange[]): readonly (readonly EntryRange[])[] {
   const groups: EntryRange[][] = [];
   for (const range of ranges) {
     const group = groups.at(-1);
@@ -300,7 +304,7 @@ function together(ranges: readonly EntryRange[]): readonly (readonly EntryRange[
   return groups;
 }
 
-/** Returns the byte after the last block of a range. */
+/** Returns the offset after the last block of a range. */
 function endOf({ place }: EntryRange): number {
   return place.at + blocksOf(place.length) * BATCH_BLOCK_BYTES;
 }

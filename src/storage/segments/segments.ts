@@ -7,7 +7,7 @@ import {
   BATCH_BLOCK_BYTES,
   BatchFile,
   blocksOf,
-  type Damage,
+  type Corruption,
   encodeFirstBatch,
   ReusedMemory,
   readBatches,
@@ -26,7 +26,7 @@ export interface Segment {
   readonly bytes: number;
 }
 
-/** Makes the path of the segment that begins with write number `firstWrite`. */
+/** The path of the segment that begins with write number `firstWrite`. */
 export function segmentPath(directory: string, firstWrite: number): string {
   return join(directory, `${String(firstWrite).padStart(16, '0')}.log`);
 }
@@ -38,18 +38,17 @@ export interface StoredSegments {
   readonly segments: readonly Segment[];
   /** The log before its last write. */
   readonly places: EntryPlaces;
-  /** The last write, which may not be on the disk, though it was read (docs/internals/replication.md, rule 18). */
+  /** The last write, which may be readable without being durable (docs/internals/replication.md, rule 18). */
   readonly lastWrite: { readonly number: number; readonly records: readonly LogRecord[] };
 }
 
-/** A directory whose log is to be read. */
 export interface LogDirectory {
   readonly fs: SegmentFileSystem;
   readonly directory: string;
   readonly owner: LogOwner;
 }
 
-/** A directory whose log is to be read, whoever has written it. */
+/** A {@link LogDirectory} whose owner need not be known. */
 export type AnyLogDirectory = Omit<LogDirectory, 'owner'> & Partial<LogDirectory>;
 
 /**
@@ -79,7 +78,6 @@ function numberIn(name: string): number {
   return Number(name.slice(0, 16));
 }
 
-/** A segment that is to be read. */
 interface SegmentExtent {
   readonly path: string;
   readonly firstWrite: number;
@@ -87,20 +85,19 @@ interface SegmentExtent {
   readonly end: number | undefined;
 }
 
-/** A write that was read, and its place. */
 interface PlacedWrite extends LogWrite {
   readonly place: WritePlace;
 }
 
 /**
- * Reads the writes of a segment, up to the one with which the next segment begins. What follows there was cut short by a
- * crash, or stands in the next segment too.
+ * Reads a segment's writes up to the first write of the next segment. Anything after that was torn by a crash, or is
+ * repeated in the next segment.
  */
 function readWrites(
   file: Uint8Array,
   { path, firstWrite, end }: SegmentExtent,
 ): readonly [PlacedWrite, ...PlacedWrite[]] {
-  const { batches, damage } = readBatches(file);
+  const { batches, corruption } = readBatches(file);
   const count = end === undefined ? batches.length : end - firstWrite;
   const [first, ...others] = batches.slice(0, count).map(({ at, seed, payload }) => {
     const place = { at, seed, segment: path, length: payload.length };
@@ -109,9 +106,9 @@ function readWrites(
   if (first === undefined || batches.length < count) {
     const last = batches.at(-1);
     const at = last === undefined ? 0 : last.at + blocksOf(last.payload.length) * BATCH_BLOCK_BYTES;
-    throw damaged(path, damage ?? { at, expected: `write ${firstWrite + batches.length}`, found: 'none' });
+    throw corruptSegment(path, corruption ?? { at, expected: `write ${firstWrite + batches.length}`, found: 'none' });
   }
-  if (end === undefined && damage !== undefined) throw damaged(path, damage);
+  if (end === undefined && corruption !== undefined) throw corruptSegment(path, corruption);
   return [first, ...others];
 }
 
@@ -135,7 +132,7 @@ function checkOwner({ header }: LogWrite, owner: LogOwner, path: string): void {
   );
 }
 
-/** Repeats the writes of a log, segment by segment. */
+/** Replays a log's writes, segment by segment. */
 class SegmentReplay {
   readonly #owner: LogOwner;
   readonly #storageId: number;
@@ -160,7 +157,7 @@ class SegmentReplay {
     this.#segments.push(segment);
     if (header.firstWrite !== firstWrite) {
       const found = `write ${header.firstWrite}`;
-      throw damaged(path, { at: 0, expected: `write ${firstWrite}, as the name says`, found });
+      throw corruptSegment(path, { at: 0, expected: `write ${firstWrite}, as the name says`, found });
     }
     for (const write of writes) {
       this.#applyLast();
@@ -186,7 +183,7 @@ class SegmentReplay {
 
   #check({ storageId, header, records, place }: PlacedWrite): void {
     const { nextIndex, hardState } = this.#places;
-    const fail = (expected: string, found: string) => damaged(place.segment, { at: place.at, expected, found });
+    const fail = (expected: string, found: string) => corruptSegment(place.segment, { at: place.at, expected, found });
     if (storageId !== this.#storageId) throw fail(`storage id ${this.#storageId}`, `${storageId}`);
     if (header !== undefined && header.nextIndex !== nextIndex) throw fail(`entry ${nextIndex}`, `${header.nextIndex}`);
     if (header !== undefined && header.hardState.term !== hardState.term) {
@@ -198,35 +195,35 @@ class SegmentReplay {
 
 function headerOf({ header, place }: PlacedWrite, path: string): SegmentHeader {
   if (header !== undefined) return header;
-  throw damaged(path, { at: place.at, expected: 'the header of a segment', found: 'none' });
+  throw corruptSegment(path, { at: place.at, expected: 'the header of a segment', found: 'none' });
 }
 
-/** Makes the error for a damaged segment. It says how the node comes back. */
-export function damaged(path: string, { at, expected, found }: Damage): GraftError {
+/** Creates the error for a corrupt segment, with instructions for recovery. */
+export function corruptSegment(path: string, { at, expected, found }: Corruption): GraftError {
   return new GraftError(
     'LOG_CORRUPT',
     `log segment ${path} is damaged at byte ${at}: expected ${expected}, found ${found}. Nothing was changed. Entries ` +
       'that others rely on may be missing, so this node must not go on with this log. Move its directory away, and ' +
-      'start the node with an empty one: it then learns the log from the others',
+      'start the node with an empty one: it then catches up from the other replicas',
   );
 }
 
 const SPARE_NAME = /^\d{16}\.spare$/;
-/** The most spares that are kept. A log that was once very long must not hold its room for ever. */
-const MOST_SPARES = 16;
-/** The most segments that one file is used for. Their seeds have to be remembered. */
-const MOST_USES = 64;
+/** Bounds the spares, so that a log that was once very long does not hold its disk space forever. */
+const MAX_SPARES = 16;
+/** Bounds how often one file is recycled, because all its seeds have to be remembered. */
+const MAX_USES = 64;
 
 /** The directory of a log, and the length of its segments. */
 export interface SegmentDirectory extends LogDirectory {
   /**
-   * The length of a new segment, in bytes: a multiple of 4096. It is longer if its first write needs that. Short segments
-   * are removed sooner, long ones are made more rarely.
+   * The length of a new segment: a multiple of 4096, and longer if its first write needs that. Short segments are
+   * compacted sooner; long ones are created less often.
    */
   readonly segmentBytes: number;
 }
 
-/** The file of a segment that has left the log. */
+/** The file of a compacted segment. */
 interface Spare {
   readonly path: string;
   /** The seeds of all batches that were ever written to it. Some of these batches are still there. */
@@ -234,16 +231,16 @@ interface Spare {
 }
 
 /**
- * Makes and removes the files of segments (docs/internals/replication.md, section 4). A new file has to be filled with zeros, so the
- * disk would write each byte twice. Therefore the file of an old segment is kept as a *spare*, and becomes a later one.
+ * Creates and removes segment files (docs/internals/replication.md, section 4). A new file has to be zero-filled, so
+ * the disk would write each byte twice. The file of an old segment is therefore kept as a *spare* and recycled.
  */
 export class SegmentFiles {
   readonly #log: SegmentDirectory;
   /** The open directory of the log. */
   readonly #directory: LogFileHandle;
-  /** The memory in which the writes of all segments are put together. */
+  /** The write buffer that all segments share. */
   readonly #memory = new ReusedMemory();
-  /** The seeds in each segment that may become a spare, by its path. A segment of an earlier start has unknown ones. */
+  /** The seeds in each segment that may become a spare, by path. Unknown for segments from before a restart. */
   readonly #seeds = new Map<string, readonly number[]>();
   readonly #spares: Spare[] = [];
 
@@ -252,7 +249,7 @@ export class SegmentFiles {
     this.#directory = directory;
   }
 
-  /** Makes a segment that begins with `payload`. Resolves and rejects as `BatchFile.create`. */
+  /** Creates a segment that begins with `payload`. Resolves and rejects like `BatchFile.create`. */
   async create(path: string, payload: Uint8Array): Promise<BatchFile> {
     const { fs, directory, segmentBytes } = this.#log;
     const common = { fs, path, directory: this.#directory, memory: this.#memory };
@@ -262,30 +259,30 @@ export class SegmentFiles {
     const first = encodeFirstBatch(payload, segmentBytes / BATCH_BLOCK_BYTES);
     const spare = await this.#takeSpare(first.seed);
     const seeds = [...(spare?.seeds ?? []), first.seed];
-    if (seeds.length < MOST_USES) this.#seeds.set(path, seeds);
+    if (seeds.length < MAX_USES) this.#seeds.set(path, seeds);
     if (spare !== undefined) return await BatchFile.reuse({ ...common, spareFile: spare.path, first });
     return await BatchFile.create({ ...common, temporaryFile, payload, roomBytes });
   }
 
   /**
-   * Takes the oldest segment out of the log, and resolves once that survives a power cut. Rejects with the system's error,
-   * and can be tried again then.
+   * Removes the oldest segment from the log, and resolves once that is durable. Rejects with the system error, and can
+   * then be retried.
    */
   async retire(path: string): Promise<void> {
     const { fs } = this.#log;
     const spare = path.replace(/\.log$/, '.spare');
-    const seeds = this.#spares.length < MOST_SPARES ? this.#seeds.get(path) : undefined;
-    // A second try keeps nothing, and removes the file under either name.
+    const seeds = this.#spares.length < MAX_SPARES ? this.#seeds.get(path) : undefined;
+    // A retry keeps no spare, and removes the file under either name.
     this.#seeds.delete(path);
     if (seeds !== undefined) await unlessMissing(fs.rename(path, spare));
     else for (const name of [path, spare]) await fs.rm(name, { force: true });
-    // Without this, a power cut could bring this segment back and not the next one: a gap, which looks like damage. It
-    // could also come back with the bytes of a later segment.
+    // Without this, a power cut could bring back this segment but not the next, leaving a gap that looks like
+    // corruption. It could also come back with the bytes of a later segment.
     await this.#directory.sync();
     if (seeds !== undefined) this.#spares.push({ path: spare, seeds });
   }
 
-  /** Removes all spares, also those of an earlier start. Rejects with the system's error. */
+  /** Removes all spares, including those from before a restart. Rejects with the system error. */
   async removeSpares(): Promise<void> {
     const { fs, directory } = this.#log;
     this.#spares.length = 0;
@@ -293,12 +290,12 @@ export class SegmentFiles {
     for (const name of names) await fs.rm(join(directory, name), { force: true });
   }
 
-  /** Hands out a spare for a segment with this seed, if there is one that can be used. */
+  /** Returns a spare for a segment with this seed, if there is a usable one. */
   async #takeSpare(seed: number): Promise<Spare | undefined> {
     const { fs, segmentBytes } = this.#log;
     const spare = this.#spares.shift();
     if (spare === undefined) return undefined;
-    // Somebody who needs room on the disk may have removed the file, or emptied it.
+    // An operator who needs disk space may have removed or emptied the file.
     const isWhole = (await unlessMissing(fs.stat(spare.path, { bigint: true })))?.size === BigInt(segmentBytes);
     // Old batches with the same seed would pass for new ones, and could bring back an old term and vote.
     if (isWhole && !spare.seeds.includes(seed)) return spare;

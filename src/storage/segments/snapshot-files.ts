@@ -16,8 +16,8 @@ const VERSION = 1;
 const NAME = /^\d{16}\.snapshot$/;
 
 /**
- * The snapshots beside the segments of a log (docs/internals/replication.md, rule 28, snapshots). Each is a file that is named by
- * its last entry. It gets that name once it is whole and durable.
+ * The snapshots next to a log's segments (docs/internals/replication.md, rule 28, snapshots). Each file is named after
+ * its last index, and gets that name only once it is complete and durable.
  */
 export class SnapshotFiles {
   readonly #log: LogDirectory;
@@ -55,7 +55,7 @@ export class SnapshotFiles {
   /** Resolves when the snapshot is durable. Rejects with the system's error. */
   async save(snapshot: LogSnapshot): Promise<void> {
     const older = this.#newest;
-    // One that took long to write must not replace a newer one that came from the leader meanwhile.
+    // A slow snapshot must not replace a newer one that has arrived from the leader in the meantime.
     if (older !== undefined && older.index >= snapshot.index) return;
     const { fs, directory, owner } = this.#log;
     const { term, index, state } = snapshot;
@@ -97,12 +97,15 @@ function placeOf({ term, index, state }: LogSnapshot): SnapshotPlace {
 }
 
 async function read({ fs, owner }: LogDirectory, path: string): Promise<LogSnapshot> {
-  const { batches, damage } = readBatches((await readIfThere(fs, path)) ?? new Uint8Array());
+  const { batches, corruption } = readBatches((await readIfThere(fs, path)) ?? new Uint8Array());
   const payload = batches[0]?.payload;
-  if (payload === undefined || damage !== undefined) {
-    const at = damage === undefined ? '' : ` at byte ${damage.at}: expected ${damage.expected}, found ${damage.found}`;
+  if (payload === undefined || corruption !== undefined) {
+    const at =
+      corruption === undefined
+        ? ''
+        : ` at byte ${corruption.at}: expected ${corruption.expected}, found ${corruption.found}`;
     const text = `snapshot ${path} is damaged${at}. Nothing was changed. Move the directory away, and start the node with`;
-    throw new GraftError('LOG_CORRUPT', `${text} an empty one: it then learns the state from the others`);
+    throw new GraftError('LOG_CORRUPT', `${text} an empty one: it then catches up from the other replicas`);
   }
   try {
     const raw = readSnapshotFile(new WireReader(payload));

@@ -18,11 +18,11 @@ interface OpenLog {
 }
 
 /**
- * Keeps term and vote in a file that Go graft reads and writes too (docs/internals/election.md, section 5). It needs a POSIX file
- * system: atomic rename, fsync, symbolic links and sockets. Its directory must exist.
+ * Keeps term and vote in a file that Go graft can also read and write (docs/internals/election.md, section 5). It needs
+ * a POSIX file system: atomic rename, fsync, symbolic links and sockets. The directory must exist.
  *
- * While the file is open, `<file>.lock` and a socket `.graft-lock-…` stand beside it (see {@link FileLock}), and
- * `<file>.tmp` during a first save.
+ * While the file is open, `<file>.lock` and a socket `.graft-lock-…` exist next to it (see {@link FileLock}), as does
+ * `<file>.tmp` during the first save.
  */
 export class FileLog implements TermLog {
   readonly #path: string;
@@ -32,9 +32,9 @@ export class FileLog implements TermLog {
   #closing: Promise<void> = Promise.resolve();
 
   /**
-   * @param path the path of the file. A relative one starts at the present working directory.
+   * @param path the path of the file. A relative path is resolved against the current working directory.
    * @param options `fs` lets tests simulate crashes and faults. The default is the machine's file system.
-   * @throws GraftError `MISSING_LOG` when `path` is no path.
+   * @throws GraftError `MISSING_LOG` unless `path` is a non-empty string.
    */
   constructor(path: string, options?: { readonly fs?: LogFileSystem }) {
     if (typeof path !== 'string' || path === '') {
@@ -57,7 +57,7 @@ export class FileLog implements TermLog {
   }
 
   /**
-   * Writes term and vote. Resolves once they survive a crash, and nothing may rely on them before that (rule 1).
+   * Writes term and vote, and resolves once they are durable. Nothing may rely on them before that (rule 1).
    *
    * @throws GraftError `LOG_WRITE_FAILED`; the file then holds the old state or the new one.
    */
@@ -76,7 +76,7 @@ export class FileLog implements TermLog {
   }
 
   /**
-   * {@inheritDoc TermLog.close} Waits for a save under way: it must not land in a file that another process owns by
+   * {@inheritDoc TermLog.close} Waits for a save in flight, which must not land in a file that another process owns by
    * then.
    */
   close(): Promise<void> {
@@ -114,7 +114,7 @@ async function resolveLinks(path: string): Promise<string> {
   const seen = new Set<string>();
   let file = join(await realpath(dirname(path)), basename(path));
   while (await isLink(file)) {
-    // The system reports a circle of links with this error.
+    // Let the system report the link cycle.
     if (seen.has(file)) return realpath(file);
     seen.add(file);
     const target = resolve(dirname(file), await readlink(file));
@@ -132,14 +132,14 @@ async function isLink(path: string): Promise<boolean> {
   }
 }
 
-/** A file that the next save can be written over. */
+/** A file that the next save can overwrite in place. */
 interface Place {
   readonly file: OverwrittenFile;
   /** The number of the last save in it. */
   readonly save: number;
 }
 
-/** The part of the bytes that is written at once. */
+/** Splits an overwrite into separate writes. */
 type InParts = (whole: Overwrite) => readonly Overwrite[];
 
 interface OpenedFile {
@@ -148,11 +148,11 @@ interface OpenedFile {
 }
 
 /**
- * The file in which a log keeps its state (rule 1). The first save makes a new file and puts it in the old one's place.
- * Later saves are written over it, over a part that a crash may spoil (see `image.ts`). No name and no length changes
- * then, so a save takes a fifth of the time or less. An election waits for two saves, one after the other.
+ * The vote file itself, without the lock (rule 1). The first save creates a new file and renames it over the old one.
+ * Later saves overwrite in place a part that a crash may safely corrupt (see `format.ts`). That changes no name or
+ * length, so it takes a fifth of the time or less, and an election waits for two saves in sequence.
  *
- * After any failure the next save makes a new file again.
+ * After any failure, the next save creates a new file again.
  */
 export class TermFile {
   readonly #fs: LogFileSystem;
@@ -167,8 +167,8 @@ export class TermFile {
   }
 
   /**
-   * Reads `file`, whose symbolic links are resolved, and makes sure that its content is durable. Removes the remains of
-   * an unfinished save. Rejects with the system's error, or with a GraftError `LOG_CORRUPT` or `LOG_TERM_TOO_LARGE`.
+   * Reads `file`, a path with symbolic links already resolved, and makes its content durable. Removes the remains of an
+   * unfinished save. Rejects with the system error, or with `LOG_CORRUPT` or `LOG_TERM_TOO_LARGE`.
    */
   static async open(fs: LogFileSystem, file: string): Promise<{ termFile: TermFile; state: DurableState }> {
     const termFile = new TermFile(fs, file, await fs.open(dirname(file), 'r'));
@@ -180,13 +180,13 @@ export class TermFile {
     }
   }
 
-  /** Resolves once `state` survives a crash. Rejects with the system's error. Calls never overlap. */
+  /** Resolves once `state` is durable. Rejects with the system error. Calls never overlap. */
   async save(state: DurableState): Promise<void> {
     const place = this.#place;
     await this.#write(state, place && { ...place, save: place.save + 1 }, (whole) => [whole]);
   }
 
-  /** Closes the file. Call it once, when no save is under way. */
+  /** Call it once, with no save in flight. */
   async close(): Promise<void> {
     try {
       await this.#place?.file.close();
@@ -195,11 +195,11 @@ export class TermFile {
     }
   }
 
-  /** Writes `state` over the file as save number `place.save`, or into a new file where that is not possible. */
+  /** Overwrites the file as save number `place.save`, or writes a new file if that is not possible. */
   async #write(state: DurableState, place: Place | undefined, inParts: InParts): Promise<void> {
     const overwrite = place && encodeOverwrite(state, place.save);
-    // Forget the place until the write has worked. After a failure nobody knows what the file holds, and the only whole
-    // copy must not be overwritten next.
+    // Forget the place until the write succeeds. After a failure the file's content is unknown, and the next save must
+    // not overwrite the only intact copy.
     this.#place = undefined;
     if (place !== undefined) {
       if (overwrite !== undefined && (await this.#overwrite(place, inParts(overwrite)))) {
@@ -216,17 +216,16 @@ export class TermFile {
   }
 
   async #read(): Promise<DurableState> {
-    // The last owner may have been killed between its rename and its sync. The content would then be shown to others,
-    // and a power cut could still take it back.
+    // The previous owner may have been killed between its rename and its sync. A power cut could then still roll back
+    // content that we have acted on.
     await this.#directory.sync();
     const opened = await this.#openToRead();
     const image = opened === undefined ? NO_IMAGE : await this.#readImage(opened);
     await this.#fs.rm(this.#temporaryFile, { force: true });
-    // The same can have happened to a write over the file. A sync alone would not do: after one that has failed, the
-    // next may succeed with nothing on the disk (Linux). So the content is written again, which also repairs a torn
-    // write. It is written as the same save, since that save may not be on the disk at all, and the copy of the save
-    // before it must stay. One block is written after the other: the save may be in those two blocks alone, and a disk
-    // can spoil the block that it is writing.
+    // The same applies to an overwrite. A sync is not enough: on Linux, after a failed sync the next one may succeed
+    // with nothing on disk. So write the content again, which also repairs a torn write. Use the same save number,
+    // because that save may not be on disk at all and the copy of the previous save must survive. Write one block at a
+    // time, because the save may exist only in those two blocks, and a disk can corrupt the block it is writing.
     if (image.isOurs) await this.#write(image.state, this.#place, blockByBlock);
     return image.state;
   }
@@ -242,7 +241,7 @@ export class TermFile {
     }
   }
 
-  /** A file that can only be read is replaced by the first save. */
+  /** A read-only file is replaced by the first save. */
   async #openToRead(): Promise<OpenedFile | undefined> {
     try {
       return { handle: await this.#fs.open(this.#file, 'r+'), isWritable: true };
@@ -254,10 +253,7 @@ export class TermFile {
     }
   }
 
-  /**
-   * @returns true when the bytes are in the log. False if somebody has removed the file, cut it, or put another in
-   *   its place.
-   */
+  /** Returns false if the file has been removed, truncated or replaced. */
   async #overwrite({ file }: Place, parts: readonly Overwrite[]): Promise<boolean> {
     for (const part of parts) if (!(await file.write(part))) return false;
     return true;
@@ -278,7 +274,7 @@ export class TermFile {
     }
   }
 
-  /** Notes that the next save can be written over the file of `handle`. */
+  /** Keeps `handle` open, so that the next save can overwrite in place. */
   async #keep(handle: LogFileHandle, save: number): Promise<void> {
     this.#place = { file: await OverwrittenFile.of(this.#fs, this.#file, handle), save };
   }

@@ -5,40 +5,33 @@ import type { Overwrite } from '../files/durable-writes.js';
 import { type DurableState, NEW_STATE } from './term-log.js';
 
 /**
- * The bytes of a log file: one JSON object in three blocks. Go graft finds its own two fields in it and skips the
- * others.
+ * A vote file is one JSON object in three blocks. Go graft finds its own two fields in it and skips the others.
  *
- * The middle block is graft's envelope. Before and after it stand two copies, `A` and `B`. Each save overwrites the
- * middle and, in turn, one of the copies beside it, in one write. The other copy is the save before, and is left alone.
- * So after any crash there is an envelope with a correct digest: the old one or the new one (rule 1).
+ * The middle block is graft's envelope, with copies `A` before it and `B` after it. Each save overwrites the middle and
+ * one of the copies, alternately, in a single write. The other copy keeps the previous save. So after any crash, some
+ * envelope has a correct digest: the old one or the new one (rule 1).
  */
 interface Block {
   readonly before: string;
   readonly after: string;
 }
 
-/**
- * A page of the operating system. Most disks write as much in one piece, so a write to one block leaves its neighbour
- * alone.
- */
+/** The OS page size. Most disks write that much at once, so a write to one block does not affect its neighbour. */
 export const LOG_BLOCK_BYTES = 4096;
 const COPY_A: Block = { before: '{"A":', after: ',\n' };
 const MIDDLE: Block = { before: '', after: ',\n' };
 const COPY_B: Block = { before: '"B":', after: '}\n' };
 /** A copy that was never written. */
 const NO_COPY = 'null';
-/** Spaces fill a block up, behind its envelope. An envelope has none. */
-const FILLING = ' '.repeat(LOG_BLOCK_BYTES);
+/** Blocks are padded with spaces after the envelope, which contains none. */
+const PADDING = ' '.repeat(LOG_BLOCK_BYTES);
 
-/** The content of a log file. */
+/** The content of a vote file. */
 export interface LogImage {
   readonly state: DurableState;
-  /**
-   * The number of the last save, if the next one can be written over this file; undefined if the file has to be
-   * replaced.
-   */
+  /** The number of the last save, if the next one can overwrite in place; undefined if the file must be replaced. */
   readonly save: number | undefined;
-  /** True for a file that was made to be written over, even if it is damaged now. */
+  /** True for a file in the three-block format, even if it is partly corrupt. */
   readonly isOurs: boolean;
 }
 
@@ -46,9 +39,9 @@ export interface LogImage {
 export const NO_IMAGE: LogImage = { state: NEW_STATE, save: undefined, isOurs: false };
 
 /**
- * Makes the bytes of a new file that holds `state`, as save number 1. A state that is too long for a block, such as a
- * long vote in a Go log, stands alone in its envelope. Such a file can only be replaced.
- * @throws GraftError `INTERNAL` for a term that is no safe integer from 0.
+ * Encodes a new file that holds `state` as save number 1. A state too long for a block, such as a long vote from Go
+ * graft, is written as a bare envelope. Such a file cannot be overwritten in place.
+ * @throws GraftError `INTERNAL` unless the term is a non-negative safe integer.
  */
 export function encodeImage(state: DurableState): { readonly bytes: Uint8Array; readonly save: number | undefined } {
   const envelope = encodeEnvelope({ state, save: 1 });
@@ -62,8 +55,8 @@ export function encodeLog(state: DurableState): Uint8Array {
 }
 
 /**
- * Makes save number `save`, to be written over an image that holds this save or the one before. Undefined when `state`
- * is too long for a block.
+ * Encodes save number `save`, to overwrite a file that holds this save or the previous one. Undefined if `state` is too
+ * long for a block.
  */
 export function encodeOverwrite(state: DurableState, save: number): Overwrite | undefined {
   const envelope = encodeEnvelope({ state, save });
@@ -74,7 +67,7 @@ export function encodeOverwrite(state: DurableState, save: number): Overwrite | 
     : { position: 0, bytes: inBlocks([COPY_A, envelope], [MIDDLE, fields]) };
 }
 
-/** Splits an overwrite into two, each of which leaves one of the two blocks alone: first the middle, then the copy. */
+/** Splits an overwrite into one write per block: first the middle, then the copy. */
 export function blockByBlock({ position, bytes }: Overwrite): readonly Overwrite[] {
   const first = { position, bytes: bytes.subarray(0, LOG_BLOCK_BYTES) };
   const second = { position: position + LOG_BLOCK_BYTES, bytes: bytes.subarray(LOG_BLOCK_BYTES) };
@@ -82,7 +75,7 @@ export function blockByBlock({ position, bytes }: Overwrite): readonly Overwrite
 }
 
 /**
- * Reads the state in the bytes of a log file. No bytes at all are a new node. `file` names the file in errors.
+ * Decodes the state in a vote file. An empty file is a new node. `file` names the file in errors.
  * @throws GraftError as {@link decodeImage}.
  */
 export function decodeLog(bytes: Uint8Array, file: string): DurableState {
@@ -90,23 +83,23 @@ export function decodeLog(bytes: Uint8Array, file: string): DurableState {
 }
 
 /**
- * Reads the content of a log file. In an image, the newest whole envelope counts; otherwise graft's own envelope does.
+ * Decodes a vote file: the newest intact envelope in the three-block format, otherwise graft's bare envelope.
  * @throws GraftError `LOG_CORRUPT`, `LOG_TERM_TOO_LARGE`.
  */
 export function decodeImage(bytes: Uint8Array, file: string): LogImage {
   if (bytes.length === 0) return NO_IMAGE;
-  if (bytes.length !== 3 * LOG_BLOCK_BYTES) return ofGraft(bytes, file);
+  if (bytes.length !== 3 * LOG_BLOCK_BYTES) return fromPlainGraft(bytes, file);
   const [a, middle, b] = [COPY_A, MIDDLE, COPY_B].map((block, index) => read(block, blockAt(bytes, index), file));
   const newest = [a, middle, b].reduce((best, each) => (numberOf(each) > numberOf(best) ? each : best));
-  // The bytes are no image, or no envelope in it is whole. The error describes it as a file of graft's.
-  if (newest?.save === undefined) return ofGraft(bytes, file);
+  // Not our format, or no envelope is intact. Any error describes it as a file of Go graft.
+  if (newest?.save === undefined) return fromPlainGraft(bytes, file);
   const { state, save } = newest;
-  // If the newest state stood in the middle alone, the next save would overwrite the only whole envelope.
+  // If only the middle held the newest state, the next save would overwrite the only intact envelope.
   const isWhole = middle?.save === save && (isInB(save) ? b : a)?.save === save;
   return { state, save: isWhole ? save : undefined, isOurs: true };
 }
 
-function ofGraft(bytes: Uint8Array, file: string): LogImage {
+function fromPlainGraft(bytes: Uint8Array, file: string): LogImage {
   return { state: decodeEnvelope(bytes, file).state, save: undefined, isOurs: false };
 }
 
@@ -129,7 +122,7 @@ function fits(envelope: string): boolean {
   );
 }
 
-/** Fills blocks up with spaces. All of it is ASCII: an envelope is JSON around base64. */
+/** Pads blocks with spaces. Everything is ASCII, because an envelope is JSON around base64. */
 function inBlocks(...blocks: readonly (readonly [Block, string])[]): Uint8Array {
   const bytes = Buffer.allocUnsafe(blocks.length * LOG_BLOCK_BYTES).fill(' ');
   blocks.forEach(([{ before, after }, content], index) => {
@@ -145,10 +138,10 @@ function blockAt(image: Uint8Array, index: number): string {
   return Buffer.from(image.buffer, start, LOG_BLOCK_BYTES).toString('latin1');
 }
 
-/** Reads the envelope in a block; undefined when there is none, or only a part of one. */
+/** Reads the envelope in a block; undefined if it is absent or torn. */
 function read({ before, after }: Block, text: string, file: string): Enveloped | undefined {
   if (!text.startsWith(before) || !text.endsWith(after)) return undefined;
-  const content = withoutFilling(text.slice(before.length, -after.length));
+  const content = withoutPadding(text.slice(before.length, -after.length));
   try {
     return decodeEnvelope(Buffer.from(content.startsWith('{') ? content : `{${content}}`, 'latin1'), file);
   } catch (error) {
@@ -157,10 +150,10 @@ function read({ before, after }: Block, text: string, file: string): Enveloped |
   }
 }
 
-/** Does what `trimEnd` does, which takes ten times as long for the thousands of spaces in a block. */
-function withoutFilling(text: string): string {
+/** Equivalent to `trimEnd`, which is ten times slower on the thousands of spaces in a block. */
+function withoutPadding(text: string): string {
   const length = text.indexOf(' ');
-  const isFilled = text.slice(length) === FILLING.slice(0, text.length - length);
+  const isFilled = text.slice(length) === PADDING.slice(0, text.length - length);
   return isFilled ? text.slice(0, length) : text.trimEnd();
 }
 
@@ -172,10 +165,9 @@ export interface Enveloped {
 }
 
 /**
- * Writes `state` in graft's own envelope (docs/internals/election.md, section 5), as text. Without a node id and a save number it
- * equals what Go graft writes, byte for byte. Go graft reads it with both too, since it skips fields that it does not
- * know.
- * @throws GraftError `INTERNAL` for a term that is no safe integer from 0.
+ * Encodes `state` in graft's envelope (docs/internals/election.md, section 5). Without a node id and a save number, it
+ * is byte-identical to Go graft's. Go graft can read it with them too, because it skips unknown fields.
+ * @throws GraftError `INTERNAL` unless the term is a non-negative safe integer.
  */
 export function encodeEnvelope({ state, save }: Enveloped): string {
   if (!Number.isSafeInteger(state.term) || state.term < 0) {
@@ -192,10 +184,10 @@ export function encodeEnvelope({ state, save }: Enveloped): string {
 }
 
 /**
- * Reads an envelope. `file` names its file in errors.
+ * Decodes an envelope. `file` names its file in errors.
  *
- * @throws GraftError `LOG_CORRUPT` with what was expected and what was found. `LOG_TERM_TOO_LARGE` with the exact
- * digits of a term that is no safe integer: a rounded term could be voted in twice (rule 1).
+ * @throws GraftError `LOG_CORRUPT` with what was expected and found. `LOG_TERM_TOO_LARGE` with the exact digits of a
+ * term that is not a safe integer, because a rounded term could be voted in twice (rule 1).
  */
 export function decodeEnvelope(bytes: Uint8Array, file: string): Enveloped {
   const envelope = parseObject(bytes, file, 'the file');
@@ -213,9 +205,7 @@ export function decodeEnvelope(bytes: Uint8Array, file: string): Enveloped {
   return { state, save: parseSave(fields['Save'], file) };
 }
 
-/**
- * Escapes five characters as Go does, which JSON.stringify leaves alone. The vote in a log of Go graft can hold them.
- */
+/** Escapes five characters that Go escapes and JSON.stringify does not. A vote written by Go graft can contain them. */
 function goJson(value: object): string {
   return JSON.stringify(value).replace(/[<>&\u2028\u2029]/g, (character) => {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
@@ -233,7 +223,7 @@ function sha1(bytes: Uint8Array): Buffer {
 function checkDigest(digest: Uint8Array, data: Uint8Array, file: string): void {
   const expected = sha1(data);
   if (expected.equals(digest)) return;
-  // graft before 2025 wrote the data followed by the digest of nothing, in place of a digest.
+  // Before 2025, graft wrote the data followed by the digest of an empty input, instead of a digest.
   if (Buffer.concat([data, sha1(new Uint8Array())]).equals(digest)) return;
   const found = Buffer.from(digest).toString('base64');
   throw corrupt(file, `SHA ${expected.toString('base64')}, the sha1 of Data`, describe(found));
@@ -251,7 +241,7 @@ function parseObject(bytes: Uint8Array, file: string, what: string): ParsedObjec
     text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
     value = JSON.parse(text);
   } catch (error) {
-    throw corrupt(file, `JSON in ${what}`, `${bytes.length} bytes that are none`, error);
+    throw corrupt(file, `JSON in ${what}`, `${bytes.length} bytes that are not JSON`, error);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw corrupt(file, `a JSON object in ${what}`, Array.isArray(value) ? 'an array' : describe(value));
@@ -262,7 +252,7 @@ function parseObject(bytes: Uint8Array, file: string, what: string): ParsedObjec
 function parseBase64(value: unknown, file: string, field: string): Uint8Array {
   if (typeof value === 'string') {
     const bytes = Buffer.from(value, 'base64');
-    // Buffer.from skips characters that it cannot read. Only the spelling that encodes to itself was really written.
+    // Buffer.from skips invalid characters, so accept only the canonical encoding.
     if (bytes.toString('base64') === value) return bytes;
   }
   throw corrupt(file, `base64 in ${field}`, describe(value));
@@ -278,15 +268,15 @@ function parseTerm(value: unknown, text: string, file: string): number {
   if (Number.isSafeInteger(term)) return term;
   throw new GraftError(
     'LOG_TERM_TOO_LARGE',
-    `log ${file} holds term ${digits}, which is greater than ${Number.MAX_SAFE_INTEGER}, the greatest that this ` +
-      'library counts; the file is left as it is. No cluster gets there by electing: some peer once sent a term out ' +
-      'of range. Start the whole cluster anew, every node with a new log',
+    `log ${file} holds term ${digits}, which is greater than ${Number.MAX_SAFE_INTEGER}, the highest that this ` +
+      'library supports; the file is left as it is. Elections never get that far, so a peer once sent a term out of ' +
+      'range. Restart the whole cluster, with a new log on every node',
   );
 }
 
 /**
- * Finds the characters of the number under `key`, at the top of the object in `text`. The text is known to be JSON, so
- * a quote opens a string, and digits outside of strings are a number.
+ * Returns the source text of the number under the top-level `key`. `text` is known to be valid JSON, so a quote opens a
+ * string, and digits outside strings are a number.
  */
 function numberAsWritten(text: string, key: string): string | undefined {
   const quoted = text.replace(/"(?:[^"\\]|\\.)*"|-?[0-9][0-9.eE+-]*/g, (token) => {
@@ -320,7 +310,7 @@ function parseSave(value: unknown, file: string): number | undefined {
 function corrupt(file: string, expected: string, found: string, cause?: unknown): GraftError {
   return new GraftError(
     'LOG_CORRUPT',
-    `log ${file} is corrupt: expected ${expected}, found ${found}. The file is left as it is: restore it from a copy ` +
+    `log ${file} is corrupt: expected ${expected}, found ${found}. The file is left as it is: restore it from a backup ` +
       'that is no older than the last vote, or move it away to start as a new node',
     { cause },
   );

@@ -5,15 +5,15 @@ import type { NodeId } from '../../base/names.js';
 /** The state that must survive a crash (rule 1). */
 export interface DurableState {
   readonly term: Term;
-  /** The one vote of `term`. A Go log can hold any text here, so it is compared and never becomes part of a subject. */
+  /** The vote in `term`. Go graft can store any string here, so it is only compared, and never used in a subject. */
   readonly votedFor: string | undefined;
   /**
    * The id of the node that owns this log (rule 4, identity). Undefined in a new log, and in one that Go graft wrote.
    */
   readonly nodeId: NodeId | undefined;
   /**
-   * True while the log may replace a lost one (rule 7, stickiness): until its wait is over, and a term is entered in
-   * which the lost one cannot have voted. It is kept in the file, so that a crash changes none of that.
+   * True while this log may be replacing a lost one (rule 7, stickiness): until the startup wait is over and the node
+   * has entered a term in which the lost log cannot have voted. Persisted, so that it survives a crash.
    */
   readonly isNew: boolean;
 }
@@ -23,7 +23,7 @@ export interface DurableState {
  */
 export const NEW_STATE: DurableState = { term: 0, votedFor: undefined, nodeId: undefined, isNew: true };
 
-/** The place of term and vote. A log belongs to one node, and one process at a time has it open. */
+/** Stores term and vote. A log belongs to one node, and is open in one process at a time. */
 export interface TermLog {
   /**
    * Takes ownership and reads the state. An absent or empty log is a new node: term 0, no vote, `isNew`.
@@ -31,12 +31,11 @@ export interface TermLog {
    */
   open(): Promise<DurableState>;
   /**
-   * Resolves once `state` survives a crash. At any instant, a crash leaves the old state or the new one. Calls never
-   * overlap.
-   * @throws GraftError `LOG_WRITE_FAILED`; which of the two states the log then holds is unknown.
+   * Resolves once `state` is durable. A crash at any point leaves the old state or the new one. Calls never overlap.
+   * @throws GraftError `LOG_WRITE_FAILED`; the log may then hold either state.
    */
   save(state: DurableState): Promise<void>;
-  /** Gives up ownership, and keeps everything that was saved. Can be called twice, and without a successful `open`. */
+  /** Releases ownership and keeps everything saved. Idempotent, and allowed without a successful `open`. */
   close(): Promise<void>;
 }
 

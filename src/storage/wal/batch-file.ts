@@ -3,7 +3,7 @@ import { OverwrittenFile, replaceFile } from '../files/durable-writes.js';
 import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
 
 /**
- * The bytes of a file of batches, each of them one durable write. A pool voter's journal is such a file, and so is a
+ * A batch file is a sequence of batches, one per durable write. A pool voter's journal is such a file, and so is a
  * segment of a replicated log.
  *
  * ```text
@@ -11,34 +11,29 @@ import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
  * ^ block boundary             ^             ^         ^                      end of file ^
  * ```
  *
- * The file has its full length from the beginning, so that a write changes bytes and nothing else. That takes a fifth
- * of the time of a write that makes the file longer, and needs no room on the disk. Each batch begins in a new block,
- * so no write touches a block with an earlier batch: a disk may damage the block that it is writing to.
+ * The file is preallocated, so a write changes data but no metadata. That takes a fifth of the time of a write that
+ * extends the file, and needs no free disk space. Each batch starts in a new block, because a disk may corrupt the
+ * block it is writing, and that must not affect an earlier batch.
  */
 export const BATCH_BLOCK_BYTES = 4096;
 
-/**
- * The length of a header: magic number, number of the batch, length of the payload, blocks of the whole file, checksum
- * of everything else.
- */
+/** A header has five uint32s: magic number, batch number, payload length, file length in blocks, and checksum. */
 const HEADER_BYTES = 20;
 const CHECKSUM_AT = 16;
 const MAGIC = 0xff_47_4a_01;
 
-/** The position of a batch. */
 export interface BatchPosition {
-  /** The number of the batch: 0 for the first in a file, then rising by one. */
+  /** Consecutive within a file, from 0. */
   readonly number: number;
-  /** The length of the whole file, in blocks. It shows whether the file was cut short. */
+  /** The length of the whole file in blocks, to detect truncation. */
   readonly fileBlocks: number;
   /**
-   * The value with which the checksum begins: 0 for the first batch, and its checksum for all others. So a batch of
-   * another file is never taken for one of this file. Nor is a payload that was made to look like a batch.
+   * The checksum's initial value: 0 for the first batch, and the first batch's checksum for all others. So neither a
+   * batch of another file nor a payload crafted to look like a batch is mistaken for a batch of this file.
    */
   readonly seed: number;
 }
 
-/** A batch that was read. */
 export interface Batch {
   readonly number: number;
   readonly fileBlocks: number;
@@ -46,25 +41,23 @@ export interface Batch {
   readonly payload: Uint8Array;
 }
 
-/** A place where a file is not what was written. */
-export interface Damage {
-  /** The byte at which it begins. */
+/** A place where a file differs from what was written. */
+export interface Corruption {
+  /** The byte offset. */
   readonly at: number;
   readonly expected: string;
   readonly found: string;
 }
 
-/** A batch, and its place in the file. */
 export interface PlacedBatch extends BatchPlace {
   readonly payload: Uint8Array;
 }
 
-/** The content of a file of batches. */
 export interface BatchFileContent {
-  /** All batches before the first damage, in order. */
+  /** All batches before the first corruption, in order. */
   readonly batches: readonly PlacedBatch[];
-  /** Undefined for a whole file, and for one whose last batch was cut short by a crash. */
-  readonly damage: Damage | undefined;
+  /** Undefined for an intact file, and for one whose last batch was torn by a crash. */
+  readonly corruption: Corruption | undefined;
 }
 
 /** Returns the number of blocks for a batch with a payload of `length` bytes. */
@@ -88,7 +81,7 @@ export function encodeBatch(
   return bytes;
 }
 
-/** The bytes with which a file of batches begins. */
+/** The initial bytes of a batch file. */
 export interface BatchFileImage {
   readonly bytes: Uint8Array;
   readonly fileBlocks: number;
@@ -98,7 +91,7 @@ export interface BatchFileImage {
   readonly seed: number;
 }
 
-/** Makes a file that begins with `payload`, and has room for at least `roomBytes` of further batches. */
+/** Encodes a file that begins with `payload` and has room for at least `roomBytes` of further batches. */
 export function encodeBatchFile(payload: Uint8Array, roomBytes: number, memory = new ReusedMemory()): BatchFileImage {
   const first = encodeFirstBatch(payload, blocksOf(payload.length) + Math.ceil(roomBytes / BATCH_BLOCK_BYTES));
   const bytes = memory.take(first.fileBlocks * BATCH_BLOCK_BYTES).fill(0, first.bytes.length);
@@ -107,8 +100,8 @@ export function encodeBatchFile(payload: Uint8Array, roomBytes: number, memory =
 }
 
 /**
- * Makes the first batch of a file, without the room after it. Batches with another seed may stand there in
- * place of zeros: they count as nothing.
+ * Encodes only the first batch of a file. The rest of the file may hold batches with another seed instead of zeros;
+ * they are ignored.
  */
 export function encodeFirstBatch(payload: Uint8Array, fileBlocks: number): BatchFileImage {
   const bytes = encodeBatch({ number: 0, fileBlocks, seed: 0 }, payload);
@@ -118,14 +111,14 @@ export function encodeFirstBatch(payload: Uint8Array, fileBlocks: number): Batch
 /**
  * Reads all batches of a file.
  *
- * A crash during a write leaves the last batch incomplete. Nothing that relied on it was sent, so it is skipped. Any
- * other incomplete batch is damage: something that others rely on may be missing.
+ * A crash during a write leaves the last batch torn. Nothing that relied on it was sent, so it is skipped. Any other
+ * incomplete batch is corruption: data that others rely on may be missing.
  */
 export function readBatches(file: Uint8Array): BatchFileContent {
   const first = readBatch(file, { at: 0, seed: 0 });
   if (first?.number !== 0) {
     const found = file.length === 0 ? '0 bytes' : `${file.length} bytes that do not`;
-    return { batches: [], damage: { at: 0, expected: 'a file that begins with a write', found } };
+    return { batches: [], corruption: { at: 0, expected: 'a file that begins with a write', found } };
   }
   const batches: PlacedBatch[] = [];
   const seed = first.checksum;
@@ -135,18 +128,18 @@ export function readBatches(file: Uint8Array): BatchFileContent {
     batches.push({ at, seed: at === 0 ? 0 : seed, payload: batch.payload });
     at += blocksOf(batch.payload.length) * BATCH_BLOCK_BYTES;
   }
-  return { batches, damage: cutShort(file, first) ?? lostBatch(file, { at, seed, number: batches.length }) };
+  return { batches, corruption: checkLength(file, first) ?? findLostBatch(file, { at, seed, number: batches.length }) };
 }
 
-/** The place of a batch that is to be read. */
+/** Where a batch is, and the seed needed to verify it. */
 export interface BatchPlace {
-  /** The byte at which it begins. */
+  /** The byte offset. */
   readonly at: number;
   /** See {@link BatchPosition}. */
   readonly seed: number;
 }
 
-/** Reads a batch. Returns undefined if there is none, or only a part of it. */
+/** Reads a batch; undefined if it is absent or incomplete. */
 export function readBatch(file: Uint8Array, { at, seed }: BatchPlace): Batch | undefined {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
   if (at + HEADER_BYTES > bytes.length || bytes.readUInt32BE(at) !== MAGIC) return undefined;
@@ -163,7 +156,7 @@ export function readBatch(file: Uint8Array, { at, seed }: BatchPlace): Batch | u
   };
 }
 
-function cutShort(file: Uint8Array, { fileBlocks }: Batch): Damage | undefined {
+function checkLength(file: Uint8Array, { fileBlocks }: Batch): Corruption | undefined {
   const length = fileBlocks * BATCH_BLOCK_BYTES;
   if (file.length === length) return undefined;
   return { at: Math.min(file.length, length), expected: `${length} bytes`, found: `${file.length}` };
@@ -173,8 +166,8 @@ interface MissingBatch extends BatchPlace {
   readonly number: number;
 }
 
-/** Looks for a batch after the place where batch `number` should begin and does not. */
-function lostBatch(file: Uint8Array, { at, seed, number }: MissingBatch): Damage | undefined {
+/** Searches for a valid batch beyond the place where batch `number` is missing. */
+function findLostBatch(file: Uint8Array, { at, seed, number }: MissingBatch): Corruption | undefined {
   for (let later = at; later < file.length; later += BATCH_BLOCK_BYTES) {
     const batch = readBatch(file, { at: later, seed });
     if (batch === undefined) continue;
@@ -191,27 +184,27 @@ function checksumOf(batch: Uint8Array, length: number, seed: number): number {
 export interface NewBatchFile {
   readonly fs: LogFileSystem;
   readonly path: string;
-  /** The name that the file has until it is durable. If such a file exists, it is overwritten. */
+  /** The file's name until it is durable. Overwritten if it exists. */
   readonly temporaryFile: string;
   /** The open directory of the file. The caller keeps it open. */
   readonly directory: LogFileHandle;
   /** The first batch. */
   readonly payload: Uint8Array;
-  /** The least room for further batches, in bytes. */
+  /** The minimum room for further batches. */
   readonly roomBytes: number;
-  /** The memory in which writes are put together. Files that follow each other may share it. Default: its own. */
+  /** The buffer for assembling writes. Consecutive files may share one. Default: its own. */
   readonly memory?: ReusedMemory;
 }
 
 /** The arguments of {@link BatchFile.reuse}. */
 export interface ReusedBatchFile extends Required<Pick<NewBatchFile, 'fs' | 'path' | 'directory' | 'memory'>> {
-  /** A file that nobody needs any more. It must have the length that `first` names, and no batch with the seed of `first`. */
+  /** An obsolete file. It must have the length given in `first`, and no batch with the seed of `first`. */
   readonly spareFile: string;
   /** The result of `encodeFirstBatch`. */
   readonly first: BatchFileImage;
 }
 
-/** An open file of batches (see `batches.ts`), and the place of the next batch in it. Writes must not overlap. */
+/** An open batch file, and the position of its next batch. Writes must not overlap. */
 export class BatchFile {
   readonly #file: OverwrittenFile;
   readonly #fileBlocks: number;
@@ -229,11 +222,11 @@ export class BatchFile {
   }
 
   /**
-   * Makes a file that begins with `payload`, and resolves once it survives a power cut. A file that has the name already
-   * is replaced: a crash leaves the old one or the new one. Rejects with the system's error.
+   * Creates a file that begins with `payload`, and resolves once it is durable. An existing file is replaced
+   * atomically. Rejects with the system error.
    */
-  static async create(start: NewBatchFile): Promise<BatchFile> {
-    const { fs, path, temporaryFile, directory, payload, roomBytes, memory } = start;
+  static async create(options: NewBatchFile): Promise<BatchFile> {
+    const { fs, path, temporaryFile, directory, payload, roomBytes, memory } = options;
     const image = encodeBatchFile(payload, roomBytes, memory);
     const handle = await replaceFile(fs, { file: path, temporaryFile, directory, bytes: image.bytes });
     try {
@@ -244,12 +237,12 @@ export class BatchFile {
     }
   }
 
-  /** Does the same as {@link create}, with a file that is there already. Only the first batch has to be written then. */
-  static async reuse(start: ReusedBatchFile): Promise<BatchFile> {
-    const { fs, path, spareFile, directory, first, memory } = start;
+  /** Like {@link create}, but recycles an existing file, so that only the first batch has to be written. */
+  static async reuse(options: ReusedBatchFile): Promise<BatchFile> {
+    const { fs, path, spareFile, directory, first, memory } = options;
     const handle = await fs.open(spareFile, 'r+');
     try {
-      // The write comes first. Otherwise a crash could leave the new name with the former batches.
+      // Write before renaming, or a crash could leave the old batches under the new name.
       await handle.overwrite(first.bytes, 0);
       await fs.rename(spareFile, path);
       await directory.sync();
@@ -265,21 +258,19 @@ export class BatchFile {
     return this.#fileBlocks * BATCH_BLOCK_BYTES;
   }
 
-  /** The place of the next batch. */
   get next(): BatchPlace {
     return { at: this.#nextBlock * BATCH_BLOCK_BYTES, seed: this.#seed };
   }
 
-  /** Tells whether there is room for another batch with a payload of `length` bytes. */
+  /** Whether another batch with a payload of `length` bytes fits. */
   hasRoomFor(length: number): boolean {
     return this.#nextBlock + blocksOf(length) <= this.#fileBlocks;
   }
 
   /**
-   * Writes the next batch, for which there must be room. Resolves once it survives a power cut. After a rejection, with
-   * the system's error, the file is closed, and nobody knows whether the batch is in it.
-   * @returns false if the check of its name finds that somebody has removed the file, cut it, or put another in its
-   *   place.
+   * Writes the next batch, which must fit, and resolves once it is durable. On a system error, closes the file and
+   * rejects; the batch may or may not be on disk.
+   * @returns false if the file has been removed, truncated or replaced.
    */
   async append(payload: Uint8Array, { checksName = true } = {}): Promise<boolean> {
     const bytes = encodeBatch(
@@ -298,21 +289,21 @@ export class BatchFile {
   }
 }
 
-/** The most bytes that are kept. A rare long write must not hold its memory for ever. */
-const MOST_BYTES = 4 * 1_048_576;
+/** Larger buffers are not kept, so that a rare large write does not hold its memory forever. */
+const MAX_KEPT_BYTES = 4 * 1_048_576;
 
 /**
- * Memory for one write after the other. V8 counts each new buffer towards its next full garbage collection. With new
- * buffers, a busy log has several of those a second.
+ * A buffer that consecutive writes reuse. V8 counts each new buffer toward its next full garbage collection, so a busy
+ * log would otherwise trigger several per second.
  */
 export class ReusedMemory {
   #kept = Buffer.alloc(0);
 
-  /** Returns `length` bytes, which may still hold an earlier write. They belong to the caller until the next call. */
+  /** Returns `length` bytes, which may contain old data. They are valid until the next call. */
   take(length: number): Buffer {
     if (length <= this.#kept.length) return this.#kept.subarray(0, length);
     const bytes = Buffer.alloc(length);
-    if (length <= MOST_BYTES) this.#kept = bytes;
+    if (length <= MAX_KEPT_BYTES) this.#kept = bytes;
     return bytes;
   }
 }

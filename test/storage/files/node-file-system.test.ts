@@ -111,7 +111,7 @@ test.runIf(process.platform === 'linux')(
     for (const state of [first, second]) {
       await log.open();
       await log.save(state);
-      expect(await synchronyOf(path)).toEqual([KEPT_BY_THE_KERNEL.includes((await nodeFs.statfs(path)).type)]);
+      expect(await synchronyOf(path)).toEqual([LOCAL_FILE_SYSTEMS.includes((await nodeFs.statfs(path)).type)]);
       await log.close();
     }
     // Mutant: a file that is open as others are.
@@ -122,7 +122,7 @@ test.runIf(process.platform === 'linux')(
 );
 
 /** ext2 to ext4, xfs, btrfs, f2fs, zfs, tmpfs. */
-const KEPT_BY_THE_KERNEL = [EXT4, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1, 0x01021994];
+const LOCAL_FILE_SYSTEMS = [EXT4, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1, 0x01021994];
 
 const ioError = async () => {
   throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });

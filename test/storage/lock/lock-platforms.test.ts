@@ -89,7 +89,7 @@ describe('on macOS, earlier releases let Node.js truncate the path of the socket
     const directory = await directoryOfLength(bytes);
     imitatePlatform('darwin');
     const owner = { ...(await describeSelf(directory, '.graft-lock-0123456789abcdef')), pid: 1 };
-    const server = createServer((visitor) => visitor.destroy()).unref();
+    const server = createServer((client) => client.destroy()).unref();
     await once(server.listen(truncated(join(directory, owner.socket))), 'listening');
     await symlink(formatOwner(owner), join(directory, 'graft.json.lock'));
     await expect(FileLock.acquire(join(directory, 'graft.json'))).rejects.toMatchObject(locked);
@@ -102,9 +102,9 @@ describe('on macOS, earlier releases let Node.js truncate the path of the socket
     imitatePlatform('darwin');
     const lock = await FileLock.acquire(join(directory, 'graft.json'));
     const name = (await readdir(directory)).find((each) => /^\.graft-lock-\w{16}$/.test(each));
-    const visitor = connect(truncated(`${directory}/${name}`));
-    await once(visitor, 'connect');
-    visitor.destroy();
+    const client = connect(truncated(`${directory}/${name}`));
+    await once(client, 'connect');
+    client.destroy();
     await lock.release();
   });
 });

@@ -3,7 +3,7 @@ import { readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isAlive, LifeSign } from '../../../src/storage/lock/liveness-socket.js';
+import { isAlive, LivenessSocket } from '../../../src/storage/lock/liveness-socket.js';
 import { describeSelf, formatOwner, parseOwner } from '../../../src/storage/lock/lock-owner.js';
 import { FileLog } from '../../../src/storage/vote-file/file-log.js';
 import { rounds } from '../../support/rounds.js';
@@ -77,7 +77,7 @@ describe('8 racers in one process, where the calls of all interleave', () => {
   test('would own it twice if a dead lock were just removed, as whoever comes late removes a living one', async () => {
     const directory = await scratchDirectory();
     const lock = join(directory, 'graft.log.lock');
-    const signs = await Promise.all(Array.from({ length: crowd }, () => LifeSign.start(directory)));
+    const signs = await Promise.all(Array.from({ length: crowd }, () => LivenessSocket.start(directory)));
     onTestFinished(async () => {
       await Promise.all(signs.map((sign) => sign.stop()));
     });

@@ -33,7 +33,7 @@ function logAt(path: string): FileLog {
   return log;
 }
 
-/** An owner on this machine whose life sign nobody gives. */
+/** An owner on this machine whose liveness socket nobody gives. */
 const silentOwner = () => describeSelf(tmpdir(), '.graft-lock-0123456789abcdef');
 
 async function deadRecord(pid: number): Promise<string> {
@@ -165,7 +165,7 @@ describe('a restart is not blocked by a lock', () => {
     expect(await readdir(directory)).toEqual([]);
   });
 
-  test('whose record names a file elsewhere: only a life sign of ours is ever touched', async () => {
+  test('whose record names a file elsewhere: only a liveness socket of ours is ever touched', async () => {
     const { directory, path, lock } = await place();
     await writeFile(join(directory, 'precious'), '');
     await mkdir(join(directory, 'data'));

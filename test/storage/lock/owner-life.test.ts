@@ -2,24 +2,24 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { LifeSign } from '../../../src/storage/lock/liveness-socket.js';
-import { describeSelf, isOfOneKernel, type LockOwner, lifeOf, volumeOf } from '../../../src/storage/lock/lock-owner.js';
+import { LivenessSocket } from '../../../src/storage/lock/liveness-socket.js';
+import { describeSelf, isLocalVolume, type LockOwner, lifeOf, volumeOf } from '../../../src/storage/lock/lock-owner.js';
 import { scratchDirectory } from '../scratch.js';
 
 /** As `volumeOf` has them: a disk, and two mounts of a network share. */
 const [DISK, SHARE, SHARE_AGAIN] = ['ext', '6969:45', '6969:46'];
 const here: Omit<LockOwner, 'socket' | 'volume'> = { pid: 1, host: 'here', kernel: 'this' };
 
-/** The life sign of somebody who runs, and of somebody who has ended. */
+/** The liveness socket of somebody who runs, and of somebody who has ended. */
 async function signs(): Promise<{ readonly directory: string; readonly living: string; readonly ended: string }> {
   const directory = await scratchDirectory();
-  const [living, ended] = [await LifeSign.start(directory), await LifeSign.start(directory)];
+  const [living, ended] = [await LivenessSocket.start(directory), await LivenessSocket.start(directory)];
   await ended.stop();
   onTestFinished(() => living.stop());
   return { directory, living: living.name, ended: ended.name };
 }
 
-describe('an owner whose life sign answers runs', () => {
+describe('an owner whose liveness socket answers runs', () => {
   test.each([
     ['on a disk', DISK, {}],
     ['on a disk, in a container with a boot id and a name of its own', DISK, { host: 'there', kernel: 'its own' }],
@@ -31,7 +31,7 @@ describe('an owner whose life sign answers runs', () => {
   });
 });
 
-describe('an owner whose life sign is silent', () => {
+describe('an owner whose liveness socket is silent', () => {
   test.each([
     { reached: [DISK, DISK], by: 'a process of this boot', names: {}, life: 'ended' },
     { reached: [DISK, DISK], by: 'another boot of this machine', names: { kernel: 'before' }, life: 'ended' },
@@ -60,6 +60,6 @@ test('on Linux a folder of this machine is known to be on a disk, or in memory, 
   await mkdir(join(directory, 'below'));
   expect(await volumeOf(join(directory, 'below'))).toBe(volume);
   await rm(join(directory, 'below'), { recursive: true });
-  expect(isOfOneKernel(volume)).toBe(process.platform === 'linux');
-  expect(isOfOneKernel(await volumeOf('/proc').catch(() => ''))).toBe(false);
+  expect(isLocalVolume(volume)).toBe(process.platform === 'linux');
+  expect(isLocalVolume(await volumeOf('/proc').catch(() => ''))).toBe(false);
 });

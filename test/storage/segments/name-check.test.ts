@@ -11,7 +11,7 @@ import { scratchDirectory } from '../scratch.js';
 import { BLOCK, owner } from './killed-log.js';
 
 const segmentBytes = 64 * BLOCK;
-const FAILED = { code: 'LOG_WRITE_FAILED', message: expect.stringContaining('somebody has removed, cut or replaced') };
+const FAILED = { code: 'LOG_WRITE_FAILED', message: expect.stringContaining('was removed, truncated or replaced') };
 
 const ACTS: readonly (readonly [what: string, act: (path: string) => Promise<void>])[] = [
   ['removed', (path) => rm(path)],

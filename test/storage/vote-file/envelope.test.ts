@@ -129,7 +129,7 @@ describe('a corrupt file is named, with what was expected and what was found', (
   const digest = sha1(data).toString('base64');
 
   test.each<[what: string, file: Uint8Array | string, expected: string, found: string]>([
-    ['text', 'graft', 'JSON in the file', '5 bytes that are none'],
+    ['text', 'graft', 'JSON in the file', '5 bytes that are not JSON'],
     ['zeros, as left by some file systems after a power cut', new Uint8Array(8), 'JSON in the file', '8 bytes'],
     ['bytes that are no UTF-8', Uint8Array.of(0x22, 0xff, 0x22), 'JSON in the file', '3 bytes'],
     ['null', 'null', 'a JSON object in the file', 'null'],
@@ -147,7 +147,7 @@ describe('a corrupt file is named, with what was expected and what was found', (
     ],
     ['another digest', `{"SHA":"${sha1('').toString('base64')}","Data":"${base64}"}`, `SHA ${digest}`, '"2jmj7l5r'],
     ['no digest', `{"SHA":"","Data":"${base64}"}`, `SHA ${digest}`, '""'],
-    ['Data that is no JSON', fileAround('{'), 'JSON in Data', '1 bytes that are none'],
+    ['Data that is no JSON', fileAround('{'), 'JSON in Data', '1 bytes that are not JSON'],
     ['Data that is no object', fileAround('7'), 'a JSON object in Data', '7'],
     ['no term', fileAround('{"VotedFor":"b"}'), 'a whole number from 0 in CurrentTerm', 'undefined'],
     ['no vote', fileAround('{"CurrentTerm":7}'), 'a string in VotedFor', 'undefined'],

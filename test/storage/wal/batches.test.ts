@@ -1,5 +1,5 @@
 /**
- * Damage to a file of batches is noticed. A write that a crash has cut short is skipped (rule P1, votes;
+ * Corruption to a file of batches is noticed. A write that a crash has cut short is skipped (rule P1, votes;
  * docs/internals/replication.md, rule 30, damage).
  */
 import fc from 'fast-check';
@@ -34,8 +34,8 @@ test('batches of any length are read as they were written', () => {
   fc.assert(
     fc.property(lengths, (all) => {
       const [first = new Uint8Array(), ...others] = all.map((length, index) => new Uint8Array(length).fill(index + 1));
-      const { batches, damage } = readBatches(fileOf(first, ...others));
-      expect(damage).toBeUndefined();
+      const { batches, corruption } = readBatches(fileOf(first, ...others));
+      expect(corruption).toBeUndefined();
       expect(batches.length).toBe(all.length);
       for (const [index, payload] of [first, ...others].entries()) {
         expect(Buffer.compare(batches[index]?.payload ?? new Uint8Array(1), payload)).toBe(0);
@@ -48,23 +48,23 @@ test('the last batch is skipped if any part of it is missing, since nothing reli
   for (const missing of [0, 1, 19, 20, 24]) {
     const torn = Uint8Array.from(file).fill(0, THIRD_AT + missing, THIRD_AT + 25);
     expect(textsIn(torn)).toEqual(texts.slice(0, 2));
-    expect(readBatches(torn).damage).toBeUndefined();
+    expect(readBatches(torn).corruption).toBeUndefined();
   }
 });
 
-test('a flipped bit before the last batch is damage; in the last one or after it, it affects no other', () => {
+test('a flipped bit before the last batch is corruption; in the last one or after it, it affects no other', () => {
   const inEarlierBatches = [...Array(25).keys(), BATCH_BLOCK_BYTES, BATCH_BLOCK_BYTES + 5_000];
   const elsewhere = [30, THIRD_AT - BATCH_BLOCK_BYTES + 3_000, THIRD_AT, THIRD_AT + 22, THIRD_AT + 30, file.length - 1];
   const flipped = (at: number) => file.map((byte, index) => (index === at ? byte ^ 0x10 : byte));
-  for (const at of inEarlierBatches) expect(readBatches(flipped(at)).damage, `byte ${at}`).toBeDefined();
+  for (const at of inEarlierBatches) expect(readBatches(flipped(at)).corruption, `byte ${at}`).toBeDefined();
   for (const at of elsewhere) {
-    expect(readBatches(flipped(at)).damage, `byte ${at}`).toBeUndefined();
+    expect(readBatches(flipped(at)).corruption, `byte ${at}`).toBeUndefined();
     expect(textsIn(flipped(at)).slice(0, 2), `byte ${at}`).toEqual(texts.slice(0, 2));
   }
 });
 
-describe('damage is told with its place, and the expected and the actual content:', () => {
-  test.each<[what: string, bytes: Uint8Array, damage: object]>([
+describe('corruption is told with its place, and the expected and the actual content:', () => {
+  test.each<[what: string, bytes: Uint8Array, corruption: object]>([
     ['an empty file', new Uint8Array(), { at: 0, expected: 'a file that begins with a write', found: '0 bytes' }],
     ['something else', Buffer.from('{"SHA":"","Data":""}'), { at: 0, found: '20 bytes that do not' }],
     ['a file that was cut short', file.subarray(0, 5 * BATCH_BLOCK_BYTES), { expected: '49152 bytes', found: '20480' }],
@@ -73,8 +73,8 @@ describe('damage is told with its place, and the expected and the actual content
       Uint8Array.from(file).fill(0, BATCH_BLOCK_BYTES, THIRD_AT),
       { at: 4_096, expected: 'batch 1 at byte 4096', found: 'batch 2 at byte 12288 after it' },
     ],
-  ])('%s', (_what, bytes, damage) => {
-    expect(readBatches(bytes).damage).toMatchObject(damage);
+  ])('%s', (_what, bytes, corruption) => {
+    expect(readBatches(bytes).corruption).toMatchObject(corruption);
   });
 });
 
@@ -92,11 +92,11 @@ test('a payload that looks like a batch is not taken for one', () => {
   for (const seed of [0, encodeBatchFile(Buffer.from('another file'), ROOM_BYTES).seed]) {
     const torn = tornAroundDisguise(seed);
     expect(textsIn(torn)).toEqual(['first']);
-    expect(readBatches(torn).damage).toBeUndefined();
+    expect(readBatches(torn).corruption).toBeUndefined();
   }
 });
 
 test('mutant: it is, and the file seems damaged, if its checksum begins like those of the file', () => {
   const { seed } = encodeBatchFile(Buffer.from('first'), ROOM_BYTES);
-  expect(readBatches(tornAroundDisguise(seed)).damage).toMatchObject({ at: BATCH_BLOCK_BYTES });
+  expect(readBatches(tornAroundDisguise(seed)).corruption).toMatchObject({ at: BATCH_BLOCK_BYTES });
 });

@@ -135,8 +135,8 @@ class OpenPool implements OpenTarget {
     const next = encodeRecords({ header: undefined, records: [{ kind: 'vote', pool, election, term: 9, session: 3 }] });
     const { bytes, fileBlocks, firstBlocks, seed } = encodeBatchFile(first, 3 * BATCH_BLOCK_BYTES);
     bytes.set(encodeBatch({ number: 1, fileBlocks, seed }, next), firstBlocks * BATCH_BLOCK_BYTES);
-    const { batches, damage } = readBatches(mutateBytes(bytes, source));
-    if (damage !== undefined) return 'LOG_CORRUPT';
+    const { batches, corruption } = readBatches(mutateBytes(bytes, source));
+    if (corruption !== undefined) return 'LOG_CORRUPT';
     // Damage to the last batch cannot be told from a write that a crash has cut short.
     if (!batches[0]?.payload.every((byte, at) => byte === first[at])) throw new Error('a damaged journal was taken');
     return 'taken';
