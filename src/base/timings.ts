@@ -1,47 +1,51 @@
 import { GraftError } from './errors.js';
 import { leaseDurationMs } from './lease.js';
-import { describe } from './names.js';
-import type { OptionGroup, OptionNames } from './options.js';
-import { checkOptions } from './options.js';
+import { checkOptions, invalidOption, milliseconds, numberIn, type OptionGroup, type OptionTable } from './options.js';
 
-/** The times that an election goes by. All in milliseconds. */
+/** The timings of an election, in milliseconds. */
 export interface Timings {
   /**
-   * The length of a voter's promise to the leader that it has heard (rule 7, stickiness), and of the heir's wait before
-   * it campaigns (rule 10, heir). Failover takes about this long. Default 500.
+   * How long a voter's lease grant to the leader lasts (rule 7, stickiness), and how long the designated successor
+   * waits before it campaigns (rule 10, heir). Failover takes about this long. Default 500.
    */
   readonly electionTimeoutMinMs: number;
-  /** The longest random election timeout (rule 5), and the wait of a node whose log is new (rule 7). Default 1000. */
+  /**
+   * The maximum random election timeout (rule 5), and the startup wait of a node with a new log (rule 7). Default 1000.
+   */
   readonly electionTimeoutMaxMs: number;
   /** The time between two heartbeats of a leader (rule 5). At most half of the lease. Default 100. */
   readonly heartbeatIntervalMs: number;
   /**
-   * The longest wait before an unanswered request is repeated (rule 6, pre-vote). Each wait is drawn at random, from
-   * half of this to all of it. Default: 0.3 of the heartbeat interval, 1 at least.
+   * The maximum delay before an unanswered request is retried (rule 6, pre-vote). Each delay is random, from 50 to 100
+   * % of this. Default: 0.3 of the heartbeat interval, and at least 1.
    */
   readonly requestIntervalMs: number;
   /**
-   * The most that any clock runs fast or slow, as a fraction from 0 to 0.25 (rule 8, lease). The lease is
+   * The maximum rate at which any clock runs fast or slow, as a fraction from 0 to 0.25 (rule 8, lease). The lease is
    * `electionTimeoutMinMs * (1 - maxClockDrift) / (1 + maxClockDrift)`. Default 0.05.
    */
   readonly maxClockDrift: number;
 }
 
 /**
- * Timings that are chosen by name: `default`; or `relaxed`, for work that can wait some seconds for a new leader, on
- * event loops that are blocked for as long. See {@link RELAXED_TIMINGS}.
+ * A timing preset. `relaxed` suits work that can wait a few seconds for a new leader, on event loops that may block for
+ * as long. See {@link RELAXED_TIMINGS}.
  */
 export type TimingsName = 'default' | 'relaxed';
 
+/** The longest accepted timing. Beyond it a failover takes minutes, so the unit is probably wrong. */
+export const MAX_TIMING_MS = 600_000;
+
+const TIMING = milliseconds(1, MAX_TIMING_MS);
 export const TIMINGS_GROUP: OptionGroup = {
   prefix: 'timings.',
   names: {
-    electionTimeoutMinMs: true,
-    electionTimeoutMaxMs: true,
-    heartbeatIntervalMs: true,
-    requestIntervalMs: true,
-    maxClockDrift: true,
-  } satisfies OptionNames<Timings>,
+    electionTimeoutMinMs: TIMING,
+    electionTimeoutMaxMs: TIMING,
+    heartbeatIntervalMs: TIMING,
+    requestIntervalMs: TIMING,
+    maxClockDrift: numberIn(0, 0.25, 'a fraction from 0 to 0.25'),
+  } satisfies OptionTable<Timings>,
 };
 
 export const DEFAULT_TIMINGS: Omit<Timings, 'requestIntervalMs'> = Object.freeze({
@@ -52,8 +56,8 @@ export const DEFAULT_TIMINGS: Omit<Timings, 'requestIntervalMs'> = Object.freeze
 });
 
 /**
- * A leader survives a block of its event loop of 2 s. A new leader is there 3 s after a crash, and 6 s after a first
- * start. A planned handover takes as long as with the defaults.
+ * A leader survives a 2 s block of its event loop. A new leader is elected 3 s after a crash, and 6 s after a first
+ * start. A leadership transfer is as fast as with the defaults.
  */
 export const RELAXED_TIMINGS: typeof DEFAULT_TIMINGS = Object.freeze({
   electionTimeoutMinMs: 3000,
@@ -69,21 +73,16 @@ const NAMED_TIMINGS: Readonly<Record<TimingsName, typeof DEFAULT_TIMINGS>> = {
 
 /** The default request interval, as a fraction of the heartbeat interval. */
 const REQUESTS_PER_HEARTBEAT = 0.3;
-/** The longest timing that is accepted. Beyond it a failover takes minutes: somebody has mistaken the unit. */
-export const MAX_TIMING_MS = 600_000;
 
 export function isTimingsName(value: unknown): value is TimingsName {
   return typeof value === 'string' && Object.hasOwn(NAMED_TIMINGS, value);
 }
 
-/** @throws GraftError `INVALID_OPTION` (a value, or a name) or `CONTRADICTING_TIMINGS` (two of them, both printed). */
+/** @throws GraftError `INVALID_OPTION` for a bad name or value, `CONTRADICTING_TIMINGS` for a bad combination. */
 export function parseTimings(timingsOrName: TimingsName | Partial<Timings>): Timings {
   const given: Partial<Timings> = isTimingsName(timingsOrName) ? NAMED_TIMINGS[timingsOrName] : timingsOrName;
   if (typeof given !== 'object' || given === null) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `timings is ${describe(given)}: give 'default', 'relaxed', or an object with values in milliseconds`,
-    );
+    throw invalidOption('timings', given, "give 'default', 'relaxed', or an object with values in milliseconds");
   }
   checkOptions(given, TIMINGS_GROUP);
   const {
@@ -93,33 +92,6 @@ export function parseTimings(timingsOrName: TimingsName | Partial<Timings>): Tim
     requestIntervalMs = Math.max(1, heartbeatIntervalMs * REQUESTS_PER_HEARTBEAT),
     maxClockDrift = DEFAULT_TIMINGS.maxClockDrift,
   } = given;
-  const timings: Timings = {
-    electionTimeoutMinMs,
-    electionTimeoutMaxMs,
-    heartbeatIntervalMs,
-    requestIntervalMs,
-    maxClockDrift,
-  };
-  for (const name of [
-    'electionTimeoutMinMs',
-    'electionTimeoutMaxMs',
-    'heartbeatIntervalMs',
-    'requestIntervalMs',
-  ] as const) {
-    const value = timings[name];
-    if (typeof value !== 'number' || !(value >= 1 && value <= MAX_TIMING_MS)) {
-      throw new GraftError(
-        'INVALID_OPTION',
-        `timings.${name} is ${describe(value)}: milliseconds, from 1 to ${MAX_TIMING_MS}`,
-      );
-    }
-  }
-  if (typeof maxClockDrift !== 'number' || !(maxClockDrift >= 0 && maxClockDrift <= 0.25)) {
-    throw new GraftError(
-      'INVALID_OPTION',
-      `timings.maxClockDrift is ${describe(maxClockDrift)}: a fraction from 0 to 0.25`,
-    );
-  }
   if (electionTimeoutMaxMs < electionTimeoutMinMs) {
     throw new GraftError(
       'CONTRADICTING_TIMINGS',
@@ -142,5 +114,11 @@ export function parseTimings(timingsOrName: TimingsName | Partial<Timings>): Tim
         'a lost request would never be repeated in time',
     );
   }
-  return Object.freeze(timings);
+  return Object.freeze({
+    electionTimeoutMinMs,
+    electionTimeoutMaxMs,
+    heartbeatIntervalMs,
+    requestIntervalMs,
+    maxClockDrift,
+  });
 }

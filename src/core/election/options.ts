@@ -2,18 +2,26 @@ import { GraftError } from '../../base/errors.js';
 import { leaseDurationMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import { type ClusterName, describe, type NodeId, parseClusterName, parseVoters } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import {
+  checkOptions,
+  checkValue,
+  integerIn,
+  invalidOption,
+  type OptionGroup,
+  type OptionNames,
+  oneOf,
+} from '../../base/options.js';
 import { parseTimings, type Timings, type TimingsName } from '../../base/timings.js';
 import { Electorate } from '../membership/electorate.js';
 
-/** The nodes that elect (rule 3, cluster). */
+/** The nodes that take part in an election (rule 3, cluster). */
 export type Cluster =
-  /** Preferred: the voters by name. Votes of others never count. */
+  /** Preferred: the voters' ids. Votes from other nodes never count. */
   | { readonly name: string; readonly voters: readonly string[] }
   /** As in nats-io/graft: the number of voters, from 1 to 255. Their ids are not known. */
   | { readonly name: string; readonly size: number };
 
-/** A {@link Cluster} that was checked. */
+/** A validated {@link Cluster}. */
 export type CheckedCluster =
   | { readonly name: ClusterName; readonly voters: readonly NodeId[]; readonly size: number }
   | { readonly name: ClusterName; readonly voters: undefined; readonly size: number };
@@ -21,24 +29,27 @@ export type CheckedCluster =
 /** The options of an election. */
 export interface ElectionOptions {
   readonly cluster: Cluster;
-  /** By name, or each of them. The same on every node of a cluster (rule 8). Default: `default`. */
+  /** A preset or individual values. Must be the same on every node of a cluster (rule 8). Default: `default`. */
   readonly timings?: TimingsName | Partial<Timings> | undefined;
   /**
-   * From 0 to 255. Among the voters that answer in time, the one with the highest priority takes over first (rule 10,
-   * heir). It never bars anybody, with one exception: a node with priority 0 votes and never leads. Default 1.
+   * From 0 to 255. Among the voters that respond in time, the one with the highest priority takes over first (rule 10,
+   * heir). A low priority does not prevent leading, except that a node with priority 0 votes but never leads. Default
+   * 1.
    */
   readonly priority?: number | undefined;
-  /** Hears who leads; never votes, answers or leads (rule 12), so `lead()` throws. Needs no log. Default false. */
+  /**
+   * Tracks the leader, but never votes, responds or leads (rule 12), so `lead()` throws. Needs no log. Default false.
+   */
   readonly observer?: boolean | undefined;
   /** Plain graft on the wire, for clusters with Go graft nodes (rule 15). Default false. */
   readonly interop?: boolean | undefined;
-  /** Ask before campaigning, so that a node that was cut off disturbs nobody (rule 6). Default true. */
+  /** Run a pre-vote before campaigning, so that a partitioned node disrupts nobody (rule 6). Default true. */
   readonly preVote?: boolean | undefined;
   /**
-   * The least term in which this node votes while its log is new, from 1 to 8.64e15. It has to be greater than every
-   * term in which a lost log may have voted, so that fencing tokens rise even after that (rule 7, stickiness). Default:
-   * the wall time in milliseconds at the start; 1 in interop mode and in simulated time. Give 1 for small terms if every
-   * log is on a disk that lasts.
+   * The lowest term in which this node votes while its log is new, from 1 to 8.64e15. It must exceed every term in
+   * which a lost log may have voted, so that fencing tokens keep increasing (rule 7, stickiness). Default: the wall
+   * time in milliseconds at startup; 1 in interop mode and in simulated time. Pass 1 for small terms if every log is on
+   * a persistent disk.
    */
   readonly firstTerm?: number | undefined;
 }
@@ -54,11 +65,11 @@ export const ELECTION_OPTIONS: OptionNames<ElectionOptions> = {
   firstTerm: true,
 };
 
-/** All settings of an elector: checked, complete and frozen. */
+/** An elector's settings: validated, complete and frozen. */
 export interface Settings {
   readonly id: NodeId;
   readonly membership: CheckedCluster;
-  /** The voters of `membership`, as the rules ask for them when a node starts. */
+  /** The initial voters, from `membership`. */
   readonly electorate: Electorate;
   readonly timings: Timings;
   readonly leaseMs: number;
@@ -69,25 +80,24 @@ export interface Settings {
   readonly firstTerm: Term;
 }
 
-/** The greatest time that a `Date` holds. More terms are left above it than any cluster uses up. */
+/** The maximum value of a `Date`. It leaves more terms above it than any cluster can use up. */
 export const MAX_FIRST_TERM = 8.64e15;
 
+const FLAG = oneOf(true, false);
+const PRIORITY = integerIn(0, 255, 'it is a whole number from 0 to 255');
+const FIRST_TERM = integerIn(1, MAX_FIRST_TERM, 'a whole number from 1 to 8.64e15');
+const SIZE = { ...integerIn(1, 255, 'it is a whole number from 1 to 255'), code: 'INVALID_CLUSTER' } as const;
+
 /**
- * Checks the options once, values and relations, and completes them.
- * @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`, `INVALID_OPTION` or `CONTRADICTING_TIMINGS`, with the values.
+ * Validates the options and their combinations, and fills in defaults.
+ * @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`, `INVALID_OPTION` or `CONTRADICTING_TIMINGS`.
  */
 export function settle(id: NodeId, options: ElectionOptions): Settings {
-  const observer = flag('observer', options.observer, false);
-  const interop = flag('interop', options.interop, false);
+  const { observer = false, interop = false, preVote = true, firstTerm = 1 } = options;
+  for (const [name, value] of Object.entries({ observer, interop, preVote })) checkValue(name, value, FLAG);
   const membership = parseCluster(options.cluster);
-  const priority = options.priority ?? 1;
-  const { firstTerm = 1 } = options;
-  if (!Number.isInteger(priority) || priority < 0 || priority > 255) {
-    throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 0 to 255`);
-  }
-  if (!Number.isInteger(firstTerm) || firstTerm < 1 || firstTerm > MAX_FIRST_TERM) {
-    throw new GraftError('INVALID_OPTION', `firstTerm is ${describe(firstTerm)}: a whole number from 1 to 8.64e15`);
-  }
+  const priority = checkValue('priority', options.priority ?? 1, PRIORITY);
+  checkValue('firstTerm', firstTerm, FIRST_TERM);
   if (interop && membership.voters !== undefined) {
     throw new GraftError(
       'INVALID_OPTION',
@@ -117,15 +127,15 @@ export function settle(id: NodeId, options: ElectionOptions): Settings {
     priority,
     observer,
     interop,
-    preVote: flag('preVote', options.preVote, true) && !interop,
+    preVote: preVote && !interop,
     firstTerm,
   });
 }
 
-/** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID` or, for a name that is none, `INVALID_OPTION` (rule 3). */
+/** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID` or, for an unknown option, `INVALID_OPTION` (rule 3). */
 export function parseCluster(cluster: Cluster): CheckedCluster {
   if (typeof cluster !== 'object' || cluster === null) {
-    throw new GraftError('INVALID_CLUSTER', `cluster is ${describe(cluster)}: give { name, voters } or { name, size }`);
+    throw invalidOption('cluster', cluster, 'give { name, voters } or { name, size }', 'INVALID_CLUSTER');
   }
   checkOptions(cluster, CLUSTER_GROUP);
   const name = parseClusterName(cluster.name);
@@ -145,18 +155,8 @@ export function parseCluster(cluster: Cluster): CheckedCluster {
       'cluster has neither voters nor size: give { name, voters } or { name, size }',
     );
   }
-  const { size } = cluster;
-  if (!Number.isInteger(size) || size < 1 || size > 255) {
-    throw new GraftError('INVALID_CLUSTER', `cluster.size is ${describe(size)}: it is a whole number from 1 to 255`);
-  }
-  return Object.freeze({ name, voters: undefined, size });
+  return Object.freeze({ name, voters: undefined, size: checkValue('cluster.size', cluster.size, SIZE) });
 }
 
-/** One for all electors that go by the defaults. */
+/** Shared by all electors that use the default timings. */
 const ALL_DEFAULTS = parseTimings({});
-
-function flag(name: string, value: boolean | undefined, otherwise: boolean): boolean {
-  if (value === undefined) return otherwise;
-  if (typeof value === 'boolean') return value;
-  throw new GraftError('INVALID_OPTION', `${name} is ${describe(value)}: give true or false`);
-}
