@@ -34,7 +34,7 @@ export function parseNodeId(text: unknown, what = 'id'): NodeId {
   if (isNodeId(text)) return text;
   throw new GraftError(
     'INVALID_ID',
-    `${what} is ${describe(text)}: an id is a text of 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
+    `${what} is ${describe(text)}: an id is a string of 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
   );
 }
 
@@ -65,7 +65,10 @@ export function parseVoters(voters: readonly string[], what: string): NodeId[] {
   // Not map, which skips the holes of a sparse list.
   const ids = Array.from(voters, (voter, index) => {
     if (typeof voter !== 'string' || !voter.includes(',')) return parseNodeId(voter, `${what}[${index}]`);
-    throw new GraftError('INVALID_ID', `${what}[${index}] is several ids in one text, ${describe(voter)}: part them`);
+    throw new GraftError(
+      'INVALID_ID',
+      `${what}[${index}] is several ids in one string, ${describe(voter)}: split them`,
+    );
   });
   const twice = ids.find((voter, index) => ids.indexOf(voter) !== index);
   if (twice === undefined) return ids;

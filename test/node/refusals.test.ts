@@ -31,7 +31,7 @@ const hook = (): undefined => undefined;
 describe('Node.start', () => {
   test.each<[object, string]>([
     [{ cluster: { name: 'x', voters: 'a,b,c' } }, `cluster.voters is "a,b,c", not a list: give ['a', 'b', 'c']`],
-    [{ cluster: { name: 'x', voters: ['a,b,c'] } }, 'cluster.voters[0] is several ids in one text, "a,b,c"'],
+    [{ cluster: { name: 'x', voters: ['a,b,c'] } }, 'cluster.voters[0] is several ids in one string, "a,b,c"'],
     [{ cluster: ['a', 'b'] }, 'cluster is a list: give an object'],
     [{ cluster: { name: 'x', Voters: ['a'] } }, 'cluster.Voters is not an option: did you mean cluster.voters?'],
     [{ id: 1 }, 'id is 1: an id is a text'],

@@ -28,7 +28,7 @@ export class CandidateRole {
     }
     if (!this.mayCampaign()) {
       if (voterState.term >= Number.MAX_SAFE_INTEGER) {
-        const text = `term ${voterState.term} is the last one: this cluster can elect nobody again`;
+        const text = `term ${voterState.term} is the last one: this cluster can never elect another leader`;
         state.outbox.report('TERM_EXHAUSTED', text);
       }
       state.becomeFollower(reason, at);

@@ -108,7 +108,7 @@ export function settle(id: NodeId, options: ElectionOptions): Settings {
     throw new GraftError(
       'INVALID_OPTION',
       `id ${describe(id)} is not one of cluster.voters (${membership.voters.join(', ')}): ` +
-        'only they vote and lead. Add it there on every node; with observer: true it only hears who leads',
+        'only they vote and lead. Add it there on every node; with observer: true it only tracks the leader',
     );
   }
   if (observer && membership.voters?.includes(id)) {

@@ -91,7 +91,7 @@ export class SenderCheck {
     outbox.report(
       'UNLISTED_VOTER',
       `${describe(sender)} takes part in cluster ${settings.membership.name} and is not one of cluster.voters ` +
-        `(${electorate.voters?.join(', ')}): it is not listened to. Another service may use this cluster's name`,
+        `(${electorate.voters?.join(', ')}): its messages are ignored. Another service may use this cluster's name`,
     );
   }
 
@@ -102,7 +102,7 @@ export class SenderCheck {
         : 'replicas cannot elect with it, so stop it or give it another cluster name';
     this.#state.outbox.report(
       'PLAIN_GRAFT_PEER',
-      `${describe(peer)} speaks plain graft (Go) and can neither hear nor answer this node: ${advice}`,
+      `${describe(peer)} speaks plain graft (Go) and cannot exchange messages with this node: ${advice}`,
     );
   }
 }

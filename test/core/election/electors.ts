@@ -378,4 +378,4 @@ export function drawing(draw: number | (() => number)): Rng {
 }
 
 /** The end of a report about a sender that is not listened to. */
-export const NOT_LISTENED_TO = "it is not listened to. Another service may use this cluster's name";
+export const NOT_LISTENED_TO = "its messages are ignored. Another service may use this cluster's name";

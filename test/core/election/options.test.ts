@@ -194,7 +194,7 @@ describe('options that contradict each other are refused with both values', () =
     expect(refusal(() => settle(parseNodeId('x'), { cluster: CLUSTER }))).toEqual({
       code: 'INVALID_OPTION',
       message:
-        'id "x" is not one of cluster.voters (a, b, c): only they vote and lead. Add it there on every node; with observer: true it only hears who leads',
+        'id "x" is not one of cluster.voters (a, b, c): only they vote and lead. Add it there on every node; with observer: true it only tracks the leader',
     });
   });
 

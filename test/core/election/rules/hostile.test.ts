@@ -42,7 +42,7 @@ describe('the last term that is a safe integer', () => {
     const node = follower();
     node.hears(heartbeat({ term: LAST, leader: 'c', round: 1 }));
     expect(node.wakesUntil(1100)).toEqual([
-      report('TERM_EXHAUSTED', `term ${LAST} is the last one: this cluster can elect nobody again`),
+      report('TERM_EXHAUSTED', `term ${LAST} is the last one: this cluster can never elect another leader`),
       leaderKnown(undefined, LAST),
     ]);
     expect(node.hears(timeoutNow({ term: LAST, leader: 'c' }))).toEqual([]);

@@ -31,7 +31,7 @@ const grant = (term: number) => anonymousAnswer({ term, granted: true });
 const plainGraft = (who: string) =>
   report(
     'PLAIN_GRAFT_PEER',
-    `"${who}" speaks plain graft (Go) and can neither hear nor answer this node: set interop: true on every node ` +
+    `"${who}" speaks plain graft (Go) and cannot exchange messages with this node: set interop: true on every node ` +
       'until the last plain graft node is gone',
   );
 
