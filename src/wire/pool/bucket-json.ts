@@ -1,5 +1,8 @@
+// The JSON that a pool on JetStream keeps in its bucket, and that its members exchange. Operators can read it with any
+// key-value client. Every decoder returns `undefined` for invalid input.
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
+import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import type {
   ElectionRecord,
@@ -13,22 +16,17 @@ import type {
 } from '../../core/pool/jetstream/records.js';
 import { MAX_GROUPS, MAX_SHARDS, type ShardGroup } from '../../core/pool/shards.js';
 
-/**
- * The values that a pool on JetStream keeps in its bucket, and the messages of its members, as JSON. People can read
- * them with any key-value client.
- */
-
-/** The ear of all members of a pool; see `BucketContext`. */
+/** The inbox shared by all members of a pool; see `BucketContext`. */
 export const MEMBERS_EAR = 'members';
 
-/** A person asks all members what they lead. */
+/** An operator's query for what each member leads. */
 export interface RollCall {
   readonly kind: 'rollCall';
-  /** The ear of the asker. */
+  /** The inbox for the responses. */
   readonly asker: string;
 }
 
-/** The answer of a member to a {@link RollCall}. */
+/** A member's response to a {@link RollCall}. */
 export interface MemberReport {
   readonly kind: 'report';
   readonly session: Session;
@@ -47,29 +45,26 @@ export interface MemberElectionReport {
   readonly election: ElectionName;
   /** The fencing token; `undefined` if the member does not lead. */
   readonly term: Term | undefined;
-  /** The rest of the lease in milliseconds; 0 if the member does not lead. */
+  /** The remaining lease; 0 if the member does not lead. */
   readonly leaseLeftMs: number;
 }
 
-/** A person asks a session to let another member lead. */
+/** An operator's request to a session to step down. */
 export interface StepDownWish {
   readonly kind: 'stepDown';
   readonly session: Session;
   readonly election: ElectionName;
 }
 
-const LONGEST_PROMISE_MS = 600_000;
 const MAX_TEXT_LENGTH = 1_000;
 
-/** The key that identifies the bucket, below that of the pool. */
+/** The key that identifies the bucket. Like the other keys, it is relative to the pool's prefix. */
 export const IDENTITY_KEY = 'bucket';
 
-/** The key of a session, below that of its pool. */
 export function sessionKey(session: Session): string {
   return `sessions.${session}`;
 }
 
-/** The key of an election, likewise. */
 export function electionKey(election: ElectionName): string {
   return `elections.${election}`;
 }
@@ -80,31 +75,22 @@ export function encodeRecord(
   return new TextEncoder().encode(JSON.stringify(value));
 }
 
-/** Reads the value of {@link IDENTITY_KEY}; `undefined` if it is none. */
+/** Decodes the value of {@link IDENTITY_KEY}. */
 export function decodeIdentity(value: Uint8Array | undefined, location: string): KnownBucket | undefined {
-  const record = parse(value);
-  return record && readBucket({ ...record, location });
+  return readBucket({ ...parse(value), location });
 }
 
-/** Reads the value of a session's key; `undefined` if it is none. */
 export function decodeSessionRecord(value: Uint8Array | undefined): SessionRecord | undefined {
-  const record = parse(value);
-  if (record === undefined) return undefined;
-  const { member, renewal, confirmed, promiseMs, isOver } = record;
-  if (!isNodeId(member) || !isCount(renewal) || !isCount(confirmed) || !isPromise(promiseMs)) return undefined;
+  const { member, renewal, confirmed, promiseMs, isOver } = parse(value);
+  if (!isNodeId(member) || !isCount(renewal) || !isCount(confirmed) || !isDuration(promiseMs)) return undefined;
   return typeof isOver === 'boolean' ? { member, renewal, confirmed, promiseMs, isOver } : undefined;
 }
 
-/** Reads the value of an election's key; `undefined` if it is none. */
 export function decodeElectionRecord(value: Uint8Array | undefined): ElectionRecord | undefined {
   return readElectionRecord(parse(value));
 }
 
-/**
- * Reads a write as it is heard.
- * @param key without that of the pool.
- * @returns `undefined` for any other key or value.
- */
+/** Decodes a write observed on the bucket's subjects. `key` is relative to the pool's prefix. */
 export function decodeHeardWrite(key: string, value: Uint8Array): HeardWrite | undefined {
   const dot = key.indexOf('.');
   const [kind, name] = [key.slice(0, dot), key.slice(dot + 1)];
@@ -116,108 +102,99 @@ export function decodeHeardWrite(key: string, value: Uint8Array): HeardWrite | u
   return record !== undefined && isElectionName(name) ? { kind: 'writeElection', election: name, record } : undefined;
 }
 
-/** Reads a message from one member to all; `undefined` if it is none, or of a kind that this version does not know. */
+/** Decodes a broadcast to all members. A kind that this version does not know is invalid. */
 export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollCall | undefined {
-  const fields = parse(payload) ?? {};
+  const fields = parse(payload);
   const { kind, session, member, everyMs, renewal, groups, election, elections, asker } = fields;
   if (kind === 'rollCall') return isNodeId(asker) ? { kind, asker } : undefined;
-  if (kind === 'released') {
-    const released = Array.isArray(elections) ? elections.flatMap((one) => readReleased(one) ?? []) : [];
-    return { kind, elections: released };
-  }
+  if (kind === 'released') return { kind, elections: readList(elections, readReleased) };
   if (!isCount(session)) return undefined;
   if (kind === 'absent') return { kind, session };
   if (kind === 'confirmed' && isCount(renewal)) return { kind, session, renewal };
   if (kind === 'stepDown' && isElectionName(election)) return { kind, session, election };
-  if (kind === 'bucket' && isNodeId(member) && isPromise(everyMs)) {
-    const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
-    if (bucket === undefined || typeof isLeading !== 'boolean' || !isPromise(promiseMs)) return undefined;
-    return { kind, session, member, bucket, isLeading, promiseMs, everyMs };
-  }
-  if (kind === 'present' && isNodeId(member) && isPromise(everyMs)) {
-    const known = Array.isArray(groups) ? groups.slice(0, MAX_GROUPS).flatMap((one) => readShardCount(one) ?? []) : [];
-    return { kind, session, member, everyMs, groups: known };
-  }
-  return undefined;
+  if (!isNodeId(member) || !isDuration(everyMs)) return undefined;
+  if (kind === 'present')
+    return { kind, session, member, everyMs, groups: readList(groups, readShardCount, MAX_GROUPS) };
+  const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
+  if (kind !== 'bucket' || bucket === undefined || typeof isLeading !== 'boolean') return undefined;
+  return isDuration(promiseMs) ? { kind, session, member, bucket, isLeading, promiseMs, everyMs } : undefined;
 }
 
-/** Reads a member's answer to a {@link RollCall}; `undefined` if it is none. */
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections, groups, bucket, trouble } = parse(payload) ?? {};
+  const { kind, session, member, elections, groups, bucket, trouble } = parse(payload);
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
-  const known = Array.isArray(groups) ? groups.slice(0, MAX_GROUPS).flatMap((one) => readGroup(one) ?? []) : [];
   return {
     kind,
     session,
     member,
-    elections: elections.flatMap((one) => readElectionReport(one) ?? []),
-    groups: known,
+    elections: readList(elections, readElectionReport),
+    groups: readList(groups, readGroup, MAX_GROUPS),
     bucket: readBucket(bucket),
     trouble: readText(trouble),
   };
 }
 
 function readBucket(value: unknown): KnownBucket | undefined {
-  const { id, createdMs, location: text } = fieldsOf(value) ?? {};
+  const { id, createdMs, location: text } = fieldsOf(value);
   const location = readText(text);
   return isCount(id) && isCount(createdMs) && location !== undefined ? { id, createdMs, location } : undefined;
 }
 
-/** Reads a string that ends up in logs and terminals, so it is cut short and loses its control characters. */
+/** The string ends up in logs and terminals, so it is truncated and its control characters are replaced. */
 function readText(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
 }
 
-function readGroup(value: unknown): ShardGroup | undefined {
-  const { group, shards } = fieldsOf(value) ?? {};
+function readGroup({ group, shards }: Fields): ShardGroup | undefined {
   return isElectionName(group) && isCount(shards) && shards <= MAX_SHARDS ? { group, shards } : undefined;
 }
 
-function readElectionReport(value: unknown): MemberElectionReport | undefined {
-  const { election, term, leaseLeftMs } = fieldsOf(value) ?? {};
+function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElectionReport | undefined {
   if (!isElectionName(election) || typeof leaseLeftMs !== 'number') return undefined;
   return { election, term: isCount(term) ? term : undefined, leaseLeftMs };
 }
 
-function readShardCount(value: unknown): ShardCount | undefined {
-  const { group, led } = fieldsOf(value) ?? {};
+function readShardCount({ group, led }: Fields): ShardCount | undefined {
   return isElectionName(group) && isCount(led) ? { group, led } : undefined;
 }
 
-function readReleased(value: unknown): ReleasedElection | undefined {
-  const { election, revision, record, isDrained } = fieldsOf(value) ?? {};
+function readReleased({ election, revision, record, isDrained }: Fields): ReleasedElection | undefined {
   const known = readElectionRecord(fieldsOf(record));
   if (!isElectionName(election) || !isCount(revision) || known === undefined) return undefined;
   return { election, revision, record: known, ...(isDrained === true && { isDrained }) };
 }
 
-function readElectionRecord(record: Fields | undefined): ElectionRecord | undefined {
-  if (record === undefined) return undefined;
-  const { session, member, term, promiseMs, isFree, bucket } = record;
-  if (!isCount(session) || !isNodeId(member) || !isCount(term) || !isPromise(promiseMs)) return undefined;
+function readElectionRecord({ session, member, term, promiseMs, isFree, bucket }: Fields): ElectionRecord | undefined {
+  if (!isCount(session) || !isNodeId(member) || !isCount(term) || !isDuration(promiseMs)) return undefined;
   if (typeof isFree !== 'boolean') return undefined;
   return { session, member, term, promiseMs, isFree, ...(isCount(bucket) && { bucket }) };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function parse(value: Uint8Array | undefined): Fields | undefined {
-  if (value === undefined) return undefined;
+/** Reads the first `max` items of a list, and skips invalid ones. Anything but an array is an empty list. */
+function readList<Item>(value: unknown, read: (fields: Fields) => Item | undefined, max?: number): Item[] {
+  return Array.isArray(value) ? value.slice(0, max).flatMap((item) => read(fieldsOf(item)) ?? []) : [];
+}
+
+/** Anything but a JSON object has no fields, and so fails every check. */
+function parse(value: Uint8Array | undefined): Fields {
+  if (value === undefined) return {};
   try {
     return fieldsOf(JSON.parse(new TextDecoder().decode(value)));
   } catch {
-    return undefined;
+    return {};
   }
 }
 
-function fieldsOf(value: unknown): Fields | undefined {
-  return typeof value === 'object' && value !== null ? (value as Fields) : undefined;
+function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
 function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-function isPromise(value: unknown): value is number {
-  return typeof value === 'number' && value > 0 && value <= LONGEST_PROMISE_MS;
+function isDuration(value: unknown): value is number {
+  return typeof value === 'number' && value > 0 && value <= MAX_TIMING_MS;
 }
