@@ -23,10 +23,10 @@ export function openPoolChannel({ driver, receive, signal, ...context }: PoolCha
   const codec = { encode: encodePoolMessage, decode: (payload: Uint8Array) => decodePoolMessage(payload) };
   const route = (message: PoolMessage | ControlMessage, subject: string): void => {
     if (receive(message, subject)) return;
-    const text = `malformed pool message: the ${message.kind} was published to ${describe(subject)}, where none belongs`;
+    const text = `malformed pool message: the ${message.kind} was published to ${describe(subject)}, where it does not belong`;
     throw new GraftError('MALFORMED_MESSAGE', text);
   };
-  const permissions = 'what pools need is in docs/guide/pools.md, permissions';
+  const permissions = 'the permissions that pools need are in docs/guide/pools.md';
   return TypedChannel.onSubjects(driver, { ...context, codec, receive: route, permissions }, signal);
 }
 

@@ -17,7 +17,7 @@ const beside = (third: Report, others = EVEN) =>
 describe('a voter is not in step', () => {
   test('if it stands by fewer leaders than a majority does, or has an older list', () => {
     expect(beside(voterReport('v3', seenSpread([45, 0]))).notInStep).toEqual([
-      { voter: 'v3', reason: 'stands by 45 of 90 leaders' },
+      { voter: 'v3', reason: 'grants leases to 45 of 90 leaders' },
     ]);
     expect(beside(voterReport('v3', EVEN, { listNumber: 4 })).notInStep).toEqual([
       { voter: 'v3', reason: 'has an older list of voters' },

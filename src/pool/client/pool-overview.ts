@@ -60,7 +60,7 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
   });
   const spreads = spreadsOf(ofPool, quorum);
   const memberCount = max((each) => each.memberCount);
-  const noMembers = `the voters hear no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
+  const noMembers = `the voters see no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
   return {
     pool,
     memberCount,
@@ -134,7 +134,7 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   const meeting = reports.filter(({ membership }) => membership === 'meeting');
   const waiting = new Set(meeting.flatMap(({ waitsFor }) => waitsFor));
   if (waiting.size > 0 && meeting.length === reports.length) {
-    return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected before`];
+    return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected until then`];
   }
   const seats = [...reports.flatMap(voterProblemsOf), ...conflictsOf(reports)];
   if (voting < quorum)
@@ -148,8 +148,8 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
 function voterProblemsOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {
   if (membership === 'replaced') return [`${voter} runs with a directory that was replaced or removed: stop it`];
   if (membership !== 'joining') return votes ? [] : [`${voter} does not vote yet`];
-  const silent = waitsFor.length > 0 ? `, and has not heard ${waitsFor.join(', ')}` : '';
-  return [`${voter} takes its seat with a new directory${silent}`];
+  const silent = waitsFor.length > 0 ? `, and waits for ${waitsFor.join(', ')}` : '';
+  return [`${voter} is joining with a new directory${silent}`];
 }
 
 function electionOf(election: ElectionName, listed: readonly ElectionReport[], quorum: number): ElectionOverview {
@@ -236,7 +236,10 @@ export function notInStepOf(
     if (!votes) return [];
     if (ledOf(report) + moving < led) {
       return [
-        { voter, reason: `stands by ${ledOf(report).toLocaleString('en')} of ${led.toLocaleString('en')} leaders` },
+        {
+          voter,
+          reason: `grants leases to ${ledOf(report).toLocaleString('en')} of ${led.toLocaleString('en')} leaders`,
+        },
       ];
     }
     return listNumber < newest ? [{ voter, reason: 'has an older list of voters' }] : [];
@@ -280,7 +283,6 @@ export function spreadsOfMembers(
   });
 }
 
-/** Tells whether one of these spreads counts the election. */
 export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
   const place = shardOf(election);
   return spreads.some(({ group, shards }) => place?.group === group && place.shard < shards);

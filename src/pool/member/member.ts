@@ -95,7 +95,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
         for (const [resolve, isDone] of this.#flushes) if (isDone()) resolve();
       },
       delayed: (delayMs) => this.#checkDelay(delayMs),
-      failureText: "the pool's election has failed in this process, and closes",
+      failureText: "the pool's state machine has failed, so this instance closes",
       failed: (error) => {
         listener.failed(error);
         this.#onClosed();

@@ -212,7 +212,7 @@ export class Pool implements AsyncDisposable {
     if (this.#shardGroups.has(name)) {
       throw new GraftError(
         'INVALID_OPTION',
-        `shards ${name} are led already: call lead() once for each group of shards`,
+        `shards ${name} are already being led: call lead() once for each group of shards`,
       );
     }
     const sharded = new ShardedWork(group, work, options, { member: this.#member, works: this.#works });
@@ -301,7 +301,7 @@ export class Pool implements AsyncDisposable {
     if (this.#unwanted.delete(election)) return;
     this.#reporter.events.emit('deposed', { election, term, reason });
     const level = reason === 'leaseExpired' ? 'warn' : 'info';
-    this.#reporter.log(level, `leads ${election} no more (${reason})`, { election, term, reason });
+    this.#reporter.log(level, `no longer leads ${election} (${reason})`, { election, term, reason });
   }
 }
 

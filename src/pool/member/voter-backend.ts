@@ -134,13 +134,13 @@ class SilenceWatch {
     if (voters.length === 0) {
       return (
         `no voter answers pool ${this.#pool}, so nobody is elected: start the voters, give them and this member the same ` +
-        'NATS servers, and see that this user may speak to them'
+        'NATS servers, and check that this user may publish to them'
       );
     }
     const names = (those: readonly AnsweringVoter[]) => those.map(({ voter }) => voter).join(', ') || 'none';
     return (
-      `too few voters answer pool ${this.#pool} to elect anybody: ${names(answering)} of ${names(voters)}; see whether ` +
-      'the others run'
+      `too few voters answer pool ${this.#pool} to elect anybody: ${names(answering)} of ${names(voters)}; check that ` +
+      'the others are running'
     );
   }
 }

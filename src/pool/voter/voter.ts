@@ -106,7 +106,7 @@ export class Voter implements AsyncDisposable {
     this.#loop = new StepLoop(clock, {
       handle: (input) => this.#rules.handle({ nowMs: clock.nowMs(), ...input }),
       perform: (effect) => this.#perform(effect),
-      failureText: "the pool's election has failed in this process, and closes",
+      failureText: "the pool's state machine has failed, so this instance closes",
       failed: (error) => this.#closeWithError(error),
     });
     this.#clones = new CloneDetector(settings, incarnation);
@@ -179,7 +179,7 @@ export class Voter implements AsyncDisposable {
     await this.#channel?.close();
     await this.#journal.close().catch((error: unknown) => {
       this.#reporter.report(
-        new GraftError('LOG_WRITE_FAILED', `closing, the journal failed: ${error}`, { cause: error }),
+        new GraftError('LOG_WRITE_FAILED', `the journal could not be closed: ${error}`, { cause: error }),
       );
     });
   }
@@ -277,9 +277,9 @@ export class Voter implements AsyncDisposable {
     const { isNewcomer, list } = this.#durable;
     const names = list?.seats.map(({ voter }) => voter).join(', ');
     const kinds = new Set(records.map(({ kind }) => kind));
-    if (kinds.has('newcomer')) this.#reporter.log('info', 'the others have begun without this directory: takes a seat');
+    if (kinds.has('newcomer')) this.#reporter.log('info', 'joining the running voters with a new directory');
     if (kinds.has('begun'))
-      this.#reporter.log('info', isNewcomer ? `has its seat among ${names}` : 'all voters have met');
+      this.#reporter.log('info', isNewcomer ? `has joined the voters ${names}` : 'all voters have met');
     else if (kinds.has('list') && this.#durable.hasBegun) this.#reporter.log('info', `the voters are ${names} now`);
   }
 

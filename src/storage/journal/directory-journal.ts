@@ -256,5 +256,5 @@ function damaged(path: string, { expected, found }: Corruption): GraftError {
 }
 
 function noHeader(path: string): never {
-  throw new GraftError('LOG_CORRUPT', `journal ${path} does not say whose it is: it was not written by a voter`);
+  throw new GraftError('LOG_CORRUPT', `journal ${path} has no header: it was not written by a voter`);
 }

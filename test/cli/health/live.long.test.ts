@@ -108,7 +108,7 @@ test('a pool on voters loses its member, then one voter, another one, and NATS',
   await exitsWith(0, asking, 'nightly');
   await exitsWith(3, ['--pool', 'odrers', '--server', server.url], "check the pool's name");
   await member.end('SIGKILL');
-  await exitsWith(3, asking, 'the voters hear no member of pool orders');
+  await exitsWith(3, asking, 'the voters see no member of pool orders');
   await start('run', ...asking, '--election', 'nightly', ...PROGRAM);
   await using visit = await openPage(asking);
   await shows(visit, 'leader', 'live');

@@ -51,7 +51,7 @@ describe('graft voters', () => {
   test('with a lost directory is refused by the others, says so, and ends with code 7', async () => {
     await using lost = await startVoter('v1', 'empty');
     expect(await lost.end()).toBe(7);
-    expect(lost.stderr).toMatch(/VOTER_DISK_LOST: the voters have begun without this directory of v1/);
+    expect(lost.stderr).toMatch(/VOTER_DISK_LOST: the voters do not know this directory of v1/);
   });
 
   test('with a directory that another voter uses ends with code 7; without a directory, with code 2', async () => {
@@ -91,11 +91,11 @@ describe('replaced voters, while a copy leads', () => {
 
     await voters.get('v3')?.end('SIGKILL');
     voters.set('v3', await startVoter('v3', 'v3-new', '--replace'));
-    await voters.get('v3')?.says(/has its seat among v1, v2, v3/);
+    await voters.get('v3')?.says(/has joined the voters v1, v2, v3/);
     await untilAllVote();
 
     voters.set('v4', await startVoter('v4', 'v4', '--add'));
-    await voters.get('v4')?.says(/has its seat among v1, v2, v3, v4/);
+    await voters.get('v4')?.says(/has joined the voters v1, v2, v3, v4/);
     await untilAllVote();
 
     expect(await graftHere(['voters', 'remove', '--id', 'v1', '--server', server.url])).toMatchObject({
@@ -120,7 +120,7 @@ describe('replaced voters, while a copy leads', () => {
     await vi.waitFor(() => expect(leaderships()).toBe(2), 30_000);
     for (const id of ['v1', 'v3']) {
       voters.set(id, await startVoter(id, `${id}-anew`, '--add'));
-      await voters.get(id)?.says(/has its seat among/);
+      await voters.get(id)?.says(/has joined the voters/);
     }
     await untilAllVote();
   });

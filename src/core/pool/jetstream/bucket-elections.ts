@@ -141,7 +141,7 @@ export class BucketElections {
     } else if (group !== undefined || this.size < MAX_CLAIMS || this.#countNamed() < MAX_CLAIMS) {
       this.#elections.set(election, new BucketElection(election, group));
     } else {
-      const text = `election ${election} is one too many: a member takes part in ${MAX_CLAIMS} elections at most`;
+      const text = `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most`;
       this.deps.outbox.report('POOL_FULL', text);
     }
   }
@@ -426,7 +426,7 @@ export class BucketElections {
       // The wall clock keeps tokens rising even if the servers have lost confirmed writes (rule J8, token).
       const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, Math.floor(at.wallMs));
       if (term > Number.MAX_SAFE_INTEGER) {
-        outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the greatest term: rename it`);
+        outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the maximum term: rename it`);
         return;
       }
       const { name: member, promiseMs } = settings;
@@ -463,7 +463,7 @@ export class BucketElections {
     if (one.takenMs === undefined || !this.deps.identity.verifySince(one.takenMs)) return;
     one.takenMs = undefined;
     const text =
-      `election ${one.election} was taken while this member led it: the servers have lost what they had confirmed, or ` +
+      `election ${one.election} was taken while this member led it: the servers have lost a confirmed write, or ` +
       'somebody has changed the bucket';
     this.deps.outbox.report('SECOND_LEADER', text);
   }

@@ -232,7 +232,7 @@ export class MemberRules {
       if (this.#isFull()) {
         this.#outbox.reportOnce(
           'POOL_FULL',
-          `election ${election} is left out: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
+          `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
         );
         return;
       }
@@ -403,7 +403,7 @@ export class MemberRules {
   }
 
   #reportFull(subject: string): void {
-    this.#outbox.reportOnce('POOL_FULL', `${subject} is refused: raise maxElections of the voters`);
+    this.#outbox.reportOnce('POOL_FULL', `${subject} was rejected: raise maxElections of the voters`);
   }
 
   /** Wins these elections if their common set of granting voters is a quorum (rule P5). */
@@ -441,7 +441,7 @@ export class MemberRules {
       const known = this.#participations.get(election);
       const newestTerm = Math.max(open.term, known?.newestTerm ?? 0, this.#leftTerms.get(election) ?? 0);
       if (newestTerm >= Number.MAX_SAFE_INTEGER) {
-        const text = `election ${election} has reached the greatest term, which some member has made up: rename it`;
+        const text = `election ${election} has reached the maximum term, which only a faulty member can cause: rename it`;
         this.#outbox.reportOnce('TERM_EXHAUSTED', text);
         continue;
       }

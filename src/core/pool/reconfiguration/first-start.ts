@@ -177,7 +177,7 @@ export class FirstStart {
       this.#report(
         'VOTERS_DIFFER',
         `${voter} has another list of voters (${other === undefined ? 'a new journal of its own' : namesOf(other)}) than ` +
-          `${this.#settings.id} (${namesOf(list)}), and none of them has begun: give all the same names, and start all ` +
+          `${this.#settings.id} (${namesOf(list)}), and neither has started voting: give all voters the same names, and start them ` +
           'with empty directories',
       );
       return;
@@ -194,7 +194,7 @@ export class FirstStart {
 
 function lostDisk(id: NodeId): string {
   return (
-    `the voters have begun without this directory of ${id}: it is new, or not its own, so it may not vote. If the old ` +
+    `the voters do not know this directory of ${id}: it is new or belongs to another voter, so it may not vote. If the old ` +
     'one is lost for good, start with --replace (replace: true)'
   );
 }

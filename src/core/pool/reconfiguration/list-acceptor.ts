@@ -99,11 +99,11 @@ export class ListAcceptor {
     const { id } = this.#settings;
     const seat = this.#durable.list === undefined ? undefined : journalOf(this.#durable.list, id);
     const reason =
-      seat === undefined ? `${id} was removed from the list of voters` : `another directory has the seat of ${id}`;
+      seat === undefined ? `${id} was removed from the list of voters` : `another directory has replaced that of ${id}`;
     this.#outbox.report(
       'VOTER_REPLACED',
       `${reason}, so this one does not vote any more: stop this voter. If it should vote again, give it an empty ` +
-        'directory, and let it take a seat',
+        'directory, and start it with --replace or --add',
     );
   }
 }

@@ -300,7 +300,7 @@ export class PoolVoting {
     if (!this.#reportedFull) {
       this.#reportedFull = true;
       const { size } = this.#sessions;
-      const text = `pool ${this.pool} has ${size} members, and no more are taken: raise maxSessions of the voters`;
+      const text = `pool ${this.pool} has ${size} members, and accepts no more: raise maxSessions of the voters`;
       this.context.outbox.report('POOL_FULL', text);
     }
     return undefined;
