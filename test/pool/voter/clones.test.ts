@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { MemoryJournal } from '../../../src/pool/index.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { ELECTION, PoolSim, VOTERS } from './pool-sim.js';
+import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
 
 /** Opens the channel under another network address, so that the links of the two clones can be cut separately. */
 function addressedAs(sim, id) {

@@ -1,6 +1,6 @@
 /** Warm-up of a process in a pool: simulated elections, so that the code for real ones is compiled. */
 import { expect, test } from 'vitest';
-import { PoolWarmUp } from '../../../src/pool/warm-up.js';
+import { PoolWarmUp } from '../../src/pool/warm-up.js';
 
 test('a warm-up comes to its end, and leaves no timer', async () => {
   const before = process.getActiveResourcesInfo();

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { MemoryJournal } from '../../../src/pool/index.js';
-import { parsePoolOptions } from '../../../src/pool/member/options.js';
-import { parseVoterOptions } from '../../../src/pool/voter/options.js';
-import { Host, SharedParts } from '../../../src/runtime/host.js';
-import { SimulatedClock } from '../../../src/testing/index.js';
+import { MemoryJournal } from '../../src/pool/index.js';
+import { parsePoolOptions } from '../../src/pool/member/options.js';
+import { parseVoterOptions } from '../../src/pool/voter/options.js';
+import { Host, SharedParts } from '../../src/runtime/host.js';
+import { SimulatedClock } from '../../src/testing/index.js';
 
 const driverWith = (shared?: unknown) => ({ shared, openChannel: () => Promise.reject(new Error('not used')) });
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Pool, Voter } from '../../../src/pool/index.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { ELECTION, PoolSim, VOTERS } from './pool-sim.js';
+import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
 
 const ENOUGH = new Error('enough');
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim, VOTERS } from './pool-sim.js';
+import { PoolSim, VOTERS } from '../pool-sim.js';
 
 /** Like a real clock, this one never gives the same reading twice. */
 class TickingClock extends NodeClock {

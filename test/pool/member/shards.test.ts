@@ -1,7 +1,7 @@
 /** `lead({ shards })` runs the work once for each shard that a copy leads (rule P12, fair share). */
 import { expect, test } from 'vitest';
 import type { ShardWork } from '../../../src/pool/index.js';
-import { PoolSim, type SimulatedMember } from './pool-sim.js';
+import { PoolSim, type SimulatedMember } from '../pool-sim.js';
 
 const SHARDS = { shards: 30 };
 

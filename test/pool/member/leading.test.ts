@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../../src/runtime/clock.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { recordWarnings } from '../../support/warnings.js';
-import { ELECTION, Job, PoolSim, VOTERS } from './pool-sim.js';
+import { ELECTION, Job, PoolSim, VOTERS } from '../pool-sim.js';
 
 test('one of three members leads, and does its work with the fencing token', async () => {
   const sim = new PoolSim();
