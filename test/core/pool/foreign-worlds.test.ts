@@ -28,6 +28,6 @@ describe.each([
 test.each([
   ['voters', { makeVoter: (start) => new WithForeignListsTaken(start) }],
   ['members', { makeMember: (start) => new WithForeignAnswersTaken(start) }],
-])('twin: if %s go by the list of a stray voter, nobody leads after it has gone', (_who, mutant) => {
+])('mutant: if %s go by the list of a stray voter, nobody leads after it has gone', (_who, mutant) => {
   expect(firstViolation(10, { foreign: 'one', faults: ['stepDown'], ...mutant })?.violation).toMatch(/^liveness/);
 });

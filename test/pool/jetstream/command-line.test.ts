@@ -29,7 +29,7 @@ test('graft run leaves its program alone while the lease is renewed, though a th
   expect(one.stdout).toMatch(/^works \d+ calm\n$/);
 });
 
-test('graft run works on one copy; status names it, step-down makes the other one work, and watch shows it', async () => {
+test('graft run works on one instance; status names it, step-down makes the other one work, and watch shows it', async () => {
   await using one = await copy('orders', 'one');
   await using two = await copy('orders', 'two');
   await vi.waitUntil(() => LEADS.test(one.stderr + two.stderr), 30_000);

@@ -48,7 +48,7 @@ test('when the connection of the leader breaks, it stops leading before another 
   expect(first.codes).toContain('DRIVER_CLOSED');
 });
 
-test('when the key of a living session vanishes, as on a server whose clock is weeks ahead, its member is elected anew', async () => {
+test('when the key of a living session vanishes, as on a server whose clock is weeks ahead, its member is elected again', async () => {
   const first = await member({ name: 'vanished' });
   await vi.waitFor(() => expect(first.pool.isLeader('nightly')).toBe(true), LIMIT);
   const [token = Number.NaN] = first.tokens;

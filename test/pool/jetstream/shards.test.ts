@@ -31,7 +31,7 @@ async function start(): Promise<Copy> {
   return { pool, shards };
 }
 
-test('a copy leads all shards, a second one gets half of them, and all when the first one closes', async () => {
+test('an instance leads all shards, a second one gets half of them, and all when the first one closes', async () => {
   const first = await start();
   await vi.waitFor(() => expect(first.shards.size).toBe(SHARDS), LIMIT);
   const second = await start();

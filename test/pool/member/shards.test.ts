@@ -49,7 +49,7 @@ async function share(...names: readonly string[]) {
   return { sim, shards, join, members };
 }
 
-test('each copy works on its share, and a new copy gets one too', async () => {
+test('each instance works on its share, and a new instance gets one too', async () => {
   const { sim, shards, join } = await share('m1', 'm2');
   await join('m3');
   await sim.clock.advanceUntil(() => shards.sizes.join() === '10,10,10', 20_000);
@@ -57,7 +57,7 @@ test('each copy works on its share, and a new copy gets one too', async () => {
   expect(shards.overlaps).toEqual([]);
 });
 
-test('a copy that closes hands its shards over within milliseconds, and gets no new ones meanwhile', async () => {
+test('an instance that closes hands its shards over within milliseconds, and gets no new ones meanwhile', async () => {
   const { sim, shards, members } = await share('m1', 'm2', 'm3');
   const [first] = members;
   await sim.run(first?.pool.close() ?? Promise.resolve());
@@ -69,7 +69,7 @@ test('a copy that closes hands its shards over within milliseconds, and gets no 
   expect(shards.overlaps).toEqual([]);
 });
 
-test('a copy that gives its shards up while it stands for them leads none without work', async () => {
+test('an instance that gives its shards up while it campaigns for them leads none without work', async () => {
   const sim = new PoolSim();
   await sim.startVoters();
   const [one, other] = [await sim.join('m1'), await sim.join('m2')];
@@ -87,7 +87,7 @@ test('a copy that gives its shards up while it stands for them leads none withou
   expect(told).toEqual([]);
 });
 
-test('work sees which shards its copy leads, and one of them can be given away', async () => {
+test('work sees which shards its instance leads, and one of them can be given away', async () => {
   const sim = new PoolSim();
   await sim.startVoters();
   const one = await sim.join('m1');
@@ -109,7 +109,7 @@ test('work sees which shards its copy leads, and one of them can be given away',
   expect(led()).toEqual([0, 2]);
 });
 
-test('a shard that is given away stays away, though all copies have their share: another one comes in its place', async () => {
+test('a shard that is given away stays away, though all instances have their share: another one comes in its place', async () => {
   const sim = new PoolSim();
   await sim.startVoters();
   const shards = new Shards();
@@ -124,7 +124,7 @@ test('a shard that is given away stays away, though all copies have their share:
   expect([shards.sizes, shards.overlaps]).toEqual([[10, 10, 10], []]);
 });
 
-test('work that fails on one shard ends all of them, and another copy leads them', async () => {
+test('work that fails on one shard ends all of them, and another instance leads them', async () => {
   const { sim, shards, join } = await share('m1');
   const bad = await sim.join('bad');
   const running = new Set<number>();
@@ -142,7 +142,7 @@ test('work that fails on one shard ends all of them, and another copy leads them
   void join;
 });
 
-test('a copy on which everything fails does not get one shard after the other', async () => {
+test('an instance on which everything fails does not get one shard after the other', async () => {
   const { sim, shards } = await share('m1', 'm2');
   const bad = await sim.join('bad');
   let runs = 0;

@@ -88,7 +88,7 @@ test('clones that reach each other do not grant two leases', async () => {
   expect(await mostLeaders(sim, startCopy)).toBe(1);
 });
 
-test('twin: they do while they cannot hear each other, and stop when the partition heals', async () => {
+test('mutant: they do while they cannot reach each other, and stop when the partition heals', async () => {
   const { sim, codes, startCopy } = await withCopy();
   cut(sim, 'v1', ['copy']);
   expect([await mostLeaders(sim, startCopy), codes]).toEqual([2, []]);

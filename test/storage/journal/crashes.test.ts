@@ -36,7 +36,7 @@ interface CrashAt {
   /** The number of the step, from 0, at which the process stops for good. */
   readonly stopAt: number;
   readonly seed: number;
-  /** A step that is skipped and reported as done, for the twin. */
+  /** A step that is skipped and reported as done, for the mutant. */
   readonly skipped?: WriteStep | undefined;
 }
 
@@ -120,7 +120,7 @@ describe('every confirmed write is there, and none is there in part,', () => {
     });
   });
 
-  test('twin: not if a write is confirmed before it is synced', async () => {
+  test('mutant: not if a write is confirmed before it is synced', async () => {
     const lost: number[] = [];
     await everyCrash(async ({ disk, told }) => {
       disk.powerCut();
@@ -139,7 +139,7 @@ describe('everything that a voter has read at its start is still there after a p
     });
   });
 
-  test('twin: not if it were read and not written again', async () => {
+  test('mutant: not if it were read and not written again', async () => {
     const lost: (WriteStep | undefined)[] = [];
     const batches = (disk: SimulatedDisk): number => readBatches(disk.read(ROOM.path)).batches.length;
     await everyCrash(async ({ disk, before }) => {

@@ -21,7 +21,7 @@ export interface PoolBug {
   readonly configuration: string;
 }
 
-/** The deliberate bugs, each of which the model must find. */
+/** The mutants, each of which the model must find. */
 export const POOL_BUGS: readonly PoolBug[] = [
   {
     name: 'vote seen before it is on disk',
@@ -91,7 +91,7 @@ export const POOL_BUGS: readonly PoolBug[] = [
   },
 ];
 
-/** Returns the deliberate bug with this name, if there is one. */
+/** Returns the mutant with this name, if there is one. */
 export function poolBugNamed(name: string): PoolBug | undefined {
   return POOL_BUGS.find((bug) => bug.name === name);
 }

@@ -35,7 +35,7 @@ test('an exploration that never gets to what its bounds allow is said to be idle
   expect(tooShort.unreached).toEqual(['an election', 'an election after a crash of a voter']);
 });
 
-describe('each deliberate bug is found, by a run that shows it again on the rules as they ship', () => {
+describe('each mutant is found, by a run that shows it again on the rules as they ship', () => {
   test.each(TRIED_BUGS.map(({ name }) => name))('%s', (name) => {
     const bug = opened.POOL_BUGS.find((one) => one.name === name);
     const sealed = POOL_BUGS.find((one) => one.name === name);
@@ -60,14 +60,14 @@ describe('each deliberate bug is found, by a run that shows it again on the rule
 describe('a voter that moves to another machine, with all messages in any order (rule P9)', () => {
   const bounds = { moving: ['v3'], rounds: 1, mostStates: 50_000 };
 
-  test('begins only when every quorum of the former list has heard of it', () => {
+  test('begins only when every quorum of the former list knows of it', () => {
     const { makeVoter } = opened.makersWith();
     const { isComplete, begun, violation } = opened.exploreLists(bounds, { makeVoter });
     expect({ isComplete, violation }).toEqual({ isComplete: true, violation: undefined });
     expect(begun).toBeGreaterThan(100);
   });
 
-  test('twin: begins too soon if one other voter is enough', () => {
+  test('mutant: begins too soon if one other voter is enough', () => {
     const makeVoter: Makers['makeVoter'] = (start) => new opened.WithFenceOfOneVoter(start);
     expect(opened.exploreLists(bounds, { makeVoter }).violation).toMatch(/know only the first list$/);
   });

@@ -9,5 +9,5 @@ export const { PoolCluster }: typeof import('./pool-cluster.js') = await import(
 export const { tellPool }: typeof import('./story.js') = await import(`${from}/story.js`);
 export const { exploreLists }: typeof import('./lists.js') = await import(`${from}/lists.js`);
 export const { WithFenceOfOneVoter }: typeof import('../../core/pool/mutants/without.js') = await import(
-  `${from}/../core/twins/without.js`
+  `${from}/../../core/pool/mutants/without.js`
 );

@@ -22,7 +22,7 @@ export function reachedTable(all: readonly CheckedPool[]): string {
   return table(REACHED, rows);
 }
 
-/** The result of looking for a deliberate bug. */
+/** The result of looking for a mutant. */
 export interface FoundPoolBug {
   readonly story: PoolStory | undefined;
   /** True if the run shows the harm again on the rules as they ship, but for the bug. */

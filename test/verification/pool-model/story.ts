@@ -7,7 +7,7 @@ import type { PoolCluster } from './pool-cluster.js';
 /** A run of a pool, in words that do not depend on the numbers of the model. It can be printed, and run again. */
 export interface PoolStory {
   readonly configuration: string;
-  /** The deliberate bug of the voters or members. */
+  /** The mutant of the voters or members. */
   readonly bug?: string;
   readonly steps: readonly PoolStoryStep[];
   /** `broken`: the last step breaks an invariant. `stuck`: the last steps are calm, and all should be well in the end. */

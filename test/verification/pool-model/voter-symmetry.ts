@@ -36,15 +36,15 @@ export class VoterSymmetry {
     const original = state.slice();
     const set = state.length - 2;
     for (const exchange of this.#exchanges) {
-      const twin = original.slice();
+      const permuted = original.slice();
       for (let place = 0; place < set; place++) {
-        twin[exchange.to[place] ?? place] = this.#machine(original[place] ?? 0, exchange);
+        permuted[exchange.to[place] ?? place] = this.#machine(original[place] ?? 0, exchange);
       }
-      const order = compare(twin, state, set);
+      const order = compare(permuted, state, set);
       if (order > 0) continue;
       // There are many sets of messages, so they are exchanged only if the machines do not decide.
-      twin[set] = this.#set(original[set] ?? 0, exchange);
-      if (order < 0 || (twin[set] ?? 0) < (state[set] ?? 0)) state.set(twin);
+      permuted[set] = this.#set(original[set] ?? 0, exchange);
+      if (order < 0 || (permuted[set] ?? 0) < (state[set] ?? 0)) state.set(permuted);
     }
   }
 
@@ -52,7 +52,7 @@ export class VoterSymmetry {
     return remember(exchange.machines, id, () => {
       const { settings } = this.#machines;
       const { to } = exchange;
-      const twin = copyGraph(this.#machines.at(id), this.#isShared);
+      const permuted = copyGraph(this.#machines.at(id), this.#isShared);
       const news = new Map<unknown, unknown>();
       for (const [voter, old] of settings.entries()) {
         const other = settings[to[voter] ?? 0];
@@ -64,7 +64,7 @@ export class VoterSymmetry {
         const [kind, ...names] = value.split(' ');
         return [kind, ...names.map((name) => news.get(name) ?? name).sort()].join(' ');
       };
-      visitGraph(twin, this.#isShared, (object) => {
+      visitGraph(permuted, this.#isShared, (object) => {
         if (object instanceof Float64Array) return;
         if (object instanceof Map) {
           const entries = [...object].map(([key, value]) => [exchanged(key), value] as const);
@@ -85,13 +85,13 @@ export class VoterSymmetry {
         object.sort((a, b) => (a.voter < b.voter ? -1 : 1));
         for (const [index, link] of object.entries()) link.journal = index + 1;
       });
-      if ('voter' in twin) {
-        Object.assign(twin, {
-          index: to[twin.index] ?? 0,
-          held: twin.held.map((flight) => this.#flight(flight, exchange)),
+      if ('voter' in permuted) {
+        Object.assign(permuted, {
+          index: to[permuted.index] ?? 0,
+          held: permuted.held.map((flight) => this.#flight(flight, exchange)),
         });
       }
-      return this.#machines.idOf(twin);
+      return this.#machines.idOf(permuted);
     });
   }
 

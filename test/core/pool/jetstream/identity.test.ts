@@ -1,5 +1,5 @@
 // Rules J11 to J13 of docs/internals/pools.md in simulated time: a bucket that is lost, and a pool with two buckets.
-// Each rule has a twin that shows the harm without it.
+// Each rule has a mutant that shows the harm without it.
 import { describe, expect, test } from 'vitest';
 import { BucketStage, ELECTION } from './stage.js';
 import * as without from './without.js';
@@ -23,7 +23,7 @@ describe('a lost bucket', () => {
     stage.links.cut('m2', 'm1');
   }
 
-  test('is reported once by each member, and one of them leads again within two promises', () => {
+  test('is reported once by each member, and one of them leads again within twice promiseMs', () => {
     const stage = ledByM1().start('m2', 'm3').run(5_000);
     const token = stage.machine('m1').token(ELECTION);
     stage.bucket.lose(0);
@@ -44,7 +44,7 @@ describe('a lost bucket', () => {
     expect(stage.violation).toBeUndefined();
   });
 
-  test('cannot be told from a first start, so a new pool elects after one promise', () => {
+  test('cannot be told from a first start, so a new pool elects after promiseMs', () => {
     const stage = new BucketStage({ isNew: true }).start('m1', 'm2');
     expect(stage.run(2_990).leaders()).toEqual([]);
     expect(stage.run(100).leaders()).toHaveLength(1);
@@ -53,7 +53,7 @@ describe('a lost bucket', () => {
   test.each([
     ['that was running', (stage) => stage.start('m2').run(1_700)],
     ['that starts afterwards', (stage) => stage.run(1_700)],
-  ])('is used by a member %s only when the old lease is over; twin: without the wait, two lead', (_, before) => {
+  ])('is used by a member %s only when the old lease is over; mutant: without the wait, two lead', (_, before) => {
     const tell = (Twin) => {
       const stage = before(ledByM1(Twin)).run(50);
       isolateM1(stage);
@@ -66,7 +66,7 @@ describe('a lost bucket', () => {
     expect(tell()).toBeUndefined();
   });
 
-  test('is waited out for the longest promise that is known; twin: with its own promise, two lead', () => {
+  test('is waited out for the longest known promiseMs; mutant: with its own, two lead', () => {
     const tell = (Twin) => {
       const stage = ledByM1(Twin, 12_000).start('m2').run(1_000);
       isolateM1(stage);
@@ -78,7 +78,7 @@ describe('a lost bucket', () => {
     expect(tell()).toBeUndefined();
   });
 
-  test('elects no member that has not noticed the loss; twin: without reading the id after a claim, two lead', () => {
+  test('elects no member that has not noticed the loss; mutant: without reading the id after a claim, two lead', () => {
     const tell = (Twin) => {
       const stage = ledByM1(Twin).start('m2').run(100).tell('m2', { kind: 'leave', election: ELECTION }).run(100);
       isolateM1(stage);
@@ -90,7 +90,7 @@ describe('a lost bucket', () => {
     expect(tell()).toBeUndefined();
   });
 
-  test('ends the lease of a member that cannot read the id; twin: otherwise it leads in both buckets', () => {
+  test('ends the lease of a member that cannot read the id; mutant: otherwise it leads in both buckets', () => {
     const tell = (Twin) => {
       const stage = ledByM1(Twin);
       // Its renewals go on succeeding, as they would if its key had the same revision in the new bucket by chance.
@@ -111,7 +111,7 @@ describe('a lost bucket', () => {
     expect(stage.violation).toBeUndefined();
   });
 
-  test('twin: the simulated worlds find two leaders without the wait', () => {
+  test('mutant: the simulated worlds find two leaders without the wait', () => {
     let violation: string | undefined;
     for (let seed = 3; !OVERLAP.test(violation ?? '') && seed <= 90; seed += 3) {
       violation = new BucketWorld({ seed, ...as(without.WithoutWaitInNewBucket) }).run().violation;
@@ -129,7 +129,7 @@ describe('two buckets', () => {
     ['an empty', undefined],
     ['a newer', NEWER],
     ['an older', OLDER],
-  ])('a member with %s bucket leaves the leader alone, and both say why; twin: both lead', (_, identity) => {
+  ])('a member with %s bucket leaves the leader alone, and both say why; mutant: both lead', (_, identity) => {
     const tell = (Twin) => {
       const stage = ledAtHub(Twin);
       return stage.startWith('edge', 3_000, stage.addBucket(identity)).run(20_000);

@@ -20,6 +20,6 @@ test('a member with 300 elections goes through them once for many answers', () =
   expect(countPasses({})).toBeLessThan(60);
 });
 
-test('twin: without a pause, it goes through all of them for each answer', () => {
+test('mutant: without a pause, it goes through all of them for each answer', () => {
   expect(countPasses({ makeMember: (start) => new WithPassAfterEachInput(start) })).toBeGreaterThan(600);
 });

@@ -9,7 +9,7 @@ test('one of three members leads within milliseconds of their start', () => {
   expect(stage.violation).toBeUndefined();
 });
 
-test('when the leader dies another one leads after the promise, and not before', () => {
+test('when the leader dies another one leads after promiseMs, and not before', () => {
   const stage = new BucketStage().start('m1').run(20).start('m2', 'm3').run(10_000);
   expect(stage.leaders()).toEqual(['m1']);
   const tookMs = stage.kill('m1').untilLedByOther('m1');
@@ -29,14 +29,14 @@ test('one member of a pool hands over by leaving, too, and the next one leads at
   expect(stage.tell('m1', { kind: 'close' }).untilLedByOther('m1')).toBeLessThan(10);
 });
 
-test('a leader that was released without being heard is replaced when it has written that down', () => {
+test('a leader whose release notice is lost is replaced once it has written the release', () => {
   const stage = new BucketStage().start('m1').run(20).start('m2').run(5_000);
   stage.links.cut('m1', 'm2');
   const tookMs = stage.tell('m1', { kind: 'leave', election: ELECTION }).untilLedByOther('m1');
   expect(tookMs).toBeLessThan(stage.promiseMs);
 });
 
-test('a leader that is cut off from the bucket stops in time, although the others hear it', () => {
+test('a leader that is cut off from the bucket stops in time, although the others still see its writes', () => {
   const stage = new BucketStage().start('m1').run(20).start('m2').run(5_000);
   stage.links.cut('m1', 'bucket');
   expect(stage.untilLedByOther('m1')).toBeLessThan(stage.promiseMs + 20);
@@ -51,7 +51,7 @@ test('a leader goes on when the answer to a renewal is lost', () => {
   expect(stage.run(10_000).leaders()).toEqual(['m1']);
 });
 
-test('a lost first renewal costs a second at most, however long the promise', () => {
+test('a lost first renewal costs a second at most, however long promiseMs is', () => {
   const stage = new BucketStage({ promiseMs: 60_000 });
   stage.links.cut('m1', 'bucket');
   stage.start('m1').run(900).links.mend('m1', 'bucket');
@@ -88,7 +88,7 @@ test('while the bucket is away nobody leads; then the same member does, and nobo
   expect(stage.run(10_000).leaders()).toEqual(['m1']);
 });
 
-test('a leader stops and reports it when it first hears of a second leader by the release of its election', () => {
+test('a leader stops and reports it when it first learns of a second leader by the release of its election', () => {
   const stage = new BucketStage().start('m1').run(20);
   const { bucket } = stage;
   // Somebody changes the bucket, and m1 does not hear that write.

@@ -27,7 +27,7 @@ test('a new member gets its share, a few shards at a time, and each of them is l
   expect(stage.violation).toBeUndefined();
 });
 
-test('twin: if nobody hands shards over, a new member leads none', () => {
+test('mutant: if nobody hands shards over, a new member leads none', () => {
   const makeMember: MakeBucketMember = (start) => new WithoutBalance(start);
   const stage = new BucketStage({ group: GROUP, makeMember }).start('m1').run(2_000).start('m2').run(20_000);
   expect(stage.shares('m1', 'm2')).toEqual([100, 0]);

@@ -47,7 +47,7 @@ describe('a voter that has voted in a newer term, for a member that lost', () =>
       .run(10_000)
       .standsBy('v3');
 
-  test('is missing for good if it stands by no leader of an older term', () => {
+  test('is missing for good if it grants no lease to a leader of an older term', () => {
     expect(followedBy({ makeVoter: (start) => new WithoutMending(start) })).toBeUndefined();
   });
 
@@ -65,7 +65,7 @@ describe('a leadership that was given up', () => {
     return stage.standsBy('v3');
   }
 
-  test('binds a voter for good if the member says so only once', () => {
+  test('binds a voter for good if the member sends it only once', () => {
     expect(followedBy({ makeMember: (start) => new WithGivingUpSaidOnce(start) })).toBe('m1');
   });
 
@@ -74,7 +74,7 @@ describe('a leadership that was given up', () => {
   });
 });
 
-describe('a frame that was overtaken', () => {
+describe('a heartbeat that was overtaken', () => {
   /** m1 leads and steps down. Then an old frame arrives again, in which it still led. */
   function followedBy(options: StageOptions): string | undefined {
     const stage = new Stage(options).startVoters().startMembers('m1').run(520);
@@ -94,7 +94,7 @@ describe('a frame that was overtaken', () => {
   });
 });
 
-describe('a frame from before a restart of the voter', () => {
+describe('a heartbeat from before a restart of the voter', () => {
   /** m1 leads and gives up, and all voters know it. v3 restarts, and its first frame is an old one, in which m1 led. */
   function followedBy(options: StageOptions): string | undefined {
     const stage = new Stage(options).startVoters().startMembers('m1').run(620);

@@ -19,7 +19,7 @@ describe('twelve members, and two voters that never invite the same one at the s
     expect(MEMBERS.flatMap((name) => stage.ledBy(name))).toHaveLength(1 + GROUP.shards);
   });
 
-  test('twin: if invitations expire, nobody ever leads', () => {
+  test('mutant: if invitations expire, nobody ever leads', () => {
     const stage = withSecondVoterAfter(500, { makeMember: (start) => new WithInvitationsThatExpire(start) });
     expect(stage.run(10_000).leaders()).toEqual([]);
   });

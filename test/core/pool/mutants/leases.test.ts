@@ -42,7 +42,7 @@ describe('a voter that votes right after its start (rule P4)', () => {
   });
 });
 
-describe('a voter that forgets how long it had promised to stand by a leader (rule P4)', () => {
+describe('a voter that forgets how long its grants last (rule P4)', () => {
   /** The leader is cut off. Then two voters restart one after the other, with promises of half a second, not of ten. */
   function shortened(options: StageOptions): Stage {
     const stage = new Stage({ ...options, settings: { promiseMs: 10_000 } }).startVoters().startMembers('m1');
@@ -54,7 +54,7 @@ describe('a voter that forgets how long it had promised to stand by a leader (ru
     return stage.run(15_000);
   }
 
-  test('elects another leader during the lease, after its promises were shortened', () => {
+  test('elects another leader during the lease, after its grants were shortened', () => {
     const { overlaps } = shortened({ makeVoter: (start) => new WithPromiseLengthForgotten(start) });
     expect(overlaps).toContain(OVERLAP);
   });
@@ -75,7 +75,7 @@ describe('a voter that forgets how long it had promised to stand by a leader (ru
     return stage.startVoters('v1', 'v2').run(6_000);
   }
 
-  test('so does one that makes longer promises before their length is on disk', () => {
+  test('so does one that makes longer grants before their length is on disk', () => {
     const { overlaps } = lengthened({ makeVoter: (start) => new WithPromisesSeenAtOnce(start) });
     expect(overlaps).toContain(OVERLAP);
   });
@@ -110,7 +110,7 @@ describe('epochs that are numbered from one again after a restart (rule P5)', ()
   });
 });
 
-describe('an epoch that outlives its promise (rule P5)', () => {
+describe('an epoch that outlives its grant (rule P5)', () => {
   /** v1 does not hear the leader until its promise has ended. Then the same happens to v2. */
   function overlapsOf(options: StageOptions): readonly string[] {
     const stage = ledByM1(options).cut('m1', 'v1').run(600).heal().cut('m1', 'v2');
@@ -121,7 +121,7 @@ describe('an epoch that outlives its promise (rule P5)', () => {
     expect(overlapsOf({ makeVoter: (start) => new WithEpochsThatOutlivePromises(start) })).toContain(OVERLAP);
   });
 
-  test('an epoch that ends with its promise makes the leader ask again', () => {
+  test('an epoch that ends with its grant makes the leader ask again', () => {
     expect(overlapsOf({})).toEqual([]);
   });
 });
@@ -138,11 +138,11 @@ describe('a lease that counts from the arrival of the answer (rule P5)', () => {
     return stage.run(1_000).overlaps;
   }
 
-  test('outlives the promise', () => {
+  test('outlives the grant', () => {
     expect(overlapsOf({ makeMember: (start) => new WithLeaseFromReceipt(start) })).toContain(OVERLAP);
   });
 
-  test('a lease that counts from the sending of the frame does not', () => {
+  test('a lease that counts from the sending of the heartbeat does not', () => {
     expect(overlapsOf({})).toEqual([]);
   });
 });
@@ -160,7 +160,7 @@ describe('a lease that is kept until the next one leads (rule P8)', () => {
   });
 });
 
-describe('a handover that ends the promises in other elections too (rule P8)', () => {
+describe('a handover that ends the grants in other elections too (rule P8)', () => {
   /** m1 leads two elections, and gives up the one that m2 does not want. */
   function overlapsOf(options: StageOptions): readonly string[] {
     const other = parseElectionName('other');
@@ -172,12 +172,12 @@ describe('a handover that ends the promises in other elections too (rule P8)', (
     expect(overlapsOf({ makeVoter: (start) => new WithEpochsEndedByHandover(start) })).toContain(OVERLAP);
   });
 
-  test('a handover that ends only its own promise does not', () => {
+  test('a handover that ends only its own grant does not', () => {
     expect(overlapsOf({})).toEqual([]);
   });
 });
 
-describe('a member that sends frames as often as the newest answer asks for (rule P5)', () => {
+describe('a member that sends heartbeats as often as the newest answer asks for (rule P5)', () => {
   /** Voters restart one after the other, with promises of ten seconds, not of half a second. */
   function lengthened(options: StageOptions): readonly string[] {
     const stage = ledByM1(options).configure({ promiseMs: 10_000 });
@@ -185,12 +185,12 @@ describe('a member that sends frames as often as the newest answer asks for (rul
     return stage.events;
   }
 
-  test('loses its leadership while a voter restarts with longer promises', () => {
+  test('loses its leadership while a voter restarts with longer grants', () => {
     const losses = lengthened({ makeMember: (start) => new WithPaceOfNewestAnswer(start) });
     expect(losses.filter((event) => event.includes('lost'))).not.toEqual([]);
   });
 
-  test('one that goes by the shortest promise leads on', () => {
+  test('one that goes by the shortest grant leads on', () => {
     expect(lengthened({}).filter((event) => event.includes('lost'))).toEqual([]);
   });
 });

@@ -74,7 +74,7 @@ describe('a new directory', () => {
     return cutOff(stage, 'm1', 'v2', 'v3').run(3_000).overlaps;
   }
 
-  test('that votes at once elects a second leader, since the old one has made a promise', () => {
+  test('that votes at once elects a second leader, since the old one has granted a lease', () => {
     expect(afterMove({ makeVoter: (start) => new WithoutNewcomerWait(start) })).toContain('m1 and m2');
   });
 
@@ -111,7 +111,7 @@ describe('a new directory', () => {
     expect(second).toBeLessThan(first);
   });
 
-  test('has nothing to copy, since terms begin anew', () => {
+  test('has nothing to copy, since terms restart above the old ones', () => {
     const [first = 0, second = 0] = tokensOf({});
     expect(second).toBeGreaterThan(first);
   });
@@ -235,7 +235,7 @@ describe('two voters that are removed one right after the other', () => {
     expect(overlapsOf(WithoutWait)).toContain('m1 and m2');
   });
 
-  test('do not if each change waits for as long as a promise lasts', () => {
+  test('do not if each change waits for as long as a grant lasts', () => {
     expect(overlapsOf(ListChange)).toEqual([]);
   });
 });

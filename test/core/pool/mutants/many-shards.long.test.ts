@@ -29,6 +29,6 @@ test('no leadership ends', { timeout: 300_000 }, () => {
 test.each([
   ['members repeat all their shards at once', { makeMember: (start) => new WithAllShardsRepeatedAtOnce(start) }],
   ['a voter is ready before it has heard of all shards', { makeVoter: (start) => new WithoutLearningLeaders(start) }],
-] satisfies [string, StageOptions][])('twin: leaderships end if %s', (_, options) => {
+] satisfies [string, StageOptions][])('mutant: leaderships end if %s', (_, options) => {
   expect(lostInRollingUpdate(options)).toBeGreaterThan(0);
 });

@@ -29,14 +29,14 @@ function lostInRollingUpdate(options: StageOptions, deafMs = 0): readonly string
   return stage.events.filter((event) => event.includes('lost'));
 }
 
-test('a voter is ready only when it has heard of the shards of all groups', () => {
+test('a voter is ready only when it has learned of the shards of all groups', () => {
   expect(lostInRollingUpdate({})).toEqual([]);
 });
 
-test.each([300, 400])('it goes on learning after it has missed the frames of %i ms', (deafMs) => {
+test.each([300, 400])('it goes on learning after it has missed the heartbeats of %i ms', (deafMs) => {
   expect(lostInRollingUpdate({}, deafMs)).toEqual([]);
 });
 
-test('twin: leaderships end if it is ready before', () => {
+test('mutant: leaderships end if it is ready before', () => {
   expect(lostInRollingUpdate({ makeVoter: (start) => new WithoutLearningLeaders(start) })).not.toEqual([]);
 });

@@ -56,7 +56,7 @@ describe('an election that is forgotten without a floor (rule P2)', () => {
   });
 });
 
-describe('votes and promises that belong to names (rule P3)', () => {
+describe('votes and grants that belong to names (rule P3)', () => {
   /** A leader is cut off, and a second process with its name starts. */
   function overlapsOf(options: StageOptions): readonly string[] {
     const stage = new Stage(options).startVoters().startMembers('one').run(600);
@@ -70,7 +70,7 @@ describe('votes and promises that belong to names (rule P3)', () => {
     expect(overlapsOf({ makeMember })).toContain('one and other');
   });
 
-  test('votes and promises that belong to sessions are kept', () => {
+  test('votes and grants that belong to sessions are kept', () => {
     expect(overlapsOf({})).toEqual([]);
   });
 });
@@ -96,7 +96,7 @@ describe('a first start that needs only a majority (rule P9)', () => {
   });
 });
 
-describe('voters that have begun and do not tell the others (rule P9)', () => {
+describe('bootstrapped voters that do not tell the others (rule P9)', () => {
   /**
    * v3 does not hear that the others have written the list, and v1 loses its directory. So v2 and v3 could be a
    * majority.

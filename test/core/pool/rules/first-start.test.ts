@@ -61,7 +61,7 @@ describe('rule P9: the first start', () => {
     expect(voter.answersFrames()).toBe(true);
   });
 
-  test('a voter that was away begins with those that have begun', () => {
+  test('a voter that was away joins those that have bootstrapped', () => {
     const voter = new Newcomer();
     voter.starts();
     expect(voter.hears(introduction('v2', { list: LIST, hasBegun: true }))).toEqual([
@@ -92,7 +92,7 @@ describe('rule P9: the first start', () => {
     expect(voter.durable.list).toEqual(LIST);
   });
 
-  test('a voter that has begun says so when it starts, and tells the ones that have not begun', () => {
+  test('a bootstrapped voter announces that when it starts, and tells those that are not', () => {
     const voter = new Newcomer();
     voter.durable.apply({ kind: 'list', list: LIST });
     voter.durable.apply({ kind: 'begun' });
@@ -101,7 +101,7 @@ describe('rule P9: the first start', () => {
     expect(voter.hears(introduction('v2', { list: LIST, hasBegun: true }))).toEqual([]);
   });
 
-  test('voters that are not on the list of this one are ignored, until they have begun', () => {
+  test('voters that are not on the list of this one are ignored, until they have bootstrapped', () => {
     const voter = new Newcomer();
     voter.starts();
     expect(voter.hears(introduction('v4', { list: LIST }))).toEqual([]);

@@ -60,7 +60,7 @@ describe('rule P7: a voter invites one member at a time to a free election', () 
     expect(subject.wakesUntil(500)).toEqual([invites(1, OF_REPORT)]);
   });
 
-  test('nobody while a session leads that it may not stand by yet', () => {
+  test('nobody while a session leads to which it may not grant a lease yet', () => {
     const subject = new VoterSubject().at(450);
     for (const session of [1, 2]) subject.hears(frame(session, 1));
     subject.hears(frame(1, 2, [claim('waits')], 1));
@@ -143,7 +143,7 @@ describe('rule P11: limits', () => {
   });
 });
 
-test('a frame counts for the pool on whose subject it arrived', () => {
+test('a heartbeat counts for the pool on whose subject it arrived', () => {
   const subject = new VoterSubject().at(500);
   subject.hears(frame(1, 1));
   subject.hears(frame(1, 2, [claim('leads', 1_001)], 1));

@@ -69,7 +69,7 @@ function steady(): MemberSubject {
 }
 
 describe('a member that joins an election', () => {
-  test('tells the voters at once, and repeats it until all have heard', () => {
+  test('tells the voters at once, and repeats it until all have acknowledged it', () => {
     const subject = new MemberSubject();
     expect(subject.takes({ kind: 'start' })).toEqual([broadcasts(1, [], [])]);
     subject.hears(answer('v1', 7, 1, 10));
@@ -83,8 +83,8 @@ describe('a member that joins an election', () => {
   });
 });
 
-describe('rule P7: a member that a quorum has invited stands', () => {
-  test('in a term that is greater than all that it has heard of', () => {
+describe('rule P7: a member that a quorum has invited campaigns', () => {
+  test('in a term that is higher than all that it has seen', () => {
     const subject = waiting().at(100);
     expect(subject.hears(invitation('v1', 1_004))).toEqual([]);
     expect(subject.hears(invitation('v1', 1_004))).toEqual([]);
@@ -105,7 +105,7 @@ describe('rule P7: a member that a quorum has invited stands', () => {
   });
 });
 
-describe('rule P5: a member leads when a quorum stands by it, for the length of a lease', () => {
+describe('rule P5: a member leads when a quorum grants it a lease, until that expires', () => {
   test('with the votes, without another round trip', () => {
     const subject = standing().at(102);
     expect(subject.hears(answer('v1', 7, 3, 10, [stance('standsBy', 1_001)]))).toEqual([]);
@@ -115,13 +115,13 @@ describe('rule P5: a member leads when a quorum stands by it, for the length of 
     expect(subject.leads()).toBe(true);
   });
 
-  test('counted from the sending of the frame that a quorum has answered', () => {
+  test('counted from the sending of the heartbeat that a quorum has answered', () => {
     const subject = leading();
     const end = 100 + LEASE_MS;
     expect([subject.at(end - 0.01).leads(), subject.at(end).leads()]).toEqual([true, false]);
   });
 
-  test('an answer to any later frame prolongs it, without a new claim', () => {
+  test('an answer to any later heartbeat renews it, without a new claim', () => {
     const subject = steady();
     subject.wakesUntil(230);
     subject.hears(answer('v1', 7, 5, 10));
@@ -131,7 +131,7 @@ describe('rule P5: a member leads when a quorum stands by it, for the length of 
     expect(subject.at(230 + LEASE_MS).leads()).toBe(false);
   });
 
-  test('an answer of a voter that has not said that it stands by the member does not', () => {
+  test('an answer of a voter that has not granted the lease does not', () => {
     const subject = steady();
     subject.wakesUntil(230);
     subject.hears(answer('v1', 7, 5, 10));
@@ -139,7 +139,7 @@ describe('rule P5: a member leads when a quorum stands by it, for the length of 
     expect(subject.at(130 + LEASE_MS).leads()).toBe(false);
   });
 
-  test('an answer of a voter in a new epoch does not, until the voter has said it again', () => {
+  test('an answer of a voter in a new epoch does not, until the voter has granted it again', () => {
     const subject = steady();
     subject.wakesUntil(230);
     subject.hears(answer('v1', 7, 5, 10));
@@ -169,7 +169,7 @@ describe('rule P5: a member leads when a quorum stands by it, for the length of 
     expect(subject.leads()).toBe(false);
   });
 
-  test('votes that leave no time for another frame do not make a leader', () => {
+  test('votes that leave no time for another heartbeat do not make a leader', () => {
     const subject = standing().at(100 + LEASE_MS - 260);
     subject.hears(answer('v1', 7, 3, 10, [stance('standsBy', 1_001)]));
     expect(subject.leads()).toBe(false);
@@ -193,14 +193,14 @@ describe('rule P6: a member repeats its claims until they are acknowledged', () 
     expect(subject.hears(answer('v2', 7, 4, 20, [stance('standsBy', 1_009)]))).toEqual([won(1_009)]);
   });
 
-  test('a leader asks the voters that do not stand by it in every frame', () => {
+  test('a leader asks the voters that have not granted its lease in every heartbeat', () => {
     const subject = steady();
     expect(subject.wakesUntil(230)).toEqual([broadcasts(5, [claim('leads', 1_001)])]);
     subject.hears(answer('v3', 7, 5, 30, [stance('standsBy', 1_001)]));
     expect(subject.wakesUntil(330)).toEqual([broadcasts(6)]);
   });
 
-  test('an answer acknowledges the claims of its own frame, and no newer ones', () => {
+  test('an answer acknowledges the claims of its own heartbeat, and no newer ones', () => {
     const subject = leading();
     subject.wakesUntil(130);
     subject.at(140).takes({ kind: 'leave', election: REPORT });
@@ -208,7 +208,7 @@ describe('rule P6: a member repeats its claims until they are acknowledged', () 
     expect(subject.wakesUntil(170)).toEqual([broadcasts(6, [claim('leaves')])]);
   });
 
-  test('an answer that was overtaken, or that is for a frame that was never sent, changes nothing', () => {
+  test('an answer that was overtaken, or that is for a heartbeat that was never sent, changes nothing', () => {
     const subject = steady();
     subject.wakesUntil(230);
     subject.hears(answer('v1', 7, 5, 10));
@@ -260,7 +260,7 @@ describe('rule P8: handover', () => {
     expect(subject.hears(invitation('v1'))).toEqual([]);
   });
 
-  test('a close ends together with the promises if nobody answers', () => {
+  test('a close ends together with the grants if nobody answers', () => {
     const subject = leading().at(120);
     subject.takes({ kind: 'close' });
     const last = subject.wakesUntil(620).at(-1);
@@ -285,7 +285,7 @@ describe('rule P11: limits', () => {
     expect(subject.hears(full)).toEqual([]);
   });
 
-  test('nobody stands after the greatest term', () => {
+  test('nobody campaigns after the maximum term', () => {
     const subject = waiting();
     subject.hears(invitation('v1', Number.MAX_SAFE_INTEGER));
     expect(subject.hears(invitation('v2'))).toMatchObject([{ kind: 'report', code: 'TERM_EXHAUSTED' }]);

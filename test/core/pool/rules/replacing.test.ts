@@ -10,7 +10,7 @@ const LONG_AFTER = 1_800_000_000_000;
 const JOINING = { settings: { replace: true, add: true } };
 
 describe('a voter that has lost its disk', () => {
-  test('takes its seat again, without a loss for the leader, and is soon as good as any other', () => {
+  test('rejoins, without a loss for the leader, and is soon as good as any other', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1', 'm2').run(2_000);
     const [leader] = stage.leaders();
     stage.kill('v3').loseDisk('v3').run(2_000).startVoters('v3').run(3_000);
@@ -106,7 +106,7 @@ describe('a single voter that comes back with an empty directory, and with optio
       .configure({ voters: ['v1'], replace: false, add: false });
   };
 
-  test('hears of the others, and does not begin without them', () => {
+  test('learns of the others, and does not bootstrap without them', () => {
     const stage = grown().startVoters('v1').run(5_000);
     expect(stage.reports).toEqual(['v1: VOTER_DISK_LOST']);
     expect(stage.voter('v1')?.status(stage.nowMs)).toMatchObject({ membership: 'meeting', votes: false });
@@ -115,7 +115,7 @@ describe('a single voter that comes back with an empty directory, and with optio
     expect(stage.events).toHaveLength(1);
   });
 
-  test('twin: if it does not listen first, there are two groups of voters', () => {
+  test('mutant: if it does not listen first, there are two groups of voters', () => {
     const stage = grown({ makeVoter: (start) => new WithoutListeningAlone(start) })
       .startVoters('v1')
       .run(5_000);
@@ -186,7 +186,7 @@ describe('a change that is broken off at any moment', () => {
     ]);
   });
 
-  test('is completed even if only the replaced voter has heard that the new list counts', () => {
+  test('is completed even if only the replaced voter knows that the new list was chosen', () => {
     const stage = new Stage({ ...JOINING, voters: ['v1', 'v2'] }).startVoters().startMembers('m1').run(1_000);
     stage.addMachine('new', 'v2').startVoters('new').run(505.5).cut('new', 'v1').run(50).kill('new').heal();
     expect(stage.startVoters('new').run(5_000).leaders()).toEqual(['m1']);
@@ -207,7 +207,7 @@ describe('a change that is broken off at any moment', () => {
 });
 
 describe('a new directory', () => {
-  test('that refuses a full pool does not stand by whom the old one stood by', () => {
+  test('that refuses a full pool does not inherit the grants of the old one', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(1_000).startMembers('m2').run(1_000);
     stage
       .configure({ maxSessions: 1 })
@@ -220,7 +220,7 @@ describe('a new directory', () => {
     expect(stage.overlaps).toEqual([]);
   });
 
-  test('waits for the promises of the old one after a crash, too, if these are longer than its own', () => {
+  test('waits for the grants of the old one after a crash, too, if these are longer than its own', () => {
     const stage = new Stage({ settings: { ...JOINING.settings, promiseMs: 2_000 } });
     stage
       .startVoters()
@@ -238,7 +238,7 @@ describe('a new directory', () => {
   });
 });
 
-describe('a person who lets the voters that are left go on', () => {
+describe('an operator who forces the removal of a lost majority', () => {
   test('changes nothing if a voter answers that was given up', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(2_000).kill('v3');
     stage.change({ kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] }).run(3_000);
@@ -246,7 +246,7 @@ describe('a person who lets the voters that are left go on', () => {
     expect(stage.reports).toEqual([]);
   });
 
-  test('twin: gives up a voter that works, if its answer does not count', () => {
+  test('mutant: gives up a voter that works, if its answer does not count', () => {
     const stage = new Stage(JOINING).startVoters().startMembers('m1').run(2_000).kill('v3');
     const change = { kind: 'forceRemove', voters: [parseNodeId('v2'), parseNodeId('v3')] } as const;
     stage.change(change, WithoutContradiction).run(3_000);

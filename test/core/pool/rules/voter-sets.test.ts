@@ -24,7 +24,7 @@ const statusOf = (stage, id) => stage.voter(id).status(stage.nowMs);
 const memberships = (stage, ids = OWN) => ids.map((id) => statusOf(stage, id).membership);
 const killAll = (stage, ids) => ids.reduce((each, id) => each.kill(id), stage);
 
-describe('voters that have begun elsewhere', () => {
+describe('voters that have bootstrapped elsewhere', () => {
   test.each([
     ['a single one', ['dev'], ['x-dev']],
     ['one of three with the same names', OWN, ['x-v1']],
@@ -39,12 +39,12 @@ describe('voters that have begun elsewhere', () => {
     expect(stage.events[1]).toMatch(/leads 1002$/);
   });
 
-  test('twin: voters that take its list are removed for good', () => {
+  test('mutant: voters that take its list are removed for good', () => {
     const stage = withDev(production({ makeVoter: (start) => new WithForeignListsTaken(start) })).run(100);
     expect(memberships(stage)).toEqual(['replaced', 'replaced', 'replaced']);
   });
 
-  test('twin: members that take its list lead beside those that have not heard it', () => {
+  test('mutant: members that take its list lead beside those that have not seen it', () => {
     const stage = production({ makeMember: (start) => new WithForeignAnswersTaken(start) });
     withDev(stage.cut('x-dev', stage.leaders()[0]).cut(stage.leaders()[0], 'x-dev')).run(3_000);
     expect(stage.overlaps).not.toEqual([]);
@@ -85,7 +85,7 @@ describe('a member that starts while two sets answer', () => {
     expect(stage.events.at(-1)).toBe('m3 leads 1002');
   });
 
-  test('twin: leads beside the real leader if it goes by the first set', () => {
+  test('mutant: leads beside the real leader if it goes by the first set', () => {
     expect(contested({ makeMember: (start) => new WithContestIgnored(start) }, 3).overlaps).not.toEqual([]);
   });
 
@@ -120,7 +120,7 @@ describe('voters with empty directories', () => {
     expect([stage.reports, stage.events.length]).toEqual([voters.map((id) => `${id}: FOREIGN_VOTER`), 1]);
   });
 
-  test('twin: if they do, new members cannot lead', () => {
+  test('mutant: if they do, new members cannot lead', () => {
     const stage = beside({ makeVoter: (start) => new WithSecondSetsStarted(start) }, NEW);
     expect(killAll(stage, ['m1', 'm2']).startMembers('m3').run(5_000).leaders()).toEqual([]);
   });
@@ -164,7 +164,7 @@ describe('changes of the list beside a foreign set', () => {
     expect(statusOf(stage, 'x-dev').list.seats).toHaveLength(1);
   });
 
-  test('a replacement that has heard only a stray voter finds its own set later', () => {
+  test('a replacement that has seen only a stray voter finds its own set later', () => {
     const stage = production(JOINING).addForeignSet(OWN, LATER).kill('v3').loseDisk('v3');
     stage.cut('v1', 'v3').cut('v2', 'v3').startVoters('x-v1', 'v3').run(1_000);
     expect(stage.kill('x-v1').heal().run(5_000).standsBy('v3')).toBe(stage.leaders()[0]);
@@ -189,11 +189,11 @@ describe('changes of the list beside a foreign set', () => {
     return memberships(stage.run(3_000), ['v3', 'x-v3']);
   }
 
-  test('a person removes a voter from the set that was meant', () => {
+  test('an operator removes a voter from the set that was meant', () => {
     expect(removeV3(ListChange)).toEqual(['replaced', 'listed']);
   });
 
-  test('twin: and from the other one, if its replies count', () => {
+  test('mutant: and from the other one, if its replies count', () => {
     expect(removeV3(WithForeignRepliesTaken)).toEqual(['listed', 'replaced']);
   });
 });

@@ -7,18 +7,18 @@ const MEMBER: ClassAt = { module: 'src/core/pool/member/member-rules', className
 const COMMIT: ClassAt = { module: 'src/storage/group-commit', className: 'GroupCommit' };
 
 /** Makes a bug out of a class of test/core/pool/mutants/without.ts. */
-function twin(replaces: ClassAt, className: string, name: string, rule: string, caught: Caught): Bug {
+function mutant(replaces: ClassAt, className: string, name: string, rule: string, caught: Caught): Bug {
   return { name, rule, replaces, by: { module: 'test/core/pool/mutants/without', className }, ...caught };
 }
 
-/** The deliberate bugs of pools. The worlds of the first seeds must catch each. No code that ships contains them. */
+/** The mutants of pools. The worlds of the first seeds must catch each. No code that ships contains them. */
 export const POOL_BUGS: readonly Bug[] = [
-  twin(VOTER, 'WithVotesSeenAtOnce', 'vote seen before it is on disk', 'P1', {
+  mutant(VOTER, 'WithVotesSeenAtOnce', 'vote seen before it is on disk', 'P1', {
     breaks: ['durable before shown'],
     firstSeed: 1,
     withinSeeds: 20,
   }),
-  twin(VOTER, 'WithVotesConfirmedFromMemory', 'repeated request confirmed during the write', 'P1', {
+  mutant(VOTER, 'WithVotesConfirmedFromMemory', 'repeated request confirmed during the write', 'P1', {
     breaks: ['durable before shown'],
     firstSeed: 2,
     withinSeeds: 20,
@@ -32,72 +32,72 @@ export const POOL_BUGS: readonly Bug[] = [
     firstSeed: 2,
     withinSeeds: 100,
   },
-  twin(VOTER, 'WithoutFloor', 'election forgotten without a floor', 'P2', {
+  mutant(VOTER, 'WithoutFloor', 'election forgotten without a floor', 'P2', {
     breaks: ['votes are kept'],
     firstSeed: 11,
     withinSeeds: 100,
   }),
-  twin(VOTER, 'WithoutStartWait', 'no wait after restart', 'P4', {
+  mutant(VOTER, 'WithoutStartWait', 'no wait after restart', 'P4', {
     breaks: ['a quorum is bound to the leader'],
     firstSeed: 25,
     withinSeeds: 200,
   }),
-  twin(VOTER, 'WithEpochsThatOutlivePromises', 'epoch outlives its promise', 'P5', {
+  mutant(VOTER, 'WithEpochsThatOutlivePromises', 'epoch outlives its promise', 'P5', {
     breaks: ['all is well after healing', 'a quorum is bound to the leader'],
     firstSeed: 209,
     withinSeeds: 1000,
   }),
-  twin(MEMBER, 'WithLeaseFromReceipt', 'lease from receipt instead of send', 'P5', {
+  mutant(MEMBER, 'WithLeaseFromReceipt', 'lease from receipt instead of send', 'P5', {
     breaks: ['a quorum is bound to the leader'],
     firstSeed: 79,
     withinSeeds: 1000,
   }),
-  twin(MEMBER, 'WithAnswersThatRenewAll', 'answer renews all that is led', 'P5', {
+  mutant(MEMBER, 'WithAnswersThatRenewAll', 'answer renews all that is led', 'P5', {
     breaks: ['a quorum is bound to the leader'],
     firstSeed: 70,
     withinSeeds: 500,
   }),
-  twin(MEMBER, 'WithWordsOfAnyEpoch', 'answers count whatever their epoch', 'P5', {
+  mutant(MEMBER, 'WithWordsOfAnyEpoch', 'answers count whatever their epoch', 'P5', {
     breaks: ['all is well after healing', 'a quorum is bound to the leader'],
     firstSeed: 13,
     withinSeeds: 50,
   }),
-  twin(MEMBER, 'WithoutWallClock', 'wall time does not end a lease', 'P5', {
+  mutant(MEMBER, 'WithoutWallClock', 'wall time does not end a lease', 'P5', {
     breaks: ['a quorum is bound to the leader', 'one leader at a time'],
     firstSeed: 175,
     withinSeeds: 1000,
   }),
-  twin(VOTER, 'WithOldFramesTaken', 'older frames taken', 'P6', {
+  mutant(VOTER, 'WithOldFramesTaken', 'older frames taken', 'P6', {
     breaks: ['a quorum is bound to the leader', 'all is well after healing'],
     firstSeed: 54,
     withinSeeds: 100,
   }),
-  twin(VOTER, 'WithoutMending', 'voter in a newer term follows no leader', 'P6', {
+  mutant(VOTER, 'WithoutMending', 'voter in a newer term follows no leader', 'P6', {
     breaks: ['a quorum is bound to the leader', 'all is well after healing'],
     firstSeed: 2,
     withinSeeds: 1000,
   }),
-  twin(MEMBER, 'WithEndlessCandidacies', 'candidacy without an end', 'P6', {
+  mutant(MEMBER, 'WithEndlessCandidacies', 'candidacy without an end', 'P6', {
     breaks: ['all is well after healing'],
     firstSeed: 13,
     withinSeeds: 20,
   }),
-  twin(VOTER, 'WithEpochsEndedByHandover', 'handover ends other promises too', 'P8', {
+  mutant(VOTER, 'WithEpochsEndedByHandover', 'handover ends other promises too', 'P8', {
     breaks: ['a quorum is bound to the leader', 'all is well after healing', 'one leader at a time'],
     firstSeed: 142,
     withinSeeds: 500,
   }),
-  twin(MEMBER, 'WithOnlyTheNumberTakenOver', 'only the number of a newer list taken over', 'P9', {
+  mutant(MEMBER, 'WithOnlyTheNumberTakenOver', 'only the number of a newer list taken over', 'P9', {
     breaks: ['all is well after healing'],
     firstSeed: 1,
     withinSeeds: 100,
   }),
-  twin(MEMBER, 'WithTheFirstListForEver', 'members keep the first list of voters', 'P10', {
+  mutant(MEMBER, 'WithTheFirstListForEver', 'members keep the first list of voters', 'P10', {
     breaks: ['all is well after healing'],
     firstSeed: 1,
     withinSeeds: 100,
   }),
-  twin(MEMBER, 'WithoutSurplusHandedOver', 'no shard is handed over', 'P12', {
+  mutant(MEMBER, 'WithoutSurplusHandedOver', 'no shard is handed over', 'P12', {
     breaks: ['shards are spread evenly'],
     firstSeed: 1003,
     withinSeeds: 1200,
