@@ -4,7 +4,7 @@ type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 
 const VOTER: ClassAt = { module: 'src/core/pool/voter/voter-rules', className: 'VoterRules' };
 const MEMBER: ClassAt = { module: 'src/core/pool/member/member-rules', className: 'MemberRules' };
-const COMMIT: ClassAt = { module: 'src/storage/group-commit', className: 'GroupCommit' };
+const COMMIT: ClassAt = { module: 'src/storage/wal/group-commit', className: 'GroupCommit' };
 
 /** Makes a bug out of a class of test/core/pool/mutants/without.ts. */
 function mutant(replaces: ClassAt, className: string, name: string, rule: string, caught: Caught): Bug {
