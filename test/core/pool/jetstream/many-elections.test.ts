@@ -9,7 +9,7 @@ const GROUP = { group: parseElectionName('shard'), shards: 300 };
 
 /** Returns the number of passes through all elections, until a member leads them. */
 function countPasses(options: BucketStageOptions): number {
-  const passes = vi.spyOn(BucketElections.prototype, 'goOn');
+  const passes = vi.spyOn(BucketElections.prototype, 'advance');
   onTestFinished(() => passes.mockRestore());
   const stage = new BucketStage({ group: GROUP, ...options }).start('m1').run(500);
   expect(stage.shares('m1')).toEqual([GROUP.shards]);
