@@ -2,6 +2,7 @@
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
+import { parseTimings } from '../../src/base/timings.js';
 import { tuneLines } from '../../src/cli/commands/tune.js';
 import { Output } from '../../src/cli/output/output.js';
 import { Terminal } from '../../src/cli/output/terminal.js';

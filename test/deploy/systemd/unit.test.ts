@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
 import { parseFlags } from '../../../src/cli/flags/flags.js';
 import { NATS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
 import { runCommand } from '../../../src/cli/run/command.js';

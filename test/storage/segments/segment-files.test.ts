@@ -40,8 +40,8 @@ class Directory {
 
   /** Returns the payloads that a start would find in a segment. */
   read(number: number): readonly string[] {
-    const { batches, damage } = readBatches(this.disk.read(pathOf(number)));
-    expect(damage).toBeUndefined();
+    const { batches, corruption } = readBatches(this.disk.read(pathOf(number)));
+    expect(corruption).toBeUndefined();
     return batches.map(({ payload }) => Buffer.from(payload).toString('latin1'));
   }
 }

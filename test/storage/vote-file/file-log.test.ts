@@ -67,7 +67,7 @@ describe('a log file', () => {
       await log.close();
     }
     expect(await stateIn(path)).toEqual(second);
-    expect(await readdir(join(path, '../..'))).toEqual(['graft.log']);
+    expect(await readdir(join(path, '..'))).toEqual(['graft.log']);
   });
 
   test('may be closed and opened again by the same object', async () => {
@@ -105,7 +105,7 @@ describe('a log file', () => {
     await expect(logAt(path).open()).rejects.toMatchObject({ code, message: expect.stringContaining(path) });
     expect(await readFile(path)).toEqual(await goLog(name));
     expect(await stat(path, { bigint: true })).toMatchObject({ ino: before.ino, mtimeNs: before.mtimeNs });
-    expect(await readdir(join(path, '../..'))).toEqual(['graft.log']);
+    expect(await readdir(join(path, '..'))).toEqual(['graft.log']);
   });
 
   test('that is a directory is refused with the reason', async () => {
@@ -125,7 +125,7 @@ describe('a log file', () => {
       message: expect.stringContaining(path),
       cause: expect.objectContaining({ code: 'ENOENT' }),
     });
-    await expect(stat(join(path, '../..'))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(stat(join(path, '..'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('works at the end of a path that is longer than any socket address', async () => {
@@ -191,7 +191,7 @@ describe('a save', () => {
   test('costs a new file the first time, and from then on one overwrite', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
-    const log = logAt(path, recording(calls, join(path, '../..')));
+    const log = logAt(path, recording(calls, join(path, '..')));
     await log.open();
     // Whoever reads a rename must not rely on it before it is durable: the last owner may have died before its sync.
     expect(calls.splice(0)).toEqual(['open . r', 'sync .', 'open graft.log r+', 'rm graft.log.tmp']);
@@ -222,7 +222,7 @@ describe('a save', () => {
     await before.close();
 
     const calls: string[] = [];
-    const log = logAt(path, recording(calls, join(path, '../..')));
+    const log = logAt(path, recording(calls, join(path, '..')));
     expect(await log.open()).toEqual(first);
     expect(calls.splice(0)).toEqual([
       'open . r',
@@ -268,7 +268,7 @@ describe('a save', () => {
   test('of what is no term is refused, and leaves the file as it was: the next one is written over it', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
-    const log = logAt(path, recording(calls, join(path, '../..')));
+    const log = logAt(path, recording(calls, join(path, '..')));
     await log.open();
     await log.save(first);
     calls.length = 0;
@@ -286,7 +286,7 @@ describe('a save', () => {
     const path = await newLogPath();
     const calls: string[] = [];
     let fails = false;
-    const disk = withHandles(recording(calls, join(path, '../..')), (handle) => ({
+    const disk = withHandles(recording(calls, join(path, '..')), (handle) => ({
       async overwrite(bytes, position) {
         if (!fails || isWritten) await handle.overwrite(bytes, position);
         if (fails) throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
@@ -377,7 +377,7 @@ describe('a save', () => {
   test('that is too long for a part of the file makes a new one every time', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
-    const log = logAt(path, recording(calls, join(path, '../..')));
+    const log = logAt(path, recording(calls, join(path, '..')));
     await log.open();
     const long = { ...second, votedFor: 'x'.repeat(5_000) };
     for (const state of [first, long, long, second, first]) {
@@ -395,7 +395,7 @@ describe('a save', () => {
     await writeFile(`${path}.tmp`, 'x'.repeat(10_000));
     const log = logAt(path);
     expect(await log.open()).toEqual(fresh);
-    expect(await readdir(join(path, '../..'))).not.toContain('graft.log.tmp');
+    expect(await readdir(join(path, '..'))).not.toContain('graft.log.tmp');
     await writeFile(`${path}.tmp`, 'x'.repeat(10_000));
     await log.save(first);
     expect(await stateIn(path)).toEqual(first);
@@ -408,13 +408,13 @@ describe('a save', () => {
     await log.open();
     await log.close();
     await expect(log.save(first)).rejects.toMatchObject({ code: 'LOG_WRITE_FAILED' });
-    expect(await readdir(join(path, '../..'))).toEqual([]);
+    expect(await readdir(join(path, '..'))).toEqual([]);
   });
 
   test('under way is waited for by close, so that it cannot land in a file that another process owns', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
-    const log = logAt(path, recording(calls, join(path, '../..')));
+    const log = logAt(path, recording(calls, join(path, '..')));
     await log.open();
     const saving = log.save(first);
     await Promise.all([log.close(), log.close()]);
@@ -431,7 +431,7 @@ test('close before open, and twice, does nothing', async () => {
   await log.open();
   await log.close();
   await log.close();
-  expect(await readdir(join(path, '../..'))).toEqual([]);
+  expect(await readdir(join(path, '..'))).toEqual([]);
 });
 
 /** `fs`, in whose open files some calls are others. */
