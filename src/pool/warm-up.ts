@@ -137,7 +137,7 @@ export class PoolWarmUp {
       },
     };
     loop.post({ kind: 'start', ...now() });
-    void work.run(waitForEnd, { signal: undefined, pauses: undefined });
+    void work.run(waitForEnd, { signal: undefined, backoff: undefined });
     return member;
   }
 

@@ -5,9 +5,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/**
- * The time that a node goes by. Real nodes use a {@link steplessClock} of {@link systemClock}, tests a simulated clock.
- */
+/** A node's source of time and timers. Tests use a simulated clock. */
 export interface Clock {
   /** Monotonic milliseconds with fractions, from any origin. */
   nowMs(): number;
@@ -21,17 +19,17 @@ export interface Clock {
   /** Calls `callback` after one turn of the event loop, so that input which has already arrived is handled first. */
   afterPendingInput(callback: () => void): Timer;
   /**
-   * Ticks every `everyMs` milliseconds, and calls `onLate` when a tick comes more than `everyMs` after its time. A
-   * block of the event loop that lasts twice as long is always noticed. The ticks keep no process alive. Simulated time
-   * is never late, so its clock has no such method.
+   * Ticks every `everyMs` milliseconds, and calls `onLate` when a tick is more than `everyMs` late. An event loop block
+   * of twice that length is always detected. The ticks do not keep the process alive. Simulated clocks are never late,
+   * and omit this method.
    */
   watchDelay?(everyMs: number, onLate: (lateMs: number) => void): Timer;
 }
 
-/** Anything that can call back after a while: a clock, or the one timer of a loop. */
+/** A clock, or the single timer of a loop. */
 export type Timers = Pick<Clock, 'setTimer'>;
 
-/** The clock of this machine. Its wall time jumps when somebody sets the machine's clock. */
+/** This machine's clock. Its wall time jumps when the system time is set. */
 export const systemClock: Clock & MachineClocks = {
   ...machineClocks,
   // The clock of `machineClocks` would do, but `performance.now()` takes half the time.
@@ -48,23 +46,19 @@ export const systemClock: Clock & MachineClocks = {
 };
 
 /**
- * A clock whose wall time does not jump when somebody sets the machine's clock.
- *
- * `wallTime` also holds what another thread needs in order to read the same time.
+ * A clock whose wall time does not jump when the system time is set. `wallTime` also holds what another thread needs to
+ * read the same time.
  */
 export interface SteplessClock extends Clock {
   readonly wallTime: SteplessWallTime;
 }
 
-/**
- * Makes the clock of nodes out of `machine`. Steps that were made by setting the wall clock are taken out of its
- * wall time, as far as the machine can tell them from sleep.
- */
+/** Removes wall clock adjustments from `machine`, as far as it can distinguish them from a suspend. */
 export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   const wallTime = new SteplessWallTime(machine);
   let nowMs = machine.nowMs();
-  // A spread of `machine` would give each clock a hidden class of its own in V8. With a thousand nodes, every reading of
-  // the time would then miss the caches for properties, and push everything else out of them.
+  // A spread of `machine` would give each clock its own hidden class in V8. With a thousand nodes, every read of the
+  // time would then miss the inline caches, and evict everything else from them.
   return {
     nowMs() {
       nowMs = machine.nowMs();
@@ -78,10 +72,9 @@ export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   };
 }
 
-/** Hears how late a tick came, in milliseconds. */
 type OnLate = (lateMs: number) => void;
 
-/** Finds out when the event loop is late. All that watch it with the same interval share one timer. */
+/** Detects event loop delays. Watchers with the same interval share one timer. */
 export class DelayWatch {
   readonly #ticks = new Map<number, DelayTicks>();
 

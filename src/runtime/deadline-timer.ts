@@ -1,13 +1,13 @@
 import type { Clock, Timer, Timers } from './clock.js';
 import { EventQueue } from './event-queue.js';
 
-/** Connects a {@link DeadlineTimer} to its owner. None of these functions may throw. */
-export interface DeadlineTimerPorts {
-  /** The instant of the owner's next deadline, by the monotonic clock; `Infinity` if there is none. */
+/** None of these functions may throw. */
+export interface DeadlineTimerOwner {
+  /** The owner's next deadline, by the monotonic clock; `Infinity` if there is none. */
   readonly nextDeadlineMs: () => number;
-  /** Called when that deadline has come. */
+  /** Called when that deadline is reached. */
   readonly due: () => void;
-  /** The instant of the one deadline that unread input may move; `Infinity` if there is none, which is the default. */
+  /** The deadline that unread input may postpone; `Infinity`, the default, if there is none. */
   readonly timeoutAtMs?: () => number;
   /**
    * The timer fired `delayMs` late, and everything that was due has been handled. After {@link DeadlineTimer.wake},
@@ -19,34 +19,34 @@ export interface DeadlineTimerPorts {
 /** The single timer of its owner. It serves the owner's next deadline and any number of alarms. */
 export class DeadlineTimer implements Timers {
   readonly #clock: Clock;
-  readonly #ports: DeadlineTimerPorts;
-  /** Kept in order, since a member of a pool that loses thousands of shards sets an alarm for each. */
+  readonly #owner: DeadlineTimerOwner;
+  /** A heap, since a pool member that loses thousands of shards sets an alarm for each. */
   readonly #alarms = new EventQueue();
   #stopped = false;
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #delayMs = 0;
-  /** The time at which the pending check was asked for. Input from before it is handled before the check. */
-  #askedAtMs = 0;
+  /** Input that arrived before this time is handled before the pending check. */
+  #checkRequestedAtMs = 0;
 
-  constructor(clock: Clock, ports: DeadlineTimerPorts) {
+  constructor(clock: Clock, owner: DeadlineTimerOwner) {
     this.#clock = clock;
-    this.#ports = ports;
+    this.#owner = owner;
   }
 
-  /** Sets an alarm: calls `ring` once, in `delayMs` milliseconds. */
-  setTimer(delayMs: number, ring: () => void): Timer {
-    const alarm = this.#alarms.push(this.#clock.nowMs() + delayMs, ring);
+  /** Sets an alarm: calls `callback` once, in `delayMs` milliseconds. */
+  setTimer(delayMs: number, callback: () => void): Timer {
+    const alarm = this.#alarms.push(this.#clock.nowMs() + delayMs, callback);
     this.arm();
     return { cancel: () => this.#alarms.remove(alarm) };
   }
 
-  /** Sets the timer anew. Must be called whenever the next deadline may have come nearer. */
+  /** Must be called whenever the next deadline may have moved earlier. */
   arm(): void {
     if (this.#stopped) return;
-    const atMs = Math.min(this.#ports.nextDeadlineMs(), this.#alarms.peek()?.atMs ?? Number.POSITIVE_INFINITY);
-    // A timer that fires too early is left as it is, since waking up early does no harm. A follower's deadline moves
-    // with every heartbeat, and moving the timer each time would be most of an idle node's work.
+    const atMs = Math.min(this.#owner.nextDeadlineMs(), this.#alarms.peek()?.atMs ?? Number.POSITIVE_INFINITY);
+    // A timer that will fire too early is left alone, since an early wake-up is harmless. A follower's deadline moves
+    // with every heartbeat, and resetting the timer each time would be most of an idle node's work.
     if (this.#timer !== undefined && this.#timerAtMs <= atMs) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -70,7 +70,7 @@ export class DeadlineTimer implements Timers {
     this.#checkAfterPendingInput(lateMs);
   }
 
-  /** Cancels the timer, the deadline and all alarms for good. */
+  /** Permanently cancels the timer and all alarms. */
   stop(): void {
     this.#stopped = true;
     this.#alarms.clear();
@@ -81,15 +81,15 @@ export class DeadlineTimer implements Timers {
   readonly #onTimer = (): void => this.#checkAfterPendingInput(0);
 
   /**
-   * Handles pending input first, and the deadlines after it.
+   * Handles pending input before the deadlines.
    *
-   * While the event loop was blocked, heartbeats may have arrived that nobody has read yet. They would have moved the
-   * deadline. Without this order, a follower that was busy for longer than its election timeout would campaign against
-   * a healthy leader (docs/internals/election.md, section 2).
+   * While the event loop was blocked, heartbeats may have arrived that would postpone the deadline. Without this order,
+   * a follower that was busy for longer than its election timeout would campaign against a healthy leader
+   * (docs/internals/election.md, section 2).
    */
   #checkAfterPendingInput(lateMs: number): void {
-    this.#askedAtMs = this.#clock.nowMs();
-    this.#delayMs = Math.max(lateMs, this.#askedAtMs - this.#timerAtMs);
+    this.#checkRequestedAtMs = this.#clock.nowMs();
+    this.#delayMs = Math.max(lateMs, this.#checkRequestedAtMs - this.#timerAtMs);
     this.#timer = this.#clock.afterPendingInput(this.#onDue);
     this.#timerAtMs = Number.NEGATIVE_INFINITY;
   }
@@ -99,14 +99,14 @@ export class DeadlineTimer implements Timers {
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.nowMs();
     this.#alarms.runUntil(nowMs);
-    // The event loop may have been blocked since it last read its input. A timeout in that time waits for the next check.
-    // Earlier deadlines wait with it, since the owner takes all that are due at once.
-    const timeoutAtMs = this.#ports.timeoutAtMs?.() ?? Number.POSITIVE_INFINITY;
-    const needsInput = this.#askedAtMs < timeoutAtMs && timeoutAtMs <= nowMs;
-    if (!needsInput && this.#ports.nextDeadlineMs() <= nowMs) this.#ports.due();
-    // The timer is needed even if a write to a hanging disk has begun just now: alarms must still ring.
+    // The event loop may have been blocked since it last polled for input. A timeout that expired in that time waits
+    // for the next check. Earlier deadlines wait with it, since the owner handles all that are due at once.
+    const timeoutAtMs = this.#owner.timeoutAtMs?.() ?? Number.POSITIVE_INFINITY;
+    const needsInput = this.#checkRequestedAtMs < timeoutAtMs && timeoutAtMs <= nowMs;
+    if (!needsInput && this.#owner.nextDeadlineMs() <= nowMs) this.#owner.due();
+    // Alarms must fire even if the deadline has just started a write to a stalled disk.
     this.arm();
     // The delay is reported last, so that a loss of leadership which it has caused is reported before it.
-    this.#ports.delayed(this.#delayMs);
+    this.#owner.delayed(this.#delayMs);
   };
 }

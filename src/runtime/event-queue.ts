@@ -1,18 +1,17 @@
-/** An event of an {@link EventQueue}. */
 export interface QueuedEvent {
   readonly atMs: number;
   /** Orders the events of one instant: the one that was queued first runs first. */
   readonly sequence: number;
   readonly run: () => void;
-  /** The place of the event in the heap, or -1 once it has left. Only the queue may change it. */
+  /** The event's index in the heap, or -1 once it was removed. Only the queue may change it. */
   slot: number;
 }
 
 /**
- * Events, ordered by time and then by the order in which they were queued. The queue is a binary heap.
+ * A binary heap of events, ordered by time and then by insertion.
  *
- * Each event knows its place, so that a cancelled one leaves at once. A node moves its timer at every message, and
- * otherwise cancelled events would soon outnumber all others.
+ * Each event knows its index, so a cancelled one is removed at once. Timers are reset so often that cancelled events
+ * would otherwise soon outnumber the live ones.
  */
 export class EventQueue {
   readonly #heap: QueuedEvent[] = [];
@@ -22,7 +21,6 @@ export class EventQueue {
     return this.#heap.length;
   }
 
-  /** The next event. It stays in the queue. */
   peek(): QueuedEvent | undefined {
     return this.#heap[0];
   }
@@ -35,7 +33,7 @@ export class EventQueue {
     return event;
   }
 
-  /** Removes an event. Does nothing if it has left already. */
+  /** Idempotent. */
   remove(event: QueuedEvent): void {
     const slot = event.slot;
     if (slot === -1) return;

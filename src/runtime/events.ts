@@ -7,10 +7,7 @@ import { nearestName, type OnIgnored, type OptionNames, throwIgnored } from '../
 /** A listener of one event, by default of a node. */
 export type Listener<Name extends keyof Events, Events = NodeEvents> = (event: Events[Name]) => void;
 
-/**
- * An emitter of typed events. When a listener throws or rejects, that is reported, and the other listeners are still
- * called.
- */
+/** A typed event emitter. If a listener throws or rejects, the error is reported, and the other listeners still run. */
 export class GuardedEvents<Events> {
   readonly #emitter = new EventEmitter<string>();
   readonly #guard: (what: string, call: () => unknown) => void;

@@ -78,37 +78,49 @@ export class Host {
   }
 }
 
+const MAX_INCARNATION = 2 ** 48 - 1;
+
+/** The host name and process id. Undefined in simulated time, where only the seed may determine a message. */
+export function ownLocation({ watchDelay }: Clock): ProcessLocation {
+  return watchDelay === undefined ? { host: undefined, pid: undefined } : { host: hostname(), pid: process.pid };
+}
+
+/** Generates the number that distinguishes this start of a node from every other one (rule 4, identity). */
+export function drawIncarnation(rng: Rng): Incarnation {
+  return 1 + Math.floor(rng.next() * MAX_INCARNATION);
+}
+
 /** The timers of the event loop itself. */
 export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
 
-/** The number of waiting timers that add one millisecond to the rest between two wake-ups. */
+/** Each so many pending timers add one millisecond to the minimum time between two wake-ups. */
 const TIMERS_PER_MS = 100;
-const LONGEST_REST_MS = 10;
+const MAX_BATCHING_MS = 10;
 
 /**
- * Serves any number of timers with one timer of the event loop, and runs everything that waits for pending input in one
- * turn of it.
+ * Serves any number of timers with one timer of the event loop, and runs all callbacks that wait for pending input in
+ * one turn.
  *
- * In a process with a thousand nodes, some heartbeats are due in each millisecond. Waking up costs more than a heartbeat
- * does, here and in each process that gets the packet. So with many timers it rests between two wake-ups, and the
- * heartbeats of that time leave in one packet. No lease depends on a punctual timer (rule 8, lease).
+ * In a process with a thousand nodes, some heartbeats are due every millisecond. A wake-up costs more than a heartbeat,
+ * both here and in each process that receives the packet. So with many timers, wake-ups are batched, and the heartbeats
+ * of a batch are sent in one packet. No lease depends on a punctual timer (rule 8, lease).
  */
 export class MergedTimers {
   readonly #native: NativeTimers;
   readonly #queue = new EventQueue();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
-  #restEndsAtMs = Number.NEGATIVE_INFINITY;
-  #longestRestMs = LONGEST_REST_MS;
+  #batchEndsAtMs = Number.NEGATIVE_INFINITY;
+  #maxBatchingMs = MAX_BATCHING_MS;
   #calls: PendingCall[] = [];
 
   constructor(native: NativeTimers) {
     this.#native = native;
   }
 
-  /** Rests for no longer than `ms` from now on. The shortest limit that was ever given holds. */
+  /** Delays timers by at most `ms`. The lowest limit ever given applies. */
   limitBatching(ms: number): void {
-    this.#longestRestMs = Math.min(this.#longestRestMs, ms);
+    this.#maxBatchingMs = Math.min(this.#maxBatchingMs, ms);
   }
 
   /** {@inheritDoc Clock.setTimer} */
@@ -128,11 +140,11 @@ export class MergedTimers {
 
   #cancel(event: QueuedEvent): void {
     this.#queue.remove(event);
-    // A timer that nobody needs would keep the process alive.
+    // An unused timer would keep the process alive.
     if (this.#queue.size === 0) this.#arm();
   }
 
-  /** Sets the timer for the next event. One that fires earlier is left as it is, since it is cheaper to wake up once more. */
+  /** A timer that will fire too early is left alone, since an extra wake-up is cheaper than resetting it. */
   #arm(): void {
     const next = this.#queue.peek();
     if (next !== undefined && this.#timerAtMs <= next.atMs) return;
@@ -141,7 +153,7 @@ export class MergedTimers {
     this.#timerAtMs = next?.atMs ?? Number.POSITIVE_INFINITY;
     if (next === undefined) return;
     // Event loops count whole milliseconds, and would wake up too early for a fraction.
-    const delayMs = Math.max(0, Math.ceil(Math.max(next.atMs, this.#restEndsAtMs) - this.#native.nowMs()));
+    const delayMs = Math.max(0, Math.ceil(Math.max(next.atMs, this.#batchEndsAtMs) - this.#native.nowMs()));
     this.#timer = this.#native.setTimer(delayMs, this.#onTimer);
   }
 
@@ -149,7 +161,7 @@ export class MergedTimers {
     this.#timer = undefined;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#native.nowMs();
-    this.#restEndsAtMs = nowMs + Math.min(this.#longestRestMs, Math.floor(this.#queue.size / TIMERS_PER_MS));
+    this.#batchEndsAtMs = nowMs + Math.min(this.#maxBatchingMs, Math.floor(this.#queue.size / TIMERS_PER_MS));
     try {
       this.#queue.runUntil(nowMs);
     } finally {
@@ -170,7 +182,6 @@ export class MergedTimers {
   };
 }
 
-/** A call that waits for pending input. */
 class PendingCall implements Timer {
   #callback: (() => void) | undefined;
 
@@ -178,7 +189,7 @@ class PendingCall implements Timer {
     this.#callback = callback;
   }
 
-  /** Forgets the callback, since the owner may keep this object. */
+  /** Releases the callback, since the owner may keep this object. */
   run(): void {
     const callback = this.#callback;
     this.#callback = undefined;
@@ -188,16 +199,4 @@ class PendingCall implements Timer {
   cancel(): void {
     this.#callback = undefined;
   }
-}
-
-const MAX_INCARNATION = 2 ** 48 - 1;
-
-/** The host name and process id. Undefined in simulated time, where only the seed may determine a message. */
-export function ownLocation({ watchDelay }: Clock): ProcessLocation {
-  return watchDelay === undefined ? { host: undefined, pid: undefined } : { host: hostname(), pid: process.pid };
-}
-
-/** Generates the number that distinguishes this start of a node from every other one (rule 4, identity). */
-export function drawIncarnation(rng: Rng): Incarnation {
-  return 1 + Math.floor(rng.next() * MAX_INCARNATION);
 }

@@ -12,24 +12,22 @@ export interface LoggerLike {
 
 export type LogLevel = keyof LoggerLike;
 
-/** Writes one line. `fields` holds the same facts for programs that filter by them. */
+/** Writes one line. `fields` holds the same facts as structured data. */
 export type WriteLine = (level: LogLevel, text: string, fields: object) => void;
 
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-/** Errors of the user's own code. Their stack trace is what helps. */
-const OF_OWN_CODE: ReadonlySet<GraftErrorCode> = new Set(['HANDLER_FAILED', 'WORK_FAILED']);
+/** Errors in the user's code, which are logged with their stack trace. */
+const USER_CODE_ERRORS: ReadonlySet<GraftErrorCode> = new Set(['HANDLER_FAILED', 'WORK_FAILED']);
 
 /**
- * Finds out how to write to `logger`.
+ * Adapts to the calling convention of `logger`.
  *
- * - A console gets the text alone. It would print the fields over several lines, and the text says all that people
- *   need.
- * - Pino gets the fields before the text. With the text first, it would drop the fields. Only loggers of pino have a
- *   method `bindings()`.
- * - All others get the fields after the text.
+ * - A console gets only the message. It would print the fields over several lines, and they add nothing for a reader.
+ * - pino gets the fields first, since it drops fields that follow the message. It is recognised by `bindings()`.
+ * - All others get the fields after the message.
  *
- * @throws GraftError `INVALID_OPTION` when a method is missing.
+ * @throws GraftError `INVALID_OPTION` if a method is missing.
  */
 export function lineWriter(logger: LoggerLike): WriteLine {
   if (typeof logger !== 'object' || logger === null) {
@@ -48,6 +46,6 @@ export function lineWriter(logger: LoggerLike): WriteLine {
 
 function stackOf(fields: object): string {
   const error: unknown = 'err' in fields ? fields.err : undefined;
-  if (!(error instanceof GraftError) || !OF_OWN_CODE.has(error.code) || !isError(error.cause)) return '';
+  if (!(error instanceof GraftError) || !USER_CODE_ERRORS.has(error.code) || !isError(error.cause)) return '';
   return `\n${error.cause.stack ?? error.cause.message}`;
 }

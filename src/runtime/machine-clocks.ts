@@ -1,20 +1,19 @@
 import { readFileSync } from 'node:fs';
 
-/** The clocks of a machine, in milliseconds. Each has a weakness, and no two have the same one. */
+/** A machine's clocks, in milliseconds. Each has a different weakness. */
 export interface MachineClocks {
-  /** Monotonic time, from any origin. It stands still while the machine is suspended. */
+  /** Monotonic time, from any origin. It stops while the machine is suspended. */
   nowMs(): number;
-  /** Wall time. It goes on while the machine is suspended, but people and time services set it forward and back. */
+  /** Wall time. It advances while the machine is suspended, but operators and time services adjust it. */
   wallMs(): number;
   /**
-   * Time since the machine was started. It goes on while the machine is suspended, and nobody can set it. But it only
-   * advances in steps of {@link UPTIME_STEP_MS}, and reading it takes a hundred times as long as reading the others.
-   * Undefined where the machine cannot tell (all but Linux).
+   * Time since boot. It advances while the machine is suspended and cannot be set, but its resolution is {@link
+   * UPTIME_STEP_MS}, and it is a hundred times slower to read than the others. Only available on Linux.
    */
   uptimeMs(): number | undefined;
 }
 
-/** The step in which a machine tells its uptime, in milliseconds. The uptime is rounded down to it. */
+/** The resolution of the uptime, which is rounded down. */
 export const UPTIME_STEP_MS = 10;
 
 /** The clocks of this machine. Their origins are the same in all its threads and processes. */
@@ -34,11 +33,10 @@ function readUptimeMs(): number | undefined {
 }
 
 /**
- * The uptime of the machine, in milliseconds, out of the contents of /proc/uptime and /proc/self/timens_offsets.
+ * Parses the uptime, in milliseconds, from /proc/uptime and /proc/self/timens_offsets.
  *
- * The second file matters for a process that was restored from a checkpoint. Such a process gets a time namespace, in
- * which its clocks go on as if it had never stood still. With the namespace's offset taken out, the uptime shows the
- * gap.
+ * The second file matters for a process restored from a checkpoint. It gets a time namespace in which its clocks
+ * continue as if it had never been paused. With the offset subtracted, the uptime shows the gap.
  */
 export function uptimeFrom(uptime: string, offsets: string): number | undefined {
   const seconds = /^\d+\.\d\d/.exec(uptime)?.[0];
@@ -47,7 +45,7 @@ export function uptimeFrom(uptime: string, offsets: string): number | undefined 
   return (Number(seconds) - Number(offsetSeconds)) * 1000 - Number(offsetNs) / 1e6;
 }
 
-/** Reads a file; an empty text if there is none. */
+/** Returns an empty string if the file cannot be read. */
 function read(path: string): string {
   try {
     return readFileSync(path, 'latin1');
@@ -56,19 +54,19 @@ function read(path: string): string {
   }
 }
 
-/** Clocks that disagree by less than this are trusted. Uptime is too coarse to tell such a small step from a sleep. */
+/** Smaller differences are ignored, since the uptime is too coarse to distinguish such a step from a suspend. */
 const TOLERANCE_MS = 2 * UPTIME_STEP_MS;
 
 /**
- * A record of how far a machine's clocks were apart when they last disagreed. It holds for all threads and processes
- * whose monotonic time has the same origin.
+ * The offsets between a machine's clocks when they last diverged. Valid in all threads and processes whose monotonic
+ * time has the same origin.
  */
 export interface ClockComparison {
   /** The sum of all steps by which wall time was set: forward counts positive, back negative. */
   readonly stepsMs: number;
-  /** Wall time minus monotonic time. Changes when somebody sets the clock, and when the machine sleeps. */
+  /** Wall time minus monotonic time. Changes when the clock is set, and when the machine is suspended. */
   readonly wallAheadMs: number;
-  /** The time that the machine had slept since it was started, at least. Undefined where it cannot tell. */
+  /** A lower bound of the total suspended time since boot. Undefined if the uptime is unavailable. */
   readonly sleptMs: number | undefined;
 }
 
@@ -80,9 +78,9 @@ export function compareClocks(clocks: MachineClocks): ClockComparison {
 /**
  * Reads wall time without the steps by which it was set.
  *
- * It goes on while the machine sleeps, which ends a lease (rule 8, lease). A time service that sets the clock moves it
- * by {@link TOLERANCE_MS} at most. Some machines cannot tell their uptime. There, a clock that jumped forward may have
- * been asleep, and is treated as if it had been: a lease that ends too early does no harm.
+ * It advances while the machine is suspended, which ends a lease (rule 8, lease). Setting the clock moves it by at most
+ * {@link TOLERANCE_MS}. Where the uptime is unavailable, a forward jump is treated as a suspend, since a lease that
+ * ends too early is safe.
  *
  * @param nowMs monotonic time, read a moment ago.
  */
@@ -92,7 +90,7 @@ export function steplessWallMs(last: ClockComparison, nowMs: number, clocks: Mac
   return wallMs - comparison.stepsMs;
 }
 
-/** Remembers the last {@link ClockComparison}, and so reads {@link steplessWallMs} again and again. */
+/** Reads {@link steplessWallMs} repeatedly, and keeps the latest {@link ClockComparison}. */
 export class SteplessWallTime {
   readonly #clocks: MachineClocks;
   #comparison: ClockComparison;
@@ -102,7 +100,7 @@ export class SteplessWallTime {
     this.#comparison = compareClocks(clocks);
   }
 
-  /** The record that another thread or process needs in order to read the same time. */
+  /** What another thread or process needs to read the same time. */
   get comparison(): ClockComparison {
     return this.#comparison;
   }
@@ -121,26 +119,20 @@ function agree(last: ClockComparison, wallAheadMs: number): boolean {
   return Math.abs(wallAheadMs - last.wallAheadMs) < TOLERANCE_MS;
 }
 
-/**
- * Compares the clocks anew. Reads the monotonic clock once more, because this process may have been suspended between
- * reading the first clock and the second.
- */
+/** Reads the monotonic clock again, since this process may have been paused between the first two reads. */
 function compareAgain(last: ClockComparison, wallMs: number, clocks: MachineClocks): ClockComparison {
   const wallAheadMs = wallMs - clocks.nowMs();
   if (agree(last, wallAheadMs)) return last;
   const movedMs = wallAheadMs - last.wallAheadMs;
   const sleep = sleepOf(clocks);
-  // A machine's total sleep never shrinks. If it seems to, this process was moved to another machine, and the uptime
-  // says nothing about the time that it was away.
+  // A machine's total suspended time never shrinks. If it seems to, this process was migrated to another machine, and
+  // the uptime says nothing about how long it was paused.
   const isKnown = sleep !== undefined && last.sleptMs !== undefined && sleep.mostMs >= last.sleptMs;
   const sleptMs = isKnown ? sleep.mostMs - last.sleptMs : Math.max(0, movedMs);
   return { stepsMs: last.stepsMs + movedMs - sleptMs, wallAheadMs, sleptMs: sleep?.leastMs };
 }
 
-/**
- * The time that the machine has slept since it was started. It lies between two bounds, since the clocks are read one
- * after the other.
- */
+/** Bounds of the total suspended time since boot. It is not exact, since the clocks are read one after the other. */
 function sleepOf(clocks: MachineClocks): { readonly leastMs: number; readonly mostMs: number } | undefined {
   const beforeMs = clocks.nowMs();
   const uptimeMs = clocks.uptimeMs();

@@ -144,10 +144,10 @@ export class Attempt {
   readonly #controller = new AbortController();
   readonly #limit: TimeLimit;
   readonly #outer: AbortSignal | undefined;
-  readonly #outerAborted = () => this.breakOff(this.#outer?.reason);
+  readonly #outerAborted = () => this.abort(this.#outer?.reason);
 
   constructor({ limitMs, expired, signal }: AttemptOptions) {
-    this.#limit = new TimeLimit(limitMs, () => this.breakOff(expired()));
+    this.#limit = new TimeLimit(limitMs, () => this.abort(expired()));
     this.#outer = signal;
     signal?.addEventListener('abort', this.#outerAborted, { once: true });
     if (signal?.aborted) this.#outerAborted();
@@ -158,7 +158,7 @@ export class Attempt {
   }
 
   /** Aborts the attempt: every pending and future {@link settle} rejects with `reason`. */
-  breakOff(reason: unknown): void {
+  abort(reason: unknown): void {
     this.#controller.abort(reason);
   }
 

@@ -3,35 +3,34 @@ import type { Clock, Timer, Timers } from './clock.js';
 import { untilAborted } from './timeouts.js';
 
 /**
- * V8 drops the compiled form of code that has not run for about six collections of old garbage. The time between those
- * collections differs from process to process.
+ * V8 flushes compiled code that has not run for about six major garbage collections. The time between those differs
+ * from process to process.
  */
-const SHORTEST_WAIT_MS = 30_000;
-const LONGEST_WAIT_MS = 3_600_000;
+const MIN_INTERVAL_MS = 30_000;
+const MAX_INTERVAL_MS = 3_600_000;
 /** A warm-up that takes no longer than this found its code compiled. It is not repeated. */
 const QUICK_MS = 5;
 /**
- * If one turn of the event loop takes longer than this, the process has more urgent work: it may be starting a thousand
- * nodes. The warm-up is then broken off.
+ * A longer turn of the event loop cancels the warm-up: the process has more urgent work, such as starting a thousand
+ * nodes.
  */
-const LONGEST_TURN_MS = 50;
-/** The longest time for all warm-ups in a row, pauses included. A node that starts waits for it. */
-const LONGEST_MS = 500;
-/** The first run took this many times longer than the second one: V8 had to compile the code first. */
-const FORGOTTEN = 2;
+const MAX_TURN_MS = 50;
+/** Bounds consecutive runs, pauses included, since a starting node waits for them. */
+const MAX_DURATION_MS = 500;
+/** If the first run is this much slower than the second, V8 had to compile the code. */
+const COLD_FACTOR = 2;
 /**
- * The number of warm-ups in a row after the code had to be compiled. V8 compiles code that runs often a second time, to
- * machine code. An election then takes half as long as the second one did.
+ * V8 compiles frequently run code a second time, to machine code. After this many runs, an election takes half as long
+ * as the second one did.
  */
-const OFTEN = 10;
+const RUNS_WHEN_COLD = 10;
 
-/** The newest warm-up of all nodes that share it. V8 keeps the compiled code for the whole process. */
+/** The latest warm-up of all schedules that share this object. Compiled code is shared by the whole process. */
 export class LastWarmUp {
-  /** The time at which it began, by the monotonic clock. */
+  /** By the monotonic clock. */
   beganMs = Number.NEGATIVE_INFINITY;
 }
 
-/** Parts of a {@link WarmUpSchedule}. */
 export interface WarmUpScheduleOptions {
   readonly clock: Clock;
   readonly rng: Rng;
@@ -39,19 +38,19 @@ export interface WarmUpScheduleOptions {
   /** Shared by all that run the same code. */
   readonly last: LastWarmUp;
   /**
-   * Runs one warm-up. `pause` is awaited between two steps, and resolves with false to break off.
-   * @returns whether the warm-up came to its end.
+   * Runs one warm-up. `pause` is awaited between steps, and resolves with false to cancel.
+   * @returns whether the warm-up completed.
    */
   readonly run: (pause: () => Promise<boolean>) => Promise<boolean>;
 }
 
 /**
- * Decides when a node warms up: before it joins its cluster, and now and then after that.
+ * Decides when a node warms up: before it joins its cluster, and periodically after that.
  *
- * V8 compiles code when it first runs, and drops it after a while without use. An election is rare, so without a
- * warm-up a failover would wait for the compiler (docs/internals/election.md, section 2). If the code had been dropped since the
- * last warm-up, the next one comes soon; if not, the pauses grow. A process has one V8, so a node that starts beside
- * another one that is warm begins with long pauses. Of a thousand nodes, one warms up for all.
+ * V8 compiles code when it first runs, and flushes it after a while without use. Elections are rare, so without a
+ * warm-up a failover would wait for the compiler (docs/internals/election.md, section 2). If the code was flushed since
+ * the last warm-up, the next one comes soon; otherwise the interval grows. A node that starts beside a warm one begins
+ * with the longest interval, and of a thousand nodes on one host, one warms up for all.
  */
 export class WarmUpSchedule {
   readonly #clock: Clock;
@@ -59,7 +58,7 @@ export class WarmUpSchedule {
   readonly #timers: Timers;
   readonly #last: LastWarmUp;
   readonly #runOnce: WarmUpScheduleOptions['run'];
-  #waitMs = LONGEST_WAIT_MS;
+  #intervalMs = MAX_INTERVAL_MS;
   #endsAtMs = Number.POSITIVE_INFINITY;
   #pause: Timer | undefined;
   #stopped = false;
@@ -73,14 +72,14 @@ export class WarmUpSchedule {
   }
 
   /**
-   * Warms up, several times in a row if V8 had dropped the code, for half a second at most. Lets the event loop turn
-   * between the steps: other nodes of this process may lead.
+   * Warms up, several times in a row if V8 had flushed the code, for at most half a second. Yields to the event loop
+   * between steps, since other nodes of this process may be leaders.
    */
   async warmUp(): Promise<void> {
     const nowMs = this.#clock.nowMs();
     this.#last.beganMs = nowMs;
-    this.#endsAtMs = nowMs + LONGEST_MS;
-    this.#waitMs = (await this.#runInARow()) ? SHORTEST_WAIT_MS : Math.min(LONGEST_WAIT_MS, 2 * this.#waitMs);
+    this.#endsAtMs = nowMs + MAX_DURATION_MS;
+    this.#intervalMs = (await this.#runInARow()) ? MIN_INTERVAL_MS : Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
   }
 
   /** Runs the first warm-up. Stops and rejects with the reason of `signal` when that aborts. */
@@ -93,26 +92,26 @@ export class WarmUpSchedule {
     }
   }
 
-  /** Warms up again and again, until {@link stop}. Leaves out what another node of the process has done meanwhile. */
+  /** Repeats the warm-up until the timers stop. Skips it if another node of the host has run one in the meantime. */
   repeat(): void {
-    // The wait is random, so that nodes which were started together do not all warm up at once.
-    const waitMs = this.#waitMs * (1 - this.#rng.next() / 2);
+    // Jitter keeps nodes that started together from all warming up at once.
+    const intervalMs = this.#intervalMs * (1 - this.#rng.next() / 2);
     const { beganMs } = this.#last;
-    this.#timers.setTimer(waitMs, () => {
+    this.#timers.setTimer(intervalMs, () => {
       if (this.#last.beganMs > beganMs) this.repeat();
       else void this.warmUp().then(() => this.repeat());
     });
   }
 
-  /** Breaks off a warm-up that is under way, and begins no other one. */
+  /** Cancels a running warm-up, and keeps later ones from running. */
   stop(): void {
     this.#stopped = true;
     this.#pause?.cancel();
   }
 
   /**
-   * @returns whether the next warm-up should come soon: V8 had dropped the code, or the warm-up was broken off before
-   *   that was known.
+   * @returns whether the next warm-up should come soon: V8 had flushed the code, or this one was cancelled before that
+   *   was known.
    */
   async #runInARow(): Promise<boolean> {
     const firstMs = await this.#run();
@@ -120,13 +119,13 @@ export class WarmUpSchedule {
     if (firstMs <= QUICK_MS) return false;
     const secondMs = await this.#run();
     if (secondMs === undefined) return true;
-    if (firstMs <= FORGOTTEN * secondMs) return false;
+    if (firstMs <= COLD_FACTOR * secondMs) return false;
     let runs = 2;
-    while (runs < OFTEN && (await this.#run()) !== undefined) runs += 1;
+    while (runs < RUNS_WHEN_COLD && (await this.#run()) !== undefined) runs += 1;
     return true;
   }
 
-  /** @returns the time that the steps took, without the pauses. Undefined if the warm-up was broken off. */
+  /** @returns the duration of the steps without the pauses, or undefined if the warm-up was cancelled. */
   async #run(): Promise<number | undefined> {
     let tookMs = 0;
     let sinceMs = this.#clock.nowMs();
@@ -137,10 +136,10 @@ export class WarmUpSchedule {
         if (!this.#stopped) this.#pause = this.#clock.afterPendingInput(resolve);
       });
       sinceMs = this.#clock.nowMs();
-      return sinceMs - pausedMs <= LONGEST_TURN_MS && sinceMs < this.#endsAtMs;
+      return sinceMs - pausedMs <= MAX_TURN_MS && sinceMs < this.#endsAtMs;
     };
-    const isWhole = (await pause()) && (await this.#runOnce(pause));
-    return isWhole ? tookMs + this.#clock.nowMs() - sinceMs : undefined;
+    const isComplete = (await pause()) && (await this.#runOnce(pause));
+    return isComplete ? tookMs + this.#clock.nowMs() - sinceMs : undefined;
   }
 }
 
@@ -149,7 +148,7 @@ interface SteppedTimer {
   readonly callback: () => void;
 }
 
-/** A clock that stands still until {@link step}, which advances it to the next timer. */
+/** The clock of a warm-up. It advances only when {@link step} moves it to the next timer. */
 export class SteppedClock implements Clock {
   readonly #timers = new Set<SteppedTimer>();
   #nowMs = 0;

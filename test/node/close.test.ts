@@ -61,7 +61,7 @@ describe('close()', () => {
     ]);
   });
 
-  test('twin: without a hand-over, when the leader just dies, the next one takes half a second', async () => {
+  test('control: without a hand-over, when the leader just dies, the next one takes half a second', async () => {
     const sim = new Sim();
     const { leader, heir, other } = await sim.elect();
     await sim.clock.advance(300);

@@ -54,7 +54,7 @@ test.each(['message', 'deadline'])('a leader whose elector throws at a %s stops 
   expect(broken.laterInputs).toBe(0);
 });
 
-test('twin: if the node only closes, it still claims the lease while its work ends', async () => {
+test('mutant: if the node only closes, it still claims the lease while its work ends', async () => {
   vi.spyOn(Elector.prototype, 'abandon').mockReturnValue();
   const sim = new Sim();
   const { leader } = await sim.elect();

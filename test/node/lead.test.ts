@@ -157,7 +157,7 @@ describe('a node at which nobody would work', () => {
     expect({ terms, isLeader: leader.node.isLeader() }).toEqual({ terms: [1], isLeader: true });
     expect(leader.told.errors).toMatchObject([
       { code: 'WORK_FAILED', message: expect.stringContaining('leaves leadership to others until it has returned') },
-      { code: 'WORK_FAILED', message: expect.stringContaining('does not begin for term 2 until it has returned') },
+      { code: 'WORK_FAILED', message: expect.stringContaining('does not start for term 2 until it has returned') },
     ]);
     returns[0]?.();
     await sim.clock.advanceUntil(() => leader.node.isLeader(), 5000);
@@ -319,7 +319,7 @@ describe('lead() with retry', () => {
     expect(waits).toEqual([10, 20, 40, 40]);
     expect(told.errors[0]).toMatchObject({
       code: 'WORK_FAILED',
-      message: expect.stringMatching(/no database; this copy stands for election again in 10000 ms$/),
+      message: expect.stringMatching(/no database; this instance campaigns again in 10000 ms$/),
     });
     expect(node.status().work).toBe('failed');
     await sim.run(node.close());

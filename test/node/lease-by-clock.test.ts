@@ -194,7 +194,7 @@ describe('the event loop of a follower was blocked for 600 ms (docs/internals/el
     expect(await blockHeir((base) => base)).toEqual([]);
   });
 
-  test('twin: acting on the timer at once makes a false election', async () => {
+  test('mutant: acting on the timer at once makes a false election', async () => {
     expect(await blockHeir((base) => new HastyClock(base))).toContain('PRE_CANDIDATE');
   });
 });

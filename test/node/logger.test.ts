@@ -109,7 +109,7 @@ describe('what is logged', () => {
     expect(JSON.parse(loss ?? '{}')).toMatchObject({ level: 40, id: leader.node.id, reason: 'leaseExpired' });
   });
 
-  test('an error that is logged is no warning of the process; twin: without a logger it is one', async () => {
+  test('an error that is logged is no warning of the process; control: without a logger it is one', async () => {
     const warnings = processWarnings();
     const { stream, text } = sink();
     await live(pino(stream));

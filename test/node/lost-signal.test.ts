@@ -49,7 +49,7 @@ test('`lost` aborts when the lease runs out in the middle of a planned handover'
 
 test.each([
   ['stops at `lost` never overlaps with that of the next leader', true, 1],
-  ['finishes what it has begun overlaps with that of the next leader (twin)', false, 2],
+  ['finishes what it has begun overlaps with that of the next leader (control)', false, 2],
 ])('after an outage, a job that %s', async (_what, heedsLost, expected) => {
   const sim = new Sim();
   const { leader } = await sim.elect();

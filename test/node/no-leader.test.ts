@@ -74,7 +74,7 @@ describe('nobody leads for 30 s', () => {
     expect(sim.member('a').told.errors[0]?.message).toMatch(/this node has priority 0, and so never leads$/);
   });
 
-  test('twin: nothing is said while somebody leads, nor of a few seconds without a leader', async () => {
+  test('control: nothing is said while somebody leads, nor of a few seconds without a leader', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(100_000);

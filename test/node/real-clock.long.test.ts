@@ -149,7 +149,7 @@ describe('three processes on the real clock', () => {
     expect(await blockHeir(await startCluster())).toEqual([]);
   });
 
-  test('twin: acting on the overdue timer at once makes false elections', async () => {
+  test('mutant: acting on the overdue timer at once makes false elections', async () => {
     expect(await blockHeir(await startCluster('hasty'))).toContain('PRE_CANDIDATE');
   });
 
@@ -191,7 +191,7 @@ describe('three processes whose event loops are blocked for a little more than a
     );
   });
 
-  test('twin: a clock that does not tick misses most, since no deadline of the node falls into them', async () => {
+  test('mutant: a clock that does not tick misses most, since no deadline of the node falls into them', async () => {
     const blocks = await measured(of(await startCluster('tickless'), 'follow'), { ms: 200, times: 10 });
     expect(blocks.filter(({ reports }) => reports === 0).length).toBeGreaterThan(0);
   });

@@ -24,6 +24,6 @@ test('a service that blocks its event loop for two seconds at a time keeps its l
   expect(await losses('relaxed', 2000)).toBe(0);
 });
 
-test('twin: with the default ones it loses it each time', async () => {
+test('control: with the default ones it loses it each time', async () => {
   expect(await losses('default', 2000)).toBe(12);
 });

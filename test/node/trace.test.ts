@@ -227,7 +227,7 @@ describe('while nobody has subscribed', () => {
     const timed = roundTripMs.mock.calls.length;
     expect(timed).toBeGreaterThanOrEqual(2 * 19);
     expect(timed).toBeLessThanOrEqual(2 * 21);
-    // Twin: with a subscriber, the elector is asked.
+    // Control: with a subscriber, the elector is asked.
     const all = published();
     await sim.clock.advance(200);
     expect(roundTripMs).toHaveBeenCalledTimes(timed + on('graft-election:heartbeat', all).length);

@@ -339,7 +339,7 @@ describe('a node that has started and elected nobody', () => {
     ['without a warm-up, on a clock that is never late', { clock: neverLate }],
     ['as an observer', { observer: true }],
     ['in interop mode', { interop: true }],
-  ])('the twin: %s, it has run none of it', async (_how, options) => {
+  ])('control: %s, it has run none of it', async (_how, options) => {
     const calls = await callsOfCore(() => start(options));
     for (const name of ELECTION) expect([name, calls.get(name) ?? 0]).toEqual([name, 0]);
   });

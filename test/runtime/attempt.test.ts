@@ -32,7 +32,7 @@ describe('Attempt', () => {
     const outer = new AbortController();
     const attempt = start(outer.signal);
     outer.abort(new Error('outer'));
-    attempt.breakOff(new Error('inner'));
+    attempt.abort(new Error('inner'));
     vi.advanceTimersByTime(100);
     await expect(attempt.settle(never)).rejects.toThrow('outer');
     const aborted = start(AbortSignal.abort(new Error('before')));

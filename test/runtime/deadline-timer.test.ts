@@ -36,6 +36,6 @@ test('a timeout that ends in the block waits for the next look, though an earlie
   expect(await lookThatTakesThem({ knowsTimeout: true })).toBe(2);
 });
 
-test('twin: a timer that does not know the timeout takes it at once', async () => {
+test('mutant: a timer that does not know the timeout takes it at once', async () => {
   expect(await lookThatTakesThem({ knowsTimeout: false })).toBe(1);
 });

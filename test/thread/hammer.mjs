@@ -1,5 +1,5 @@
 // A worker that shows as fast as it can: node:worker_threads data { sourceDir, memory, style }. Every showing has one
-// number in all its parts. Style `in place`: the twin, which writes into the page that is up.
+// number in all its parts. Style `in place`: the mutant, which writes into the page that is up.
 import { parentPort, workerData } from 'node:worker_threads';
 
 const { sourceDir, memory, style } = workerData;
@@ -23,7 +23,7 @@ for (let number = 1; Atomics.load(stop, 0) === 0; number++) {
     delay,
     comparison,
   });
-  // The page that was just filled, and that the twin's reader holds on to, is filled again.
+  // The page that was just filled, and that the mutant's reader holds on to, is filled again.
   if (style === 'in place') Atomics.store(versionWord, 0, 0);
 }
 parentPort.postMessage('stopped');

@@ -105,7 +105,7 @@ describe('currentState', () => {
     expect(await asksWhileBlocked({ currentState: () => Uint8Array.of(1) })).toBe(0);
   });
 
-  test('twin: where there is no position to be old, the blocked main thread is no obstacle', async () => {
+  test('control: where there is no position to be old, the blocked main thread is no obstacle', async () => {
     expect(await asksWhileBlocked({})).toBeGreaterThan(0);
   });
 });
@@ -172,7 +172,7 @@ describe('grantVote', () => {
     expect(asked).toBeLessThanOrEqual(64);
   });
 
-  test('twin: where nobody is to be asked, all are answered with yes meanwhile', async () => {
+  test('control: where nobody is to be asked, all are answered with yes meanwhile', async () => {
     expect(await answeredWhileBlocked({})).toEqual([true]);
   });
 });

@@ -42,7 +42,7 @@ async function hammered(
   const endMs = performance.now() + 30_000;
   while (!enough(seen) && performance.now() < endMs) {
     for (let reads = 0; reads < 1000; reads++) {
-      // The reader of the twin reads the page that is being written.
+      // The reader of the mutant reads the page that is being written.
       if (style === 'in place') Atomics.store(version, 0, 1);
       const { term, ...rest } = sharedStatus.read(STILL).snapshot;
       // Nothing was shown yet.
@@ -147,7 +147,7 @@ describe('a board that another thread shows on as fast as it can', () => {
     expect(seen.terms).toBeGreaterThan(100);
   });
 
-  test('twin: written in place, it is seen half-way', async () => {
+  test('mutant: written in place, it is seen half-way', async () => {
     expect((await hammered('in place', ({ torn }) => torn > 0)).torn).toBeGreaterThan(0);
   });
 });

@@ -83,7 +83,7 @@ const FEED_EVERY_MS = 20;
 const LATE_MS = 50;
 
 /** The backoff before restarting a program that exited by itself. */
-export const RESTART_BACKOFF: BackOffOptions = { firstMs: 100, longestMs: 30_000, wellMs: HEALTHY_RUN_MS };
+export const RESTART_BACKOFF: BackOffOptions = { firstMs: 100, maxMs: 30_000, resetAfterMs: HEALTHY_RUN_MS };
 /**
  * The backoff before a node whose program failed too often campaigns again. It grows, so that leadership does not keep
  * moving when the program fails on every node. The cap is low, since the cause may clear on all nodes at once.

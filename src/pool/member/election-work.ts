@@ -6,7 +6,7 @@ import type { MemberCall } from '../../core/pool/member-io.js';
 import type { Timers } from '../../runtime/clock.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
-import { LeaderTasks, type LeaderTasksPorts } from '../../runtime/work/leader-tasks.js';
+import { LeaderTasks, type LeaderTasksDeps } from '../../runtime/work/leader-tasks.js';
 
 /** The part of `PoolMember` that work needs. The warm-up supplies its own. */
 export interface WorkMember {
@@ -16,7 +16,7 @@ export interface WorkMember {
   flush(): Promise<void>;
 }
 
-export interface ElectionWorkDeps extends Pick<LeaderTasksPorts, 'report' | 'nowMs'> {
+export interface ElectionWorkDeps extends Pick<LeaderTasksDeps, 'report' | 'nowMs'> {
   readonly member: WorkMember;
   readonly drainTimeoutMs: number;
 }

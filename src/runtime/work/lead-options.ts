@@ -8,8 +8,7 @@ import {
   ofType,
   throwIgnored,
 } from '../../base/options.js';
-import type { Waiting } from '../timeouts.js';
-import { checkWaiting } from '../timeouts.js';
+import { checkWaiting, type Waiting } from '../timeouts.js';
 
 /** The backoff before failed work is retried, in milliseconds. */
 export interface RetryOptions {
@@ -36,7 +35,7 @@ export interface LeadOptions extends Waiting {
 export interface LeadSettings {
   readonly signal: AbortSignal | undefined;
   /** Undefined if failed work is not retried. */
-  readonly pauses: BackOff | undefined;
+  readonly backoff: BackOff | undefined;
 }
 
 const LEAD_GROUP: OptionGroup = {
@@ -49,7 +48,7 @@ const RETRY_GROUP: OptionGroup = {
 };
 
 const DEFAULT_FIRST_MS = 1000;
-const DEFAULT_LONGEST_MS = 60_000;
+const DEFAULT_MAX_MS = 60_000;
 
 /** @throws GraftError `INVALID_OPTION` */
 export function parseLead(
@@ -59,7 +58,7 @@ export function parseLead(
 ): LeadSettings {
   checkValue('work', work, ofType('function', 'give lead() the function that is to run'));
   const signal = checkWaiting('lead', options, { group: LEAD_GROUP, elsewhere: [RETRY_GROUP] }, onIgnored);
-  return { signal, pauses: parseRetry(options.retry) };
+  return { signal, backoff: parseRetry(options.retry) };
 }
 
 function parseRetry(retry: LeadOptions['retry']): BackOff | undefined {
@@ -68,16 +67,16 @@ function parseRetry(retry: LeadOptions['retry']): BackOff | undefined {
   checkValue('retry', given, ofType('object', 'give true, or { firstPauseMs, longestPauseMs } in milliseconds'));
   checkOptions(given, RETRY_GROUP);
   const firstMs = checkValue('retry.firstPauseMs', given.firstPauseMs ?? DEFAULT_FIRST_MS, milliseconds(1));
-  const longestMs = given.longestPauseMs ?? Math.max(DEFAULT_LONGEST_MS, firstMs);
-  checkValue('retry.longestPauseMs', longestMs, milliseconds(firstMs));
-  return new BackOff({ firstMs, longestMs, wellMs: longestMs });
+  const maxMs = given.longestPauseMs ?? Math.max(DEFAULT_MAX_MS, firstMs);
+  checkValue('retry.longestPauseMs', maxMs, milliseconds(firstMs));
+  return new BackOff({ firstMs, maxMs, resetAfterMs: maxMs });
 }
 
 export interface BackOffOptions {
   readonly firstMs: number;
-  readonly longestMs: number;
+  readonly maxMs: number;
   /** A run of this length counts as a success, and resets the backoff. */
-  readonly wellMs: number;
+  readonly resetAfterMs: number;
 }
 
 /** Exponential backoff: the delay doubles with each consecutive failure. */
@@ -92,10 +91,10 @@ export class BackOff {
 
   /** Returns the delay before the next attempt, given how long the failed run lasted. */
   next(ranMs: number): number {
-    const { firstMs, longestMs, wellMs } = this.#options;
-    if (ranMs >= wellMs) this.#nextMs = firstMs;
+    const { firstMs, maxMs, resetAfterMs } = this.#options;
+    if (ranMs >= resetAfterMs) this.#nextMs = firstMs;
     const waitMs = this.#nextMs;
-    this.#nextMs = Math.min(longestMs, this.#nextMs * 2);
+    this.#nextMs = Math.min(maxMs, this.#nextMs * 2);
     return waitMs;
   }
 }

@@ -3,39 +3,38 @@ import type { Term } from '../../base/messages.js';
 import { WORK_STATES, type WorkState } from '../../base/states.js';
 import { onAbort, within } from '../timeouts.js';
 import type { LeadSettings } from './lead-options.js';
-import { LeaderTask, type LeaderTaskPorts, type Work } from './leader-task.js';
+import { LeaderTask, type LeaderTaskDeps, type Work } from './leader-task.js';
 
 /** The state of all work of one node, with what the node needs to decide whether it campaigns. */
 export interface WorkStatus {
   readonly state: WorkState;
   /** The calls of `lead()` whose work has thrown. Those that have rejected count until `lead()` is called again. */
   readonly failures: number;
-  /** True while work that threw waits for its next try under `retry`. */
+  /** True while failed work waits to be retried. */
   readonly isBackingOff: boolean;
 }
 
-/** Connects {@link LeaderTasks} to its node. */
-export interface LeaderTasksPorts extends Omit<LeaderTaskPorts, 'changed'> {
+export interface LeaderTasksDeps extends Omit<LeaderTaskDeps, 'changed'> {
   /**
    * Called when the {@link WorkStatus} has changed. Resolves once the node has acted on it: after a failure, when it
-   * has given leadership up. Must not reject.
+   * has stepped down. Must not reject.
    */
   readonly changed: (status: WorkStatus) => Promise<void>;
-  /** The longest time, in milliseconds, that work may take to end. */
+  /** How long aborted work may take to return. */
   readonly drainTimeoutMs: number;
 }
 
 /** All work of a node under `lead()`. Starts and stops it together. */
 export class LeaderTasks {
   readonly #tasks = new Set<LeaderTask>();
-  readonly #ports: LeaderTasksPorts;
+  readonly #deps: LeaderTasksDeps;
   #draining: Promise<void> | undefined;
   /** The calls of `lead()` that have ended with failed work since the latest call. */
   #endedFailures = 0;
-  #told: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
+  #published: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
 
-  constructor(ports: LeaderTasksPorts) {
-    this.#ports = ports;
+  constructor(deps: LeaderTasksDeps) {
+    this.#deps = deps;
   }
 
   get state(): WorkState {
@@ -44,110 +43,104 @@ export class LeaderTasks {
     return WORK_STATES.find((state) => states.has(state)) ?? 'none';
   }
 
-  async #tell(): Promise<void> {
+  async #publish(): Promise<void> {
     const { state } = this;
     const failed = [...this.#tasks].filter((task) => task.state === 'failed');
     const failures = this.#endedFailures + failed.length;
     const isBackingOff = failed.some((task) => task.isBackingOff);
-    const told = this.#told;
-    if (state === told.state && failures === told.failures && isBackingOff === told.isBackingOff) return;
-    this.#told = { state, failures, isBackingOff };
-    await this.#ports.changed(this.#told);
+    const published = this.#published;
+    if (state === published.state && failures === published.failures && isBackingOff === published.isBackingOff) return;
+    this.#published = { state, failures, isBackingOff };
+    await this.#deps.changed(this.#published);
   }
 
   /**
-   * Runs `work` with each leadership, until {@link stop} is called or `signal` aborts; see `Node.lead`.
-   * @param term the term that this node leads at present, if any. The work then starts at once, unless leadership is
-   *   about to be handed over.
+   * Runs `work` in each leadership, until {@link stop} is called or `signal` aborts. See `ElectionNode.lead`.
+   * @param term the term that this node currently leads, if any. The work then starts at once, unless a transfer is in
+   *   progress.
    */
-  async run(work: Work, term: Term | undefined, { signal, pauses }: LeadSettings): Promise<void> {
-    const task = new LeaderTask(work, { ...this.#ports, changed: () => this.#tell() }, pauses);
+  async run(work: Work, term: Term | undefined, { signal, backoff }: LeadSettings): Promise<void> {
+    const task = new LeaderTask(work, { ...this.#deps, changed: () => this.#publish() }, backoff);
     this.#tasks.add(task);
     this.#endedFailures = 0;
-    void this.#tell();
+    void this.#publish();
     if (term !== undefined && this.#draining === undefined) task.begin(term);
     const stopListening = onAbort(signal, () => void task.stop(new GraftError('NOT_LEADER', 'lead() was aborted')));
     try {
-      await task.over;
+      await task.ended;
       signal?.throwIfAborted();
     } finally {
       stopListening();
       if (task.state === 'failed') this.#endedFailures += 1;
       this.#tasks.delete(task);
-      void this.#tell();
+      void this.#publish();
     }
   }
 
   /**
-   * Forgets the last handover, since a new leadership has begun. Must be called before anybody hears of it: a listener
-   * may start another handover.
+   * Forgets the last drain, since a new leadership has begun. Must be called before any listener is notified, since a
+   * listener may start another transfer.
    */
   renew(): void {
     this.#draining = undefined;
   }
 
-  /**
-   * Starts every function that was given to `lead()`. Does nothing if a listener has already started to hand this new
-   * leadership over.
-   */
+  /** Starts all work, unless a listener has already begun to transfer this new leadership. */
   begin(term: Term): void {
     if (this.#draining !== undefined) return;
     for (const task of this.#tasks) task.begin(term);
   }
 
-  /**
-   * Tells all work to end, since leadership is lost. Does not wait for it, but reports work that runs on for too long.
-   */
+  /** Aborts all work, since leadership is lost. Does not wait, but reports work that takes too long to return. */
   abort(why: string): void {
     const reason = new GraftError('NOT_LEADER', why);
-    this.#cutOff(reason);
+    this.#signalLost(reason);
     const ends = [...this.#tasks].map((task) => task.halt(reason));
     if (this.#draining === undefined && this.state === 'stopping') void this.#awaitEnd(ends);
   }
 
   /**
-   * Lets all work end while the lease still holds, so that no other node can have started it yet (rule 9, leadership
-   * transfer). Resolves after `drainTimeoutMs` at most.
+   * Aborts all work while the lease is still valid, so that it returns before another node can start it (rule 9,
+   * leadership transfer). Resolves after at most `drainTimeoutMs`.
    */
   drain(): Promise<void> {
-    const reason = new GraftError('NOT_LEADER', 'leadership is being handed over');
+    const reason = new GraftError('NOT_LEADER', 'leadership is being transferred');
     this.#draining ??= this.#awaitEnd([...this.#tasks].map((task) => task.halt(reason)));
     return this.#draining;
   }
 
-  /** Starts the work again, since nobody takes over and leadership goes on. */
+  /** Restarts the work after a failed transfer. */
   resume(term: Term): void {
     this.renew();
     this.begin(term);
   }
 
   /**
-   * Lets all work end for good. Every `lead()` settles once its work has returned, and rejects with `failure` if that
-   * is given.
+   * Stops all work permanently. Every `lead()` settles once its work has returned, and rejects with `failure` if given.
    */
   stop(why: string, failure?: GraftError): Promise<void> {
     const reason = new GraftError('NOT_LEADER', why);
-    if (failure !== undefined) this.#cutOff(reason);
+    if (failure !== undefined) this.#signalLost(reason);
     const ends = [...this.#tasks].map((task) => task.stop(reason, failure));
     this.#draining ??= this.#awaitEnd(ends);
     return this.#draining;
   }
 
-  #cutOff(reason: GraftError): void {
-    for (const task of this.#tasks) task.cutOff(reason);
+  #signalLost(reason: GraftError): void {
+    for (const task of this.#tasks) task.signalLost(reason);
   }
 
   async #awaitEnd(ends: readonly Promise<void>[]): Promise<void> {
-    const { timers, drainTimeoutMs, report } = this.#ports;
+    const { timers, drainTimeoutMs, report } = this.#deps;
     if (await within(timers, drainTimeoutMs, Promise.all(ends))) return;
-    const overdue = new GraftError('NOT_LEADER', `drainTimeoutMs (${drainTimeoutMs}) is over`);
+    const overdue = new GraftError('NOT_LEADER', `drainTimeoutMs (${drainTimeoutMs}) has passed`);
     // Other work may run in a newer leadership by now.
-    for (const task of this.#tasks) if (task.state === 'stopping') task.cutOff(overdue);
+    for (const task of this.#tasks) if (task.state === 'stopping') task.signalLost(overdue);
     report(
       new GraftError(
         'WORK_FAILED',
-        `work under lead() did not return within drainTimeoutMs (${drainTimeoutMs}): it is not waited for any ` +
-          'longer, and this copy leaves leadership to others until it has returned',
+        `work under lead() did not return within drainTimeoutMs (${drainTimeoutMs}): it is not awaited any ` +
+          'longer, and this instance leaves leadership to others until it has returned',
       ),
     );
   }

@@ -225,7 +225,7 @@ export class NatsChannel {
   /** Handles an error that makes the channel useless. It ends a start that is under way. Later it is reported. */
   #fail(text: string, cause?: Error): void {
     const error = new GraftError('DRIVER_FAILED', text, { cause });
-    if (this.#phase === 'starting') this.#attempt?.breakOff(error);
+    if (this.#phase === 'starting') this.#attempt?.abort(error);
     else this.#report(error);
   }
 
@@ -400,7 +400,7 @@ export class NatsChannels {
     let isPrepared = false;
     const report = (error: GraftError): void => {
       // A missing permission. The preparation would wait for its answers in vain.
-      if (!isPrepared && error.code === 'DRIVER_FAILED') attempt.breakOff(error);
+      if (!isPrepared && error.code === 'DRIVER_FAILED') attempt.abort(error);
       else start.report(error);
     };
     try {

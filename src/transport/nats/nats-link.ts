@@ -84,7 +84,7 @@ export class NatsLink {
     if (this.#users > 0 || isNatsConnection(this.#source)) return;
     const opening = this.#opening;
     this.#opening = undefined;
-    this.#dial?.breakOff(new GraftError('DRIVER_FAILED', 'nobody waits for the connection any more'));
+    this.#dial?.abort(new GraftError('DRIVER_FAILED', 'nobody waits for the connection any more'));
     await opening?.then(
       ({ connection }) => connection.close(),
       () => undefined,

@@ -164,7 +164,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
   }
 
   async #close(): Promise<void> {
-    this.#attempt?.breakOff(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
+    this.#attempt?.abort(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
     const session = await this.#opening?.catch(() => undefined);
     this.#session = undefined;
     if (session === undefined) return;
