@@ -1,12 +1,11 @@
 /**
  * `graft-election/testing`: tools for tests.
  *
- * - `simulation/` has `World`, a simulated cluster of whole nodes, and the faults that can strike it.
- * - `pools/` has `PoolWorld`, the same for pools.
- * - `clock/` and `network/` have the simulated clock and network, for tests that need only these.
- * - `linearizability/` checks what clients have seen of a service.
- * - `driver-suite/` has the tests that every `RpcDriver` must pass.
- * - `log-storage-suite/` has those for every `LogStorage` of a replica.
+ * - `engine/` is the deterministic simulator. `nodes/` (`World`), `pools/` (`PoolWorld`) and `replicas/`
+ *   (`simulateStateMachine`) are its scenarios.
+ * - `clock/`, `network/` and `disk/` simulate the environment. Clocks and network can be used on their own.
+ * - `linearizability.ts` checks the history that clients have observed.
+ * - `driver-suite/` and `log-storage-suite/` are the conformance tests for an `RpcDriver` and a `LogStorage`.
  */
 
 export type { Rng } from '../base/random.js';
@@ -15,9 +14,10 @@ export { NodeClock, type NodeClockOptions } from './clock/node-clock.js';
 export { SimulatedClock, type SimulatedClockOptions } from './clock/simulated-clock.js';
 export type { DriverCapabilities, SuiteLimits, SuiteNetwork } from './driver-suite/bench.js';
 export { type DriverSuiteOptions, describeRpcDriver, type SuiteRunner } from './driver-suite/suite.js';
-export type { Breach } from './engine/monitor.js';
+export { type Breach, InvariantViolation } from './engine/monitor.js';
+export type { Death, DiskPlan, NetworkPlan, Whom } from './engine/plan.js';
+export type { FailureOptions } from './engine/report.js';
 export type { RunReport, Verdict } from './engine/runner.js';
-export { InvariantViolation } from './engine/simulation.js';
 export {
   checkHistory,
   checkRegisters,
@@ -29,37 +29,40 @@ export {
 export type { StorageUnderTest } from './log-storage-suite/bench.js';
 export { describeLogStorage, type LogStorageSuiteOptions } from './log-storage-suite/cases.js';
 export type { Direction, LinkConditions } from './network/links.js';
-export type { DropReason, FrameCounts, FrameEvent, FrameFacts } from './network/memory-network.js';
-export { type Attachment, type Endpoint, MemoryNetwork, type MemoryNetworkOptions } from './network/memory-network.js';
+export {
+  type Attachment,
+  type DropReason,
+  type Endpoint,
+  type FrameCounts,
+  type FrameEvent,
+  type FrameFacts,
+  MemoryNetwork,
+  type MemoryNetworkOptions,
+} from './network/memory-network.js';
 export { MockRpcDriver, type MockRpcDriverOptions } from './network/mock-rpc-driver.js';
 export { allSometimes, Sometimes } from './nodes/coverage.js';
 export { drawPlan } from './nodes/draw-plan.js';
-export type { Hearer, Invariant, MemberView, WorldEvent, WorldView } from './nodes/events.js';
-export { Trace } from './nodes/events.js';
-export type { Service, ServiceContext, ServiceFactory } from './nodes/machine.js';
-export type {
-  CalmPlanOptions,
-  Death,
-  DiskPlan,
-  Fault,
-  Harm,
-  MachinePlan,
-  NetworkPlan,
-  Plan,
-  ScheduleItem,
-  Shape,
-  Whom,
-} from './nodes/plan.js';
-export { describePlan, describeSchedule } from './nodes/plan.js';
 export {
-  describeFailure,
-  type FailureOptions,
-  type RunOptions,
-  runWorld,
-  type Shrunk,
-  shrink,
-  type WorldReport,
-} from './nodes/scenario.js';
+  type Hearer,
+  type Invariant,
+  type MemberView,
+  Trace,
+  type WorldEvent,
+  type WorldView,
+} from './nodes/events.js';
+export type { Service, ServiceContext, ServiceFactory } from './nodes/machine.js';
+export {
+  type CalmPlanOptions,
+  describePlan,
+  describeSchedule,
+  type Fault,
+  type Harm,
+  type MachinePlan,
+  type Plan,
+  type ScheduleItem,
+  type Shape,
+} from './nodes/plan.js';
+export { describeFailure, type RunOptions, runWorld, type Shrunk, shrink, type WorldReport } from './nodes/scenario.js';
 export { World, type WorldOptions } from './nodes/world.js';
 export type {
   PoolHearer,
@@ -81,3 +84,9 @@ export type {
 } from './pools/plan.js';
 export { PoolWorld, type PoolWorldOptions } from './pools/world.js';
 export { seededRng } from './random.js';
+export {
+  SimulationFailure,
+  type StateMachineSimulationOptions,
+  type StateMachineSimulationSummary,
+  simulateStateMachine,
+} from './replicas/simulate-state-machine.js';

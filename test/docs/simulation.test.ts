@@ -8,7 +8,7 @@ import { everyPoolInvariant } from '../../src/testing/pools/invariants.js';
 import { calmPoolPlan } from '../../src/testing/pools/plan.js';
 import { BUGS, type Bug } from '../verification/simulation/bugs/bugs.js';
 import { POOL_BUGS } from '../verification/simulation/bugs/pool-bugs.js';
-import { allPoolSometimes } from '../verification/simulation/pools/coverage.js';
+import { POOL_COVERAGE } from '../verification/simulation/pools/coverage.js';
 import { REPLICA_BUGS } from '../verification/simulation/replica-bugs/replica-bugs.js';
 import { REPLICA_INVARIANTS } from '../verification/simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';
@@ -52,7 +52,7 @@ describe('docs/internals/verification.md', () => {
       everyPoolInvariant(calmPoolPlan()).map(({ name, kind, source }) => [name, kind, source]),
     );
     expect(rowsUnder('Pools: what has to happen sometimes')).toEqual(
-      allPoolSometimes().map(({ name, source }) => [name, source]),
+      POOL_COVERAGE.map(({ name, source }) => [name, source]),
     );
     expect(rowsUnder('Pools: deliberate bugs')).toEqual(POOL_BUGS.map(rowOf));
   });

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
+import { pause } from '../../runtime/timeouts.js';
 
 /** Options of a {@link NodeClock}. */
 export interface NodeClockOptions {

@@ -1,7 +1,9 @@
 import type { Rng } from '../../base/random.js';
+import type { SegmentFileSystem } from '../../storage/files/file-system.js';
 import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../storage/segments/log-storage.js';
 import { SegmentedLog } from '../../storage/segments/segmented-log.js';
 import { type Passage, SimulatedDisk } from './simulated-disk.js';
+import { never } from './write-faults.js';
 
 /** The arguments of {@link SimulatedLogStorage}. */
 export interface SimulatedLogStorageOptions {
@@ -30,16 +32,14 @@ export class SimulatedLogStorage implements LogStorage {
   }
 
   open(ports: LogPorts): Promise<StoredLog> {
-    const { owner, segmentBytes = 16_384, passage = atOnce } = this.#options;
+    const { owner, segmentBytes, passage = atOnce } = this.#options;
     const life = this.#deaths;
     const fs = this.disk.mount((step, land) => {
       return passage(step, () => {
         if (life === this.#deaths) land();
       }).then(() => (life === this.#deaths ? undefined : never()));
     });
-    // The clock stands still, so writes of entries leave out the check of the segment's name, as in a busy log.
-    const nowMs = () => 0;
-    return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);
+    return openSimulatedLog({ fs, owner, segmentBytes }, ports);
   }
 
   /** Ends the process that has the log open. Nothing that it still does has an effect. */
@@ -60,7 +60,13 @@ async function atOnce(_step: unknown, land: () => void): Promise<void> {
   land();
 }
 
-/** A promise that never settles, for a process that has died. */
-function never(): Promise<never> {
-  return new Promise(() => undefined);
+/** Opens a segmented log in the root of a simulated file system. */
+export function openSimulatedLog(
+  options: { readonly fs: SegmentFileSystem; readonly owner: LogOwner; readonly segmentBytes?: number | undefined },
+  ports: LogPorts,
+): Promise<StoredLog> {
+  const { fs, owner, segmentBytes = 16_384 } = options;
+  // With a constant clock, appends skip the periodic check of the segment's name, as in a busy log.
+  const nowMs = () => 0;
+  return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);
 }

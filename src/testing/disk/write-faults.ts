@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/random.js';
 import type { Clock } from '../../runtime/clock.js';
-import { type DiskPlan, WRITE_STEPS } from '../nodes/plan.js';
+import { type DiskPlan, WRITE_STEPS } from '../engine/plan.js';
 import type { Passage, WriteStep } from './simulated-disk.js';
 
 /**
@@ -16,20 +16,32 @@ const STEPS: readonly (readonly WriteStep[])[] = [
   ['syncDirectory', 'syncData'],
 ];
 
-interface Death {
+/** The faults that can be injected into a disk. Each method returns a function that ends the fault. */
+export interface DiskFaults {
+  /** Makes every write fail at this step. */
+  failAt(step: number): () => void;
+  /** Makes every write stall. */
+  hang(): () => void;
+  /** Calls `die` in place of this step of the next write. */
+  dieAt(step: number, die: () => void): () => void;
+  /** Stops random write failures for good. */
+  heal(): void;
+}
+
+interface PlannedCrash {
   readonly step: number;
   readonly die: () => void;
 }
 
 /** Makes the writes to a simulated disk slow, lets them fail or hang, or ends the process in the middle of one. */
-export class WriteFaults {
+export class WriteFaults implements DiskFaults {
   readonly #plan: DiskPlan;
   readonly #rng: Rng;
   /** The steps at which every write fails, one for each fault in force. */
   readonly #failing: number[] = [];
   readonly #waiting: (() => void)[] = [];
   #hangs = 0;
-  #death: Death | undefined;
+  #death: PlannedCrash | undefined;
   #isWriting = false;
   /** The step at which the present write fails by chance, if it does. */
   #unlucky: number | undefined;
@@ -41,10 +53,6 @@ export class WriteFaults {
     this.#rng = rng;
   }
 
-  /**
-   * Lets every write fail at this step from now on.
-   * @returns a function that ends it.
-   */
   failAt(step: number): () => void {
     this.#failing.push(step);
     return () => {
@@ -53,10 +61,6 @@ export class WriteFaults {
     };
   }
 
-  /**
-   * Lets every write hang from now on.
-   * @returns a function that ends it.
-   */
   hang(): () => void {
     this.#hangs += 1;
     return () => {
@@ -65,10 +69,6 @@ export class WriteFaults {
     };
   }
 
-  /**
-   * Calls `die` in place of this step of the next write.
-   * @returns a function that undoes it.
-   */
   dieAt(step: number, die: () => void): () => void {
     const death = { step, die };
     this.#death = death;
@@ -77,7 +77,6 @@ export class WriteFaults {
     };
   }
 
-  /** From now on, no write fails by chance. */
   heal(): void {
     this.#isHealed = true;
   }
@@ -122,7 +121,7 @@ export class WriteFaults {
     };
   }
 
-  async #die(death: Death): Promise<never> {
+  async #die(death: PlannedCrash): Promise<never> {
     this.#death = undefined;
     death.die();
     return never();
@@ -130,6 +129,6 @@ export class WriteFaults {
 }
 
 /** A promise that never settles, for a process that has died. */
-function never(): Promise<never> {
+export function never(): Promise<never> {
   return new Promise(() => undefined);
 }

@@ -1,5 +1,12 @@
-import type { DriverCase, SuiteNetwork } from './bench.js';
-import { Bench, DEFAULT_LIMITS, type DriverCapabilities, NO_CAPABILITIES, type SuiteLimits } from './bench.js';
+import {
+  Bench,
+  DEFAULT_LIMITS,
+  type DriverCapabilities,
+  type DriverCase,
+  NO_CAPABILITIES,
+  type SuiteLimits,
+  type SuiteNetwork,
+} from './bench.js';
 import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
 import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
 

@@ -1,6 +1,5 @@
-import type { CommonFault, Death, NetworkPlan, Whom } from '../nodes/plan.js';
-import { WRITE_STEPS } from '../nodes/plan.js';
 import type { PlanRandom } from '../random.js';
+import { type CommonFault, type Death, type DiskPlan, type NetworkPlan, type Whom, WRITE_STEPS } from './plan.js';
 
 /** The parts of a world that its common faults depend on. */
 export interface CommonFaultBasis {
@@ -110,4 +109,41 @@ export class CommonFaultDraw {
   #death(): Death {
     return this.#random.pick(['kill', 'powerCut']);
   }
+}
+
+/**
+ * Draws the speed of a clock. Half of all clocks are as fast or as slow as allowed, since errors show at the extremes.
+ */
+export function drawRate(random: PlanRandom, drift: number): number {
+  if (drift === 0) return 1;
+  if (random.chance(0.5)) return 1 + (random.chance(0.5) ? drift : -drift);
+  return 1 + drift * (random.upTo(2) - 1);
+}
+
+export function drawNetwork(random: PlanRandom): NetworkPlan {
+  const longestMs = random.weighted({ 2: 60, 20: 25, 60: 15 });
+  return {
+    delayMs: [random.chance(0.5) ? 0.2 : 0, Number(longestMs)],
+    loss: random.chance(0.5) ? 0 : random.upTo(random.chance(0.7) ? 0.1 : 0.3),
+    repeat: random.chance(0.6) ? 0 : random.upTo(0.2),
+    reorder: random.chance(0.5),
+  };
+}
+
+export function drawDisk(random: PlanRandom): DiskPlan {
+  return {
+    stepMs: random.chance(0.6) ? 0 : random.upTo(random.chance(0.7) ? 1 : 8),
+    failure: random.chance(0.8) ? 0 : random.upTo(0.2),
+  };
+}
+
+/** Makes three kinds of faults more frequent in one world, because bugs often need a combination of faults. */
+export function biasWeights<Kind extends string>(
+  random: PlanRandom,
+  weights: Readonly<Record<Kind, number>>,
+): Record<Kind, number> {
+  const biased: Record<Kind, number> = { ...weights };
+  const kinds = Object.keys(weights) as Kind[];
+  for (let count = 0; count < 3; count++) biased[random.pick(kinds)] += 15;
+  return biased;
 }

@@ -1,74 +1,89 @@
 import type { Clock } from '../../runtime/clock.js';
-import type { WriteFaults } from '../disk/write-faults.js';
+import type { DiskFaults } from '../disk/write-faults.js';
 import type { Direction } from '../network/links.js';
 import type { MemoryNetwork } from '../network/memory-network.js';
-import type { CommonFault, Death, NetworkPlan, Shape, Whom } from '../nodes/plan.js';
+import type { CommonFault, Death, NetworkPlan, Whom } from './plan.js';
 
-/** A machine that can have faults. */
-export interface FaultyMachine {
+/** A machine, as faults and worlds control it. */
+export interface FaultTarget {
   readonly id: string;
   readonly condition: 'down' | 'running' | 'stopped';
-  /** The faults of its disk. Undefined for a machine without one; such faults then do nothing. */
-  readonly writes?: WriteFaults;
+  /** Whether its program has started and is not closing. */
+  readonly isReady: boolean;
+  /** Undefined for a machine without a disk. Disk faults then do nothing. */
+  readonly writes?: DiskFaults;
   start(): void;
   crash(how: Death): void;
   close(): Promise<void>;
+  abandon(): void;
   stop(how: 'pause' | 'suspend'): () => void;
   jumpWall(byMs: number): void;
 }
 
-/** The parts of a world that common faults change. */
-export interface CommonFaultSite {
+export interface FaultInjectorDeps {
   readonly clock: Clock;
   readonly network: MemoryNetwork;
-  /** The ordinary conditions of the network. */
-  readonly weather: NetworkPlan;
-  readonly machines: ReadonlyMap<string, FaultyMachine>;
-  /**
-   * Finds the machine that a fault concerns at this moment.
-   * @throws GraftError `INVALID_OPTION` when there is none.
-   */
-  readonly find: (whom: Whom) => FaultyMachine;
-  /** Begins a further fault, as a consequence of the first. */
+  /** The conditions of the network outside storms. */
+  readonly baseline: NetworkPlan;
+  readonly machines: ReadonlyMap<string, FaultTarget>;
+  readonly find: (whom: Whom) => FaultTarget;
+  /** Injects another fault as a consequence of the first. */
   readonly strike: (fault: CommonFault) => void;
-  /** Reports a consequence of a fault, in words. */
-  readonly tell: (text: string) => void;
+  readonly log: (text: string) => void;
 }
+
+/** Ends a fault; `undefined` for a fault without a duration. */
+export type EndOfFault = (() => void) | undefined;
 
 type Of<Kind extends CommonFault['kind']> = Extract<CommonFault, { kind: Kind }>;
 
-/** The faults that any world can have: those of the network, of processes and of their disks. */
-export class CommonFaults {
-  readonly #site: CommonFaultSite;
-  readonly #cuts: LinkCuts;
+/** Injects network, process and disk faults, and ends every fault when its time is up. */
+export class FaultInjector {
+  readonly #deps: FaultInjectorDeps;
+  /** A function for each active fault that ends it. */
+  readonly #active = new Set<() => void>();
+  /** The number of active faults that cut each direction. */
+  readonly #cuts = new Map<string, number>();
   readonly #storms: NetworkPlan[] = [];
   #freezes = 0;
   #lastArrivalMs = 0;
 
-  constructor(site: CommonFaultSite) {
-    this.#site = site;
-    this.#cuts = new LinkCuts(site.network);
+  constructor(deps: FaultInjectorDeps) {
+    this.#deps = deps;
     this.#applyConditions();
   }
 
-  /** The time at which the last message that has been sent so far will have arrived. */
+  /** The time by which all messages that a fault has delayed will have arrived. */
   get lastArrivalMs(): number {
     return this.#lastArrivalMs;
   }
 
-  /** Makes the network and the disks reliable, and starts every machine that is down. */
+  /** Calls `end` after the fault's `forMs`, which may be `Infinity`, or at {@link healAll}. */
+  track(fault: object, end: () => void): void {
+    const finish = (): void => {
+      if (!this.#active.delete(finish)) return;
+      timer?.cancel();
+      end();
+    };
+    this.#active.add(finish);
+    const forMs = 'forMs' in fault && typeof fault.forMs === 'number' ? fault.forMs : Number.POSITIVE_INFINITY;
+    const timer = Number.isFinite(forMs) ? this.#deps.clock.setTimer(forMs, finish) : undefined;
+  }
+
+  /** Ends all faults, makes the network and the disks reliable, and starts every machine that is down. */
   healAll(): void {
-    const { weather, network, machines } = this.#site;
+    const { baseline, network, machines } = this.#deps;
+    for (const finish of [...this.#active]) finish();
     network.setConditions({ dropProbability: 0, repeatProbability: 0 });
-    this.#noteDelay(weather.delayMs[1]);
+    this.#noteDelay(baseline.delayMs[1]);
     for (const machine of machines.values()) {
       machine.writes?.heal();
       machine.start();
     }
   }
 
-  begin(fault: CommonFault): EndOfFault {
-    const { find } = this.#site;
+  inject(fault: CommonFault): EndOfFault {
+    const { find } = this.#deps;
     switch (fault.kind) {
       case 'cut':
         return this.#cutOne(fault);
@@ -103,32 +118,39 @@ export class CommonFaults {
     }
   }
 
-  /**
-   * Cuts these directions.
-   * @returns a function that undoes it.
-   */
+  /** Cuts these directions. Faults may overlap, so a link is restored only when the last of them has ended. */
   cut(directions: readonly Direction[]): EndOfFault {
-    return this.#cuts.cut(directions);
+    const count = (change: number): void => {
+      for (const direction of directions) {
+        const key = `${direction.from} ${direction.to}`;
+        const cuts = (this.#cuts.get(key) ?? 0) + change;
+        this.#cuts.set(key, cuts);
+        if (cuts === 0) this.#deps.network.uncut(direction);
+        else this.#deps.network.cut(direction);
+      }
+    };
+    count(1);
+    return () => count(-1);
   }
 
   // ---------------------------------------------------------------- links
 
   #cutLinks(isCut: (from: string, to: string) => boolean): EndOfFault {
-    return this.#cuts.cut(links([...this.#site.machines.keys()], isCut));
+    return this.cut(linksAmong([...this.#deps.machines.keys()], isCut));
   }
 
   #cutOne({ from, to, ways }: Of<'cut'>): EndOfFault {
-    const { find, machines } = this.#site;
+    const { find, machines } = this.#deps;
     const source = find(from);
     // `from` and `to` may mean the same machine, such as `LEADER` and its id. The link to another machine is cut then.
     const other = [find(to), ...machines.values()].find((machine) => machine !== source);
     const direction = { from: source.id, to: other?.id ?? source.id };
     const back = { from: direction.to, to: direction.from };
-    return this.#cuts.cut(ways === 'both' ? [direction, back] : [direction]);
+    return this.cut(ways === 'both' ? [direction, back] : [direction]);
   }
 
   #isolate({ whom, ways }: Of<'isolate'>): EndOfFault {
-    const { id } = this.#site.find(whom);
+    const { id } = this.#deps.find(whom);
     return this.#cutLinks((from, to) => (from === id && ways !== 'in') || (to === id && ways !== 'out'));
   }
 
@@ -138,7 +160,7 @@ export class CommonFaults {
   }
 
   #freeze(): EndOfFault {
-    const { network } = this.#site;
+    const { network } = this.#deps;
     this.#freezes += 1;
     network.hold();
     return () => {
@@ -158,35 +180,35 @@ export class CommonFaults {
     };
   }
 
-  /** Applies the conditions of the newest storm, or the ordinary ones if there is none. */
+  /** Applies the conditions of the newest storm, or the baseline if there is none. */
   #applyConditions(): void {
-    const { weather, network } = this.#site;
-    const { delayMs, loss, repeat, reorder } = this.#storms.at(-1) ?? weather;
+    const { baseline, network } = this.#deps;
+    const { delayMs, loss, repeat, reorder } = this.#storms.at(-1) ?? baseline;
     network.setConditions({ delayMs, dropProbability: loss, repeatProbability: repeat, reorder });
   }
 
   #noteDelay(delayMs: number): void {
-    this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#site.clock.nowMs() + delayMs);
+    this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#deps.clock.nowMs() + delayMs);
   }
 
   // ---------------------------------------------------------------- processes
 
   #crash({ whom, how }: Of<'crash'>): EndOfFault {
-    const machine = this.#site.find(whom);
+    const machine = this.#deps.find(whom);
     machine.crash(how);
     return () => machine.start();
   }
 
   #crashAtWrite({ whom, step, how, forMs }: Of<'crashAtWrite'>): EndOfFault {
-    const { find, tell, strike } = this.#site;
+    const { find, log, strike } = this.#deps;
     const machine = find(whom);
     return machine.writes?.dieAt(step, () => {
-      tell(`${machine.id} dies at step ${step} of a write`);
+      log(`${machine.id} dies at step ${step} of a write`);
       strike({ kind: 'crash', whom: machine.id, how, forMs });
     });
   }
 
-  #restart(machine: FaultyMachine): EndOfFault {
+  #restart(machine: FaultTarget): EndOfFault {
     if (machine.condition !== 'running') return undefined;
     let isOver = false;
     void machine.close().then(() => {
@@ -199,7 +221,7 @@ export class CommonFaults {
   }
 
   #rollingRestart({ how, downMs, everyMs }: Of<'rollingRestart'>): EndOfFault {
-    const { clock, machines, strike } = this.#site;
+    const { clock, machines, strike } = this.#deps;
     const timers = [...machines.values()].map((machine, index) =>
       clock.setTimer(index * everyMs, () => {
         if (how === 'close') strike({ kind: 'restart', whom: machine.id, forMs: downMs });
@@ -212,110 +234,7 @@ export class CommonFaults {
   }
 }
 
-/** Reports the beginning or the end of a fault: in words, and with the fault itself. */
-export type TellFault<Fault> = (text: string, of?: { readonly begins?: Fault; readonly ends?: Fault }) => void;
-
-/** Ends a fault; `undefined` for a fault that is over as soon as it has happened. */
-export type EndOfFault = (() => void) | undefined;
-
-/** The faults that are in force. Each ends after its time, or all end at once. */
-export class FaultsInForce<Fault extends { readonly kind: string }> {
-  readonly #clock: Clock;
-  readonly #tell: TellFault<Fault>;
-  readonly #finishes = new Set<() => void>();
-
-  constructor(clock: Clock, tell: TellFault<Fault>) {
-    this.#clock = clock;
-    this.#tell = tell;
-  }
-
-  /** Adds a fault that has just begun. It ends after its `forMs`, which may be `Infinity`, or with {@link endAll}. */
-  add(fault: Fault, end: EndOfFault): void {
-    if (end === undefined) return;
-    const finish = (): void => {
-      if (!this.#finishes.delete(finish)) return;
-      timer?.cancel();
-      this.#tell(`over: ${fault.kind}`, { ends: fault });
-      end();
-    };
-    this.#finishes.add(finish);
-    const forMs = 'forMs' in fault && typeof fault.forMs === 'number' ? fault.forMs : Number.POSITIVE_INFINITY;
-    const timer = Number.isFinite(forMs) ? this.#clock.setTimer(forMs, finish) : undefined;
-  }
-
-  endAll(): void {
-    for (const finish of [...this.#finishes]) finish();
-  }
-}
-
-/**
- * Cuts single directions between nodes. Several faults may cut the same one; it is whole again when the last of them
- * has ended.
- */
-export class LinkCuts {
-  readonly #network: MemoryNetwork;
-  readonly #counts = new Map<string, number>();
-
-  constructor(network: MemoryNetwork) {
-    this.#network = network;
-  }
-
-  /** @returns a function that undoes these cuts. */
-  cut(directions: readonly Direction[]): () => void {
-    for (const direction of directions) {
-      const count = this.#count(direction);
-      if (count === 0) this.#network.cut(direction);
-      this.#counts.set(key(direction), count + 1);
-    }
-    return () => {
-      for (const direction of directions) {
-        const left = this.#count(direction) - 1;
-        this.#counts.set(key(direction), left);
-        if (left === 0) this.#network.uncut(direction);
-      }
-    };
-  }
-
-  #count(direction: Direction): number {
-    return this.#counts.get(key(direction)) ?? 0;
-  }
-}
-
-function key({ from, to }: Direction): string {
-  return `${from} ${to}`;
-}
-
-/** The voters of a world, and their places in a {@link Shape}. */
-export interface ShapeSite {
-  readonly voters: readonly string[];
-  readonly centre: string;
-  /** The leader, or the first voter if there is none. */
-  readonly leader: string;
-}
-
-/** The links that `shape` cuts, in both directions. */
-export function cutsOf(shape: Shape, { voters, centre, leader }: ShapeSite): readonly Direction[] {
-  const others = voters.filter((id) => id !== centre);
-  switch (shape) {
-    case 'quorumLoss':
-      return links(others, () => true);
-    case 'periphery':
-      return links(others, (one, other) => one === leader || other === leader);
-    case 'chain': {
-      const half = Math.floor(others.length / 2);
-      const line = [...others.slice(0, half), centre, ...others.slice(half)];
-      return links(voters, (one, other) => Math.abs(line.indexOf(one) - line.indexOf(other)) !== 1);
-    }
-    case 'bridge': {
-      const left = new Set(others.slice(0, Math.floor(others.length / 2)));
-      return links(others, (one, other) => left.has(one) !== left.has(other));
-    }
-    default:
-      return shape satisfies never;
-  }
-}
-
 /** All links among `ids` for which `isCut` is true. */
-export function links(ids: readonly string[], isCut: (from: string, to: string) => boolean): readonly Direction[] {
+export function linksAmong(ids: readonly string[], isCut: (from: string, to: string) => boolean): readonly Direction[] {
   return ids.flatMap((from) => ids.filter((to) => to !== from && isCut(from, to)).map((to) => ({ from, to })));
 }

@@ -4,11 +4,15 @@ import type { Clock, Timer } from '../../runtime/clock.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { NodeClock } from '../clock/node-clock.js';
 import { timePassed } from '../clock/simulated-clock.js';
+import { type Passage, SimulatedDisk, type WriteStep } from '../disk/simulated-disk.js';
+import { WriteFaults } from '../disk/write-faults.js';
 import type { MemoryNetwork } from '../network/memory-network.js';
 import { MockRpcDriver } from '../network/mock-rpc-driver.js';
 import { derivedRng } from '../random.js';
+import type { FaultTarget } from './fault-injector.js';
+import type { Death, DiskPlan } from './plan.js';
 
-/** The program of a process: a node, a member of a pool, or a voter. */
+/** What a process runs: a node, a pool member, a voter or a replica. */
 export interface Program {
   close(): Promise<void>;
 }
@@ -16,90 +20,94 @@ export interface Program {
 /** One process of a simulated machine. */
 export interface SimulatedProcess<Runs extends Program> {
   readonly clock: NodeClock;
-  /** A clock with the same time, for code that runs beside the program. Its timers are counted. */
+  /** The same clock for application code, whose timers are counted separately. */
   readonly serviceClock: ServiceClock;
   readonly driver: MockRpcDriver;
   readonly rng: Rng;
   /** Undefined until the program has started. */
   program: Runs | undefined;
-  /** Tells whether the process still exists. */
   readonly isAlive: () => boolean;
 }
 
-/** An event about the processes of a machine, or about its clocks. `by` is the id of the machine. */
+/** An event of a machine's processes or clocks. `by` is the id of the machine. */
 export type ProcessEvent =
   | { readonly kind: 'started' | 'crashed' | 'closed' | 'stopped' | 'resumed'; readonly by: string }
-  /** The wall clock was set by `ms`: forward, or back if it is negative. */
+  /** The wall clock jumped by `ms`, backward if that is negative. */
   | { readonly kind: 'wallClockSet'; readonly by: string; readonly ms: number }
   | { readonly kind: 'error'; readonly by: string; readonly code: GraftErrorCode; readonly text: string }
   | { readonly kind: 'call'; readonly by: string; readonly call: 'close' }
   | { readonly kind: 'callEnded'; readonly by: string; readonly call: 'close'; readonly outcome: string };
 
-/** The parts of a world that all its machines share. */
-export interface WorldPorts {
+/** The parts of a world that its machines share. */
+export interface MachineDeps<Plan, Event> {
+  readonly plan: Plan;
+  /** True time. */
   readonly clock: Clock;
   readonly network: MemoryNetwork;
-  /** Called for an error that no program, and no service beside it, may throw. */
-  readonly broken: (cause: unknown) => void;
+  readonly emit: (event: Event | ProcessEvent) => void;
+  /** Ends the world because of an error that no fault explains. */
+  readonly abort: (cause: unknown) => void;
 }
 
-/** Options of a {@link ProcessHost}. */
-export interface ProcessHostPorts<Runs extends Program> extends WorldPorts {
+/** `rate` is the speed of the machine's clocks: 1.05 runs 5 % fast. */
+interface MachineSpec {
   readonly id: string;
-  /** The seed of the world. */
-  readonly seed: number;
-  /** The speed of the machine's clocks: 1.05 runs 5 % fast. */
   readonly rate: number;
-  readonly tell: (event: ProcessEvent) => void;
-  /** Starts the program, and runs the service beside it. Rejects when either fails. */
-  readonly run: (process: SimulatedProcess<Runs>) => Promise<void>;
-  /** Called when a process has ended, for whatever reason. */
-  readonly ended?: () => void;
 }
 
-interface Hosted<Runs extends Program> extends SimulatedProcess<Runs> {
-  /** The number of faults that keep the process stopped. */
+interface RunningProcess<Runs extends Program> extends SimulatedProcess<Runs> {
+  /** The number of active faults that keep the process stopped. */
   stops: number;
   isClosing: boolean;
 }
 
-/** The pause before a process that has failed is started again, as by a supervisor. */
-const RETRY_MS = 100;
+/** The delay before a failed process is restarted, as a supervisor would. */
+const RESTART_DELAY_MS = 100;
 
-/** Errors that the faults of a world can cause. A process that ends with one of them is started again. */
-const OF_FAULTS: ReadonlySet<GraftErrorCode> = new Set<GraftErrorCode>([
+/** Errors that injected faults can cause. A process that fails with one of them is restarted. */
+const FAULT_ERRORS: ReadonlySet<GraftErrorCode> = new Set<GraftErrorCode>([
   ...(['LOG_READ_FAILED', 'LOG_WRITE_FAILED', 'LOG_CORRUPT', 'LOG_LOCKED', 'DRIVER_FAILED'] as const),
   ...(['DRIVER_DISCONNECTED', 'NODE_CLOSED', 'POOL_CLOSED', 'NOT_LEADER', 'NO_HEIR', 'NO_SUCCESSOR'] as const),
 ]);
 
-/** Runs the processes of one machine, one after the other. The speed of its clocks stays the same. */
-export class ProcessHost<Runs extends Program> {
-  /** The number of the present process, from 1. */
+/** Runs one process at a time. The clock rate and the wall clock's offset carry over from one to the next. */
+export abstract class Machine<Runs extends Program, Plan extends { readonly seed: number }, Event>
+  implements FaultTarget
+{
+  readonly id: string;
+  /** The number of the current process, from 1. */
   life = 0;
-  readonly #ports: ProcessHostPorts<Runs>;
-  #process: Hosted<Runs> | undefined;
+  protected readonly deps: MachineDeps<Plan, Event>;
+  readonly #rate: number;
+  #process: RunningProcess<Runs> | undefined;
   #wallOffsetMs = 0;
 
-  constructor(ports: ProcessHostPorts<Runs>) {
-    this.#ports = ports;
+  constructor({ id, rate }: MachineSpec, deps: MachineDeps<Plan, Event>) {
+    this.id = id;
+    this.#rate = rate;
+    this.deps = deps;
   }
 
-  /** `stopped` means paused or suspended: the process does nothing, and true time goes on. */
+  /** `stopped` means paused or suspended: the process does nothing while true time advances. */
   get condition(): 'down' | 'running' | 'stopped' {
     if (this.#process === undefined) return 'down';
     return this.#process.clock.isRunning ? 'running' : 'stopped';
   }
 
-  /** The program of the present process, once it has started. */
+  get process(): SimulatedProcess<Runs> | undefined {
+    return this.#process;
+  }
+
+  /** The program of the current process, once it has started. */
   get program(): Runs | undefined {
     return this.#process?.program;
   }
 
-  get isClosing(): boolean {
-    return this.#process?.isClosing ?? false;
+  get isReady(): boolean {
+    return this.#process?.program !== undefined && !this.#process.isClosing;
   }
 
-  /** The number of timers that wait beside the program, while the process runs. */
+  /** The number of pending timers of application code, while the process is running. */
   get serviceTimers(): number {
     return this.condition === 'running' ? (this.#process?.serviceClock.pending ?? 0) : 0;
   }
@@ -107,13 +115,13 @@ export class ProcessHost<Runs extends Program> {
   /** Starts a process, unless there is one. */
   start(): void {
     if (this.#process !== undefined) return;
-    const { id, seed, rate, clock: base, network, tell } = this.#ports;
+    const { plan, clock: trueTime, network, emit } = this.deps;
     this.life += 1;
-    const rng = derivedRng(seed, `process ${id} ${this.life}`);
-    // Each process has another origin of monotonic time, as after a reboot.
+    const rng = derivedRng(plan.seed, `process ${this.id} ${this.life}`);
+    // Each process has its own origin of monotonic time, as after a reboot.
     const offsetMs = Math.floor(1e6 * rng.next());
-    const clock = new NodeClock(base, { rate, offsetMs, wallOffsetMs: this.#wallOffsetMs });
-    const process: Hosted<Runs> = {
+    const clock = new NodeClock(trueTime, { rate: this.#rate, offsetMs, wallOffsetMs: this.#wallOffsetMs });
+    const process: RunningProcess<Runs> = {
       clock,
       serviceClock: new ServiceClock(clock),
       driver: new MockRpcDriver(network, { clock }),
@@ -124,102 +132,139 @@ export class ProcessHost<Runs extends Program> {
       isClosing: false,
     };
     this.#process = process;
-    tell({ kind: 'started', by: id });
-    void this.#run(process);
+    emit({ kind: 'started', by: this.id });
+    this.run(process).catch((cause: unknown) => {
+      if (process.isAlive()) this.#onFailure(cause);
+    });
   }
 
-  /**
-   * Ends the process at once. It sends nothing more, and its write stays half done.
-   * @param meanwhile is called before the event is reported.
-   * @returns whether there was a process.
-   */
-  crash(meanwhile: () => void = () => undefined): boolean {
-    const process = this.#process;
-    if (process === undefined) return false;
-    this.#end(process);
-    meanwhile();
-    this.#ports.tell({ kind: 'crashed', by: this.#ports.id });
-    return true;
+  /** Kills the process. It sends nothing more, and a write in progress stays half done. */
+  crash(_how: Death): void {
+    if (this.#process === undefined) return;
+    this.abandon();
+    this.deps.emit({ kind: 'crashed', by: this.id });
   }
 
-  /** Closes the program, and then ends the process. Resolves when it has ended, and perhaps never if it dies before. */
+  /** Closes the program, then ends the process. May never resolve if the process dies first. */
   async close(): Promise<void> {
     const process = this.#process;
     if (process?.program === undefined || process.isClosing) return;
     process.isClosing = true;
-    const { id: by, tell } = this.#ports;
-    tell({ kind: 'call', by, call: 'close' });
+    const { emit } = this.deps;
+    emit({ kind: 'call', by: this.id, call: 'close' });
     await process.program.close();
     if (!process.isAlive()) return;
-    this.#end(process);
-    tell({ kind: 'callEnded', by, call: 'close', outcome: 'closed' });
-    tell({ kind: 'closed', by });
+    this.abandon();
+    emit({ kind: 'callEnded', by: this.id, call: 'close', outcome: 'closed' });
+    emit({ kind: 'closed', by: this.id });
   }
 
-  /** Drops the process, since the world has ended. */
+  /** Ends the process without an event. */
   abandon(): void {
-    if (this.#process !== undefined) this.#end(this.#process);
+    const process = this.#process;
+    this.#process = undefined;
+    process?.clock.kill();
+    // This detaches the driver synchronously, and cannot fail.
+    void process?.driver.close();
   }
 
   /**
-   * Stops the process, or puts the machine to sleep.
-   * @returns a function that lets it go on. If it was stopped several times, the last of them does.
+   * Pauses the process, or suspends the machine.
+   * @returns a function that resumes it, once all overlapping stops have ended.
    */
   stop(how: 'pause' | 'suspend'): () => void {
     const process = this.#process;
     if (process === undefined) return () => undefined;
-    const { id: by, tell } = this.#ports;
     process.stops += 1;
     if (process.stops === 1) {
       process.clock[how]();
-      tell({ kind: 'stopped', by });
+      this.deps.emit({ kind: 'stopped', by: this.id });
     }
     return () => {
       process.stops -= 1;
       if (process.stops > 0 || !process.isAlive()) return;
       process.clock.resume();
-      tell({ kind: 'resumed', by });
+      this.deps.emit({ kind: 'resumed', by: this.id });
     };
   }
 
-  /** Sets wall time by `byMs`, as a person or a time service does. Later processes keep the change. */
+  /** Steps the wall clock, as an operator or NTP does. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
     this.#process?.clock.stepWall(byMs);
-    this.#ports.tell({ kind: 'wallClockSet', by: this.#ports.id, ms: byMs });
+    this.deps.emit({ kind: 'wallClockSet', by: this.id, ms: byMs });
   }
 
-  async #run(process: Hosted<Runs>): Promise<void> {
-    try {
-      await this.#ports.run(process);
-    } catch (cause) {
-      if (process.isAlive()) this.#failed(process, cause);
-    }
+  /** Starts the program, assigns it to `process.program`, and runs the application. Rejects if either fails. */
+  protected abstract run(process: SimulatedProcess<Runs>): Promise<void>;
+
+  /** Reports a program's `asyncError`. An exception in a listener of the application ends the world. */
+  protected reportError(process: SimulatedProcess<Runs>, { code, message, cause }: GraftError): void {
+    if (process.isAlive()) this.deps.emit({ kind: 'error', by: this.id, code, text: message });
+    if (code === 'HANDLER_FAILED') this.deps.abort(cause);
   }
 
-  /**
-   * Handles a program or a service that has failed. An error that the faults of the world can cause ends the process
-   * only. Any other error ends the world.
-   */
-  #failed(process: Hosted<Runs>, error: unknown): void {
-    const { id: by, tell, clock, broken } = this.#ports;
+  #onFailure(error: unknown): void {
+    const { emit, clock, abort } = this.deps;
     const cause = error instanceof GraftError && error.code === 'WORK_FAILED' ? error.cause : error;
-    if (!(cause instanceof GraftError && OF_FAULTS.has(cause.code))) {
-      broken(cause);
+    if (!(cause instanceof GraftError && FAULT_ERRORS.has(cause.code))) {
+      abort(cause);
       return;
     }
-    tell({ kind: 'error', by, code: cause.code, text: causeText(cause) });
-    this.#end(process);
-    tell({ kind: 'crashed', by });
-    clock.setTimer(RETRY_MS, () => this.start());
+    emit({ kind: 'error', by: this.id, code: cause.code, text: causeText(cause) });
+    this.abandon();
+    emit({ kind: 'crashed', by: this.id });
+    clock.setTimer(RESTART_DELAY_MS, () => this.start());
+  }
+}
+
+/** The first and the last steps of a write, which either creates a file or overwrites one in place. */
+const FIRST_STEPS: ReadonlySet<WriteStep> = new Set(['open', 'overwrite']);
+const LAST_STEPS: ReadonlySet<WriteStep> = new Set(['syncData', 'syncDirectory']);
+
+/** A machine with a disk, which outlives its processes. */
+export abstract class DiskMachine<
+  Runs extends Program,
+  Plan extends { readonly seed: number; readonly disk: DiskPlan },
+  Event,
+> extends Machine<Runs, Plan, Event> {
+  readonly writes: WriteFaults;
+  protected drive: SimulatedDisk;
+
+  constructor(spec: MachineSpec, deps: MachineDeps<Plan, Event>) {
+    super(spec, deps);
+    const { seed, disk } = deps.plan;
+    this.drive = new SimulatedDisk(derivedRng(seed, `disk ${spec.id}`));
+    this.writes = new WriteFaults(disk, derivedRng(seed, `writes ${spec.id}`));
   }
 
-  #end(process: Hosted<Runs>): void {
-    process.clock.kill();
-    this.#process = undefined;
-    this.#ports.ended?.();
-    // This detaches the driver at once. A driver in memory cannot fail here.
-    void process.driver.close();
+  override crash(how: Death): void {
+    if (this.condition === 'down') return;
+    if (how === 'powerCut') this.drive.powerCut();
+    super.crash(how);
+    this.checkDurable();
+  }
+
+  override abandon(): void {
+    super.abandon();
+    this.writes.reset();
+  }
+
+  /** Called whenever the state that would survive a crash may have changed. */
+  protected checkDurable(): void {}
+
+  /** Applies the write faults to each step of a process, and infers from the steps where a write begins and ends. */
+  protected passageOf({ clock, isAlive }: SimulatedProcess<Runs>): Passage {
+    const passage = this.writes.passageFor(clock, () => !isAlive());
+    return async (step, apply) => {
+      if (FIRST_STEPS.has(step)) this.writes.begin();
+      try {
+        await passage(step, apply);
+      } finally {
+        if (LAST_STEPS.has(step)) this.checkDurable();
+      }
+      if (LAST_STEPS.has(step)) await this.writes.end();
+    };
   }
 }
 

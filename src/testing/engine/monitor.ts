@@ -1,4 +1,4 @@
-/** An event in a world. Events about the network carry a message. */
+/** An event in a world. Network events carry a message. */
 export interface Occurrence {
   readonly kind: string;
   readonly message?: { readonly kind: string };
@@ -11,37 +11,40 @@ export type MessageKindOf<Event extends Occurrence> = Event extends {
   ? Kind
   : never;
 
-/** The events that a receiver wants. Worlds run faster if it names them. */
+/** The events that an observer subscribes to. Worlds run faster with a narrow subscription. */
 export interface Interest<Event extends Occurrence> {
   readonly hears: readonly Event['kind'][] | 'all';
-  /** The kinds of messages that are wanted, of all that are sent, delivered or lost. Default: all. */
+  /** Limits `sent`, `delivered` and `lost` events to these kinds of messages. Default: all. */
   readonly messages?: readonly MessageKindOf<Event>[];
 }
 
-/** Receives the events of a world. */
+/** A listener for the events of a world. */
 export interface HearerOf<Event extends Occurrence, World> extends Interest<Event> {
   hear(event: Event, world: World): void;
 }
 
-/** A claim that must hold in a world. Each world gets an invariant of its own, which may remember earlier events. */
+/** A property that must hold in a world. Each world gets its own instance, so it may keep state between events. */
 export interface InvariantOf<Event extends Occurrence, World> extends Interest<Event> {
-  /** Its name in failures and in the documentation. */
+  /** Its name in failure reports and in the documentation. */
   readonly name: string;
   /**
-   * `safety`: something bad never happens. `liveness`: something good happens in time. The two end a simulation with
+   * `safety`: something bad never happens. `liveness`: something good happens in time. They end a simulation with
    * different exit codes.
    */
   readonly kind: 'safety' | 'liveness';
-  /** Its origin, such as a rule or a section of a paper. */
+  /** Where it comes from, such as a rule or a section of a paper. */
   readonly source: string;
-  /** @returns a sentence that says what is wrong, with ids, terms and times; `undefined` if nothing is. */
+  /** @returns a description of the violation, with ids, terms and times; `undefined` if there is none. */
   observe(event: Event, world: World): string | undefined;
 }
 
-/** The first broken invariant of a world. */
+/** Identifies an invariant in a failure report. */
+export type InvariantLabel = Pick<InvariantOf<Occurrence, unknown>, 'name' | 'kind' | 'source'>;
+
+/** The first invariant violation in a world. */
 export interface Breach {
   readonly kind: 'safety' | 'liveness';
-  /** The name of the invariant. `source` is its origin. */
+  /** The name of the invariant. */
   readonly invariant: string;
   readonly source: string;
   readonly text: string;
@@ -49,87 +52,91 @@ export interface Breach {
   readonly atMs: number;
 }
 
-/** The receivers of one kind of event, or of one kind of message. */
-interface Audience<Event extends Occurrence, World> {
+/** Thrown by a world at the event that violated an invariant. */
+export class InvariantViolation extends Error {
+  override readonly name = 'InvariantViolation';
+  readonly breach: Breach;
+
+  constructor(breach: Breach) {
+    super(`${breach.invariant} (${breach.source}): ${breach.text}; step ${breach.step}, t = ${breach.atMs} ms`);
+    this.breach = breach;
+  }
+}
+
+/** Everything that observes one world. */
+export interface Observers<Event extends Occurrence, World> {
+  readonly invariants?: readonly InvariantOf<Event, World>[];
+  /** Invariants that the plan breaks on purpose. Their violations are recorded, and do not end the run. */
+  readonly waived?: readonly InvariantOf<Event, World>[];
+  readonly hearers?: readonly HearerOf<Event, World>[];
+}
+
+/** The observers of one kind of event, or of one kind of message. */
+interface Subscribers<Event extends Occurrence, World> {
   readonly hearers: readonly HearerOf<Event, World>[];
   readonly invariants: readonly InvariantOf<Event, World>[];
 }
 
-/** Shows each event to the invariants and hearers that want it, and remembers the first breach. */
-export class Watch<Event extends Occurrence, World extends { readonly nowMs: number }> {
-  readonly #invariants: readonly InvariantOf<Event, World>[];
-  readonly #hearers: readonly HearerOf<Event, World>[];
-  readonly #expected: ReadonlySet<InvariantOf<Event, World>>;
-  /** The receivers by kind of event, and by kind of message. Each entry is made when it is first needed. */
-  readonly #audiences = new Map<string, Audience<Event, World>>();
-  readonly #messageAudiences = new Map<string, Map<string, Audience<Event, World>>>();
-  /** The answers of {@link wants}, which is asked at every frame. */
-  readonly #wanted = new Map<Event['kind'], boolean>();
-  /** The names of broken invariants that this world need not keep. */
+/** Dispatches events to invariants and listeners, and records the first violation. */
+export class Monitor<Event extends Occurrence, World extends { readonly nowMs: number }> {
+  /** The names of the waived invariants that were violated. */
   readonly harms = new Set<string>();
   breach: Breach | undefined;
+  /** The number of completed steps. */
   step = 0;
+  readonly #invariants: readonly InvariantOf<Event, World>[];
+  readonly #waived: ReadonlySet<InvariantOf<Event, World>>;
+  readonly #hearers: readonly HearerOf<Event, World>[];
+  /** Filled on first use. Dispatch is the hottest path of a simulation. */
+  readonly #byEvent = new Map<string, Subscribers<Event, World>>();
+  readonly #byMessage = new Map<string, Map<string, Subscribers<Event, World>>>();
 
-  /** @param expected the invariants that this world need not keep. A breach of theirs is noted and ends nothing. */
-  constructor(
-    demanded: readonly InvariantOf<Event, World>[],
-    expected: readonly InvariantOf<Event, World>[],
-    hearers: readonly HearerOf<Event, World>[],
-  ) {
-    this.#invariants = [...demanded, ...expected];
-    this.#expected = new Set(expected);
+  constructor({ invariants = [], waived = [], hearers = [] }: Observers<Event, World> = {}) {
+    this.#invariants = [...invariants, ...waived];
+    this.#waived = new Set(waived);
     this.#hearers = hearers;
   }
 
-  /** Tells whether anybody wants such events. If nobody does, they need not be made. */
-  wants(kind: Event['kind']): boolean {
-    let isWanted = this.#wanted.get(kind);
-    if (isWanted === undefined) {
-      const wants = ({ hears }: Interest<Event>): boolean => hears === 'all' || hears.includes(kind);
-      isWanted = this.#invariants.some(wants) || this.#hearers.some(wants);
-      this.#wanted.set(kind, isWanted);
-    }
-    return isWanted;
+  /** Whether anything subscribes to this kind of event. If not, the event need not be created. */
+  wants(kind: string): boolean {
+    const { hearers, invariants } = this.#subscribersOf({ kind });
+    return hearers.length + invariants.length > 0;
   }
 
-  tell(event: Event, world: World): void {
-    const { hearers, invariants } = this.#audienceOf(event);
+  dispatch(event: Event, world: World): void {
+    const { hearers, invariants } = this.#subscribersOf(event);
     for (const hearer of hearers) hearer.hear(event, world);
     if (this.breach !== undefined) return;
     for (const invariant of invariants) {
       const text = invariant.observe(event, world);
-      if (text !== undefined) this.#note(invariant, text, event, world);
+      if (text === undefined) continue;
+      if (this.#waived.has(invariant)) this.harms.add(invariant.name);
+      else this.fail(invariant, text, world.nowMs, event.kind === 'step' ? this.step : this.step + 1);
     }
   }
 
-  #note(invariant: InvariantOf<Event, World>, text: string, event: Event, world: World): void {
-    const { kind, name, source } = invariant;
-    if (this.#expected.has(invariant)) {
-      this.harms.add(name);
-      return;
-    }
-    // A step is counted at its end.
-    const step = event.kind === 'step' ? this.step : this.step + 1;
-    this.breach ??= { kind, invariant: name, source, text, step, atMs: world.nowMs };
+  /** Records a violation, unless there is one already. By default it belongs to the step in progress. */
+  fail({ name, kind, source }: InvariantLabel, text: string, atMs: number, step = this.step + 1): void {
+    this.breach ??= { kind, invariant: name, source, text, step, atMs };
   }
 
-  #audienceOf({ kind, message }: Event): Audience<Event, World> {
-    let audiences = this.#audiences;
+  #subscribersOf({ kind, message }: Occurrence): Subscribers<Event, World> {
+    let cache = this.#byEvent;
     if (message !== undefined) {
-      audiences = this.#messageAudiences.get(kind) ?? new Map<string, Audience<Event, World>>();
-      this.#messageAudiences.set(kind, audiences);
+      cache = this.#byMessage.get(kind) ?? new Map<string, Subscribers<Event, World>>();
+      this.#byMessage.set(kind, cache);
     }
     const key = message?.kind ?? kind;
-    let audience = audiences.get(key);
-    if (audience === undefined) {
-      const wants = ({ hears, messages }: Interest<Event>): boolean => {
-        const isHeard = hears === 'all' || hears.includes(kind);
+    let subscribers = cache.get(key);
+    if (subscribers === undefined) {
+      const subscribes = ({ hears, messages }: Interest<Event>): boolean => {
         const wanted: readonly string[] | undefined = messages;
-        return isHeard && (message === undefined || wanted === undefined || wanted.includes(message.kind));
+        if (hears !== 'all' && !hears.includes(kind)) return false;
+        return message === undefined || wanted === undefined || wanted.includes(message.kind);
       };
-      audience = { hearers: this.#hearers.filter(wants), invariants: this.#invariants.filter(wants) };
-      audiences.set(key, audience);
+      subscribers = { hearers: this.#hearers.filter(subscribes), invariants: this.#invariants.filter(subscribes) };
+      cache.set(key, subscribers);
     }
-    return audience;
+    return subscribers;
   }
 }

@@ -7,7 +7,7 @@ import { warnIgnored } from '../../runtime/warnings.js';
 import { encodeFrame } from '../../wire/election/codec.js';
 import { seededRng } from '../random.js';
 import { ConditionTable, Cuts, type Direction, drawDelay, type LinkConditions } from './links.js';
-import { SubjectTable } from './memory-channel.js';
+import { SubjectTable } from './subject-table.js';
 
 /** Options of a {@link MemoryNetwork}. The {@link LinkConditions} among them hold for every link. */
 export interface MemoryNetworkOptions extends Partial<LinkConditions> {

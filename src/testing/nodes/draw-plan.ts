@@ -1,8 +1,8 @@
-import type { Rng } from '../../base/random.js';
 import { parseTimings, type Timings } from '../../base/timings.js';
-import { CommonFaultDraw } from '../engine/draw.js';
+import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../engine/draw.js';
+import type { Whom } from '../engine/plan.js';
 import { derivedRng, PlanRandom } from '../random.js';
-import type { DiskPlan, Fault, Harm, MachinePlan, NetworkPlan, Plan, ScheduleItem, Shape, Whom } from './plan.js';
+import type { Fault, Harm, MachinePlan, Plan, ScheduleItem, Shape } from './plan.js';
 
 /** The weight of each number of voters. */
 const SIZES = { 1: 2, 2: 6, 3: 58, 4: 8, 5: 18, 6: 4, 7: 4 };
@@ -49,7 +49,8 @@ export function drawPlan(seed: number): Plan {
   const bySize = harm === 'surplusVoters' || random.chance(0.25);
   // Most worlds have pre-vote. Without it, votes split more often.
   const preVote = random.chance(0.93);
-  const { schedule, quietAtMs } = drawSchedule(derivedRng(seed, 'schedule'), { machines, timings, harm, voters });
+  const basis = { machines, timings, harm, voters };
+  const { schedule, quietAtMs } = new ScheduleDraw(new PlanRandom(derivedRng(seed, 'schedule')), basis).draw();
   return {
     seed,
     cluster: bySize ? { name, size: harm === 'surplusVoters' ? Math.max(1, size - 1) : size } : { name, voters },
@@ -98,34 +99,8 @@ function drawMachines(
   ];
 }
 
-/**
- * Draws the speed of a clock. Half of all clocks are as fast or as slow as allowed, since errors show at the extremes.
- */
-export function drawRate(random: PlanRandom, drift: number): number {
-  if (drift === 0) return 1;
-  if (random.chance(0.5)) return 1 + (random.chance(0.5) ? drift : -drift);
-  return 1 + drift * (random.upTo(2) - 1);
-}
-
-export function drawNetwork(random: PlanRandom): NetworkPlan {
-  const longestMs = random.weighted({ 2: 60, 20: 25, 60: 15 });
-  return {
-    delayMs: [random.chance(0.5) ? 0.2 : 0, Number(longestMs)],
-    loss: random.chance(0.5) ? 0 : random.upTo(random.chance(0.7) ? 0.1 : 0.3),
-    repeat: random.chance(0.6) ? 0 : random.upTo(0.2),
-    reorder: random.chance(0.5),
-  };
-}
-
-export function drawDisk(random: PlanRandom): DiskPlan {
-  return {
-    stepMs: random.chance(0.6) ? 0 : random.upTo(random.chance(0.7) ? 1 : 8),
-    failure: random.chance(0.8) ? 0 : random.upTo(0.2),
-  };
-}
-
 /** The parts of a world that its schedule depends on. */
-export interface ScheduleBasis {
+interface ScheduleBasis {
   readonly machines: readonly MachinePlan[];
   readonly voters: readonly string[];
   readonly timings: Timings;
@@ -154,7 +129,7 @@ const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], 'replaceDisk'>, number>> =
   position: 2,
 };
 /** The voter with the slow clock, in worlds whose clocks need not keep time. */
-export const SLOWEST = 'n0';
+const SLOWEST = 'n0';
 const SHAPES: readonly Shape[] = ['quorumLoss', 'periphery', 'chain', 'bridge'];
 
 /**
@@ -162,13 +137,6 @@ const SHAPES: readonly Shape[] = ['quorumLoss', 'periphery', 'chain', 'bridge'];
  * come in each election timeout. All times depend on the election timeout, so that faults meet what they should disturb
  * under any timings.
  */
-export function drawSchedule(
-  rng: Rng,
-  basis: ScheduleBasis,
-): { readonly schedule: readonly ScheduleItem[]; readonly quietAtMs: number } {
-  return new ScheduleDraw(new PlanRandom(rng), basis).draw();
-}
-
 class ScheduleDraw {
   readonly #random: PlanRandom;
   readonly #basis: ScheduleBasis;
@@ -194,9 +162,7 @@ class ScheduleDraw {
       ids: basis.machines.map(({ id }) => id),
       whom: () => this.#whom(),
     });
-    this.#weights = { ...WEIGHTS };
-    const kinds = Object.keys(WEIGHTS) as (keyof typeof WEIGHTS)[];
-    for (let favourite = 0; favourite < 3; favourite++) this.#weights[random.pick(kinds)] += 15;
+    this.#weights = biasWeights(random, WEIGHTS);
     if (!machinesSleep) this.#weights.suspend = 0;
   }
 
@@ -209,8 +175,7 @@ class ScheduleDraw {
     let atMs = random.chance(0.2) ? 0 : (isNew ? this.#maxMs : this.#minMs) * (1.1 + random.upTo(0.3));
     // A single voter could learn its term from nobody. Its observers would stay terms ahead for ever.
     const isReplaceable = this.#basis.voters.length > 1;
-    if (this.#basis.harm === 'none' && random.chance(0.04) && isReplaceable)
-      atMs = this.#replaceDiskInPeace(items, atMs);
+    if (this.#basis.harm === 'none' && random.chance(0.04) && isReplaceable) atMs = this.#replaceDiskAlone(items, atMs);
     const endMs = atMs + this.#maxMs * random.between(0.8, 2.2);
     while (atMs < endMs) {
       this.#addFaults(items, atMs);
@@ -224,7 +189,7 @@ class ScheduleDraw {
    * Lets a voter lose its disk while all others run and are connected, and lets nothing else fail until the next
    * process has waited long enough.
    */
-  #replaceDiskInPeace(items: ScheduleItem[], atMs: number): number {
+  #replaceDiskAlone(items: ScheduleItem[], atMs: number): number {
     const beginsMs = atMs + this.#maxMs * this.#random.between(0.6, 1);
     const forMs = this.#random.upTo(this.#maxMs);
     items.push({ kind: 'replaceDisk', whom: this.#anybody(), forMs, atMs: beginsMs });

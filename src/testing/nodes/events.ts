@@ -1,8 +1,9 @@
-import type { GraftErrorCode } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
 import type { DurableState } from '../../storage/vote-file/term-log.js';
-import type { HearerOf, InvariantOf, Occurrence } from '../engine/monitor.js';
+import type { HearerOf, InvariantOf } from '../engine/monitor.js';
+import { describeCommonEvent, TraceOf } from '../engine/report.js';
+import type { EngineEvent } from '../engine/simulation.js';
 import type { Fault, Plan } from './plan.js';
 
 /** One machine of a world at the present instant, as invariants see it. */
@@ -40,10 +41,8 @@ export interface WorldView {
 
 /** An event in a world. `by` is the id of a machine. */
 export type WorldEvent =
-  | { readonly kind: 'started' | 'crashed' | 'closed' | 'stopped' | 'resumed'; readonly by: string }
+  | EngineEvent<Fault>
   | { readonly kind: 'diskReplaced'; readonly by: string }
-  /** A machine's wall clock was set by `ms`: forward, or back if it is negative. */
-  | { readonly kind: 'wallClockSet'; readonly by: string; readonly ms: number }
   | {
       readonly kind: 'stateChange';
       readonly by: string;
@@ -53,7 +52,6 @@ export type WorldEvent =
       readonly reason: string;
     }
   | { readonly kind: 'leaderChange'; readonly by: string; readonly leader: string | undefined; readonly term: number }
-  | { readonly kind: 'error'; readonly by: string; readonly code: GraftErrorCode; readonly text: string }
   /**
    * This state would now survive a crash, whether or not the node knows it. `found` is true if a process that starts
    * has read it, and so completed what a former process had left half done.
@@ -69,11 +67,6 @@ export type WorldEvent =
       readonly to: string;
       readonly message: Message;
     }
-  /**
-   * A fault begins or ends. `text` says it in words, for readers of the trace. If neither is set, the text tells a
-   * consequence.
-   */
-  | { readonly kind: 'fault'; readonly text: string; readonly begins?: Fault; readonly ends?: Fault }
   /** A test, or the schedule, has called a method of a node. `callEnded` has its result. */
   | {
       readonly kind: 'call';
@@ -86,11 +79,7 @@ export type WorldEvent =
       readonly by: string;
       readonly call: 'transfer' | 'stepDown' | 'close';
       readonly outcome: string;
-    }
-  /** Comes after each step in which anything happened. Invariants may now compare leases and terms. */
-  | { readonly kind: 'step' }
-  /** The world has ended. */
-  | { readonly kind: 'end' };
+    };
 
 /**
  * A claim that must hold in every world, except in those that expect its breach. Each world gets an invariant of its
@@ -103,24 +92,6 @@ export interface Invariant extends InvariantOf<WorldEvent, WorldView> {
 
 /** Receives the events of a world of nodes. */
 export type Hearer = HearerOf<WorldEvent, WorldView>;
-
-/** Writes the events of a world of any kind, one line for each. The same world always gives the same lines. */
-export class TraceOf<Event extends Occurrence> implements HearerOf<Event, { readonly nowMs: number }> {
-  readonly hears = 'all';
-  readonly #write: (line: string) => void;
-  readonly #describe: (event: Event) => string;
-  #step = 1;
-
-  constructor(write: (line: string) => void, describe: (event: Event) => string) {
-    this.#write = write;
-    this.#describe = describe;
-  }
-
-  hear(event: Event, { nowMs }: { readonly nowMs: number }): void {
-    if (event.kind === 'step') this.#step += 1;
-    else this.#write(`${String(this.#step).padStart(5)} ${nowMs.toFixed(3).padStart(10)} ms  ${this.#describe(event)}`);
-  }
-}
 
 /** Writes the events of a world of nodes. */
 export class Trace extends TraceOf<WorldEvent> implements Hearer {
@@ -153,43 +124,6 @@ export function describeEvent(event: WorldEvent): string {
       return `${event.from} -> ${event.to} ${describeMessage(event.message)} ${event.kind}`;
     default:
       return describeCommonEvent(event);
-  }
-}
-
-/** An event that can happen in a world of any kind. */
-export type CommonEvent =
-  | { readonly kind: 'started' | 'crashed' | 'closed' | 'stopped' | 'resumed'; readonly by: string }
-  | { readonly kind: 'wallClockSet'; readonly by: string; readonly ms: number }
-  | { readonly kind: 'error'; readonly by: string; readonly code: string; readonly text: string }
-  | { readonly kind: 'fault'; readonly text: string }
-  | { readonly kind: 'call'; readonly by: string; readonly call: string; readonly to?: string }
-  | { readonly kind: 'callEnded'; readonly by: string; readonly call: string; readonly outcome: string }
-  | { readonly kind: 'step' | 'end' };
-
-/** Describes such an event in words. */
-export function describeCommonEvent(event: CommonEvent): string {
-  switch (event.kind) {
-    case 'started':
-    case 'crashed':
-    case 'closed':
-    case 'stopped':
-    case 'resumed':
-      return `${event.by} ${event.kind}`;
-    case 'wallClockSet':
-      return `${event.by} wall clock set by ${event.ms.toFixed(3)} ms`;
-    case 'error':
-      return `${event.by} reports ${event.code}: ${event.text}`;
-    case 'fault':
-      return `** ${event.text}`;
-    case 'call':
-      return `${event.by} ${event.call}(${event.to ?? ''})`;
-    case 'callEnded':
-      return `${event.by} ${event.call}() ended: ${event.outcome}`;
-    case 'step':
-    case 'end':
-      return event.kind;
-    default:
-      return event satisfies never;
   }
 }
 

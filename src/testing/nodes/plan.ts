@@ -2,6 +2,18 @@ import { parseVoters } from '../../base/names.js';
 import type { OptionNames } from '../../base/options.js';
 import { parseTimings, type Timings, type TimingsName } from '../../base/timings.js';
 import type { Cluster } from '../../core/election/options.js';
+import {
+  CALM_NETWORK,
+  type CommonFault,
+  type DiskPlan,
+  describeCommonFault,
+  describeDisk,
+  describeNetwork,
+  formatMs,
+  type NetworkPlan,
+  type Whom,
+} from '../engine/plan.js';
+import { describeItems } from '../engine/report.js';
 
 /**
  * Everything that a seed decides about a world before anything happens in it. It is plain data, which can be printed
@@ -48,23 +60,6 @@ export interface MachinePlan {
   readonly logTerm?: number | undefined;
 }
 
-/** The ordinary conditions of every link. */
-export interface NetworkPlan {
-  readonly delayMs: readonly [min: number, max: number];
-  /** Probabilities, 0 to 1. */
-  readonly loss: number;
-  readonly repeat: number;
-  readonly reorder: boolean;
-}
-
-/** The ordinary behaviour of every disk. */
-export interface DiskPlan {
-  /** The longest time for one step of a write (open, write, sync, rename...), in milliseconds. 0 is at once. */
-  readonly stepMs: number;
-  /** The probability that a write fails at one of its steps, 0 to 1. */
-  readonly failure: number;
-}
-
 /**
  * The rules that a world breaks on purpose.
  *
@@ -83,12 +78,6 @@ export function expectsSurplusVoters({ harm }: Plan): boolean {
   return harm === 'surplusVoters' || harm === 'crowd';
 }
 
-/**
- * The machine that a fault concerns, by its id or by its role at that moment. `LEADER` is the machine that leads or has
- * led last. `HEIR` is the one that the leader has named. While there is none, both mean the first voter.
- */
-export type Whom = string;
-
 /** A pattern of cut links between the voters; docs/internals/verification.md has pictures. */
 export type Shape =
   /** All links are cut but those of the centre, so only the centre reaches a quorum. */
@@ -103,62 +92,6 @@ export type Shape =
 /** A fault and its time, in milliseconds since the world began. */
 export type ScheduleItem = Fault & { readonly atMs: number };
 
-/**
- * The faults that any world can have: those of the network, of processes and of their disks. `forMs` is the time that a
- * fault lasts. All end when the quiet begins.
- */
-export type CommonFault =
-  | {
-      readonly kind: 'cut';
-      readonly from: Whom;
-      readonly to: Whom;
-      readonly ways: 'one' | 'both';
-      readonly forMs: number;
-    }
-  | { readonly kind: 'isolate'; readonly whom: Whom; readonly ways: 'both' | 'in' | 'out'; readonly forMs: number }
-  /** Ids that are in no group form one more. */
-  | { readonly kind: 'split'; readonly groups: readonly (readonly string[])[]; readonly forMs: number }
-  /** The network freezes, like a broker that was stopped. All messages of that time arrive at once. */
-  | { readonly kind: 'freeze'; readonly forMs: number }
-  /**
-   * The network has other conditions for a while. Delays may be many seconds, so messages may arrive long after the
-   * storm.
-   */
-  | { readonly kind: 'storm'; readonly network: NetworkPlan; readonly forMs: number }
-  /**
-   * The process dies (`kill`), or its machine loses power and all unsynced bytes (`powerCut`). Then it starts again.
-   */
-  | { readonly kind: 'crash'; readonly whom: Whom; readonly how: Death; readonly forMs: number }
-  /**
-   * Like `crash`, but at this step of the next write. 0 is before it begins, {@link WRITE_STEPS} after it has ended.
-   */
-  | {
-      readonly kind: 'crashAtWrite';
-      readonly whom: Whom;
-      readonly how: Death;
-      readonly step: number;
-      readonly forMs: number;
-    }
-  /** Every write of this machine fails at this step. */
-  | { readonly kind: 'failWrites'; readonly whom: Whom; readonly step: number; readonly forMs: number }
-  /** Writes hang until the fault ends. */
-  | { readonly kind: 'hangWrites'; readonly whom: Whom; readonly forMs: number }
-  /** The process stands still, and its clocks go on. */
-  | { readonly kind: 'pause'; readonly whom: Whom; readonly forMs: number }
-  /** The machine sleeps. Its monotonic clock stands still too, and its wall clock goes on. */
-  | { readonly kind: 'suspend'; readonly whom: Whom; readonly forMs: number }
-  | { readonly kind: 'wallJump'; readonly whom: Whom; readonly byMs: number }
-  /** The process closes in good order, and a new one starts. */
-  | { readonly kind: 'restart'; readonly whom: Whom; readonly forMs: number }
-  /** All processes restart, one after the other, by `close()` or `kill`. */
-  | {
-      readonly kind: 'rollingRestart';
-      readonly how: 'close' | 'kill';
-      readonly downMs: number;
-      readonly everyMs: number;
-      readonly forMs: number;
-    };
-
 /** A fault or an operation in a world of nodes. */
 export type Fault =
   | CommonFault
@@ -170,14 +103,6 @@ export type Fault =
   | { readonly kind: 'position'; readonly whom: Whom; readonly to: number; readonly forMs: number }
   /** The process dies, and the next one finds an empty disk (rule 7, stickiness). */
   | { readonly kind: 'replaceDisk'; readonly whom: Whom; readonly forMs: number };
-
-export type Death = 'kill' | 'powerCut';
-
-/**
- * The number of steps of a write to the log: open, chmod, write, sync, rename, and sync of the directory. A write over
- * the file has two steps.
- */
-export const WRITE_STEPS = 6;
 
 /** Options of a plan without faults. */
 export interface CalmPlanOptions {
@@ -233,7 +158,7 @@ export function calmPlan(options: CalmPlanOptions = {}): Plan {
     machines: [...ids.map((id) => machine(id, false)), ...observers.map((id) => machine(id, true))],
     timings: parseTimings(timings),
     preVote,
-    network: { delayMs: [0.2, 2], loss: 0, repeat: 0, reorder: false, ...weather },
+    network: { ...CALM_NETWORK, ...weather },
     disk: { stepMs: 0, failure: 0 },
     drainMs: undefined,
     comparesPositions: false,
@@ -256,8 +181,7 @@ export function describePlan({ cluster, machines, timings, preVote, network, dis
     `${voters.some(({ logTerm }) => logTerm !== undefined) ? 'kept' : 'new'} logs`,
     `timings ${min}/${max}/${beat} ms`,
     describeNetwork(network),
-    ...(disk.stepMs > 0 ? [`disk steps to ${disk.stepMs.toFixed(1)} ms`] : []),
-    ...(disk.failure > 0 ? [`writes fail ${disk.failure.toFixed(2)}`] : []),
+    ...describeDisk(disk),
     ...(rates.length > 0 ? [`rates ${rates.join(' ')} (drift ${timings.maxClockDrift})`] : []),
     ...(priorities.length > 0 ? [`priorities ${priorities.join(' ')}`] : []),
     ...(preVote ? [] : ['no pre-vote']),
@@ -269,92 +193,23 @@ export function describePlan({ cluster, machines, timings, preVote, network, dis
 
 /** Describes the schedule. Each item that is kept has a line with its index, its time and its fault. */
 export function describeSchedule({ schedule }: Plan, keep?: readonly number[]): readonly string[] {
-  return describeItems(schedule, describeFault, keep);
+  return describeItems(schedule, (item) => describeFault(item), keep);
 }
-
-/** Does the same for the schedule of any world. */
-export function describeItems<Item extends { readonly atMs: number }>(
-  schedule: readonly Item[],
-  inWords: (item: Item) => string,
-  keep?: readonly number[],
-): readonly string[] {
-  return schedule.flatMap((item, index) =>
-    keep === undefined || keep.includes(index)
-      ? [`${String(index).padStart(3)}  ${item.atMs.toFixed(0).padStart(6)} ms  ${inWords(item)}`]
-      : [],
-  );
-}
-
-type NameOf = (whom: Whom) => string;
-
-const sameName: NameOf = (whom) => whom;
 
 /** Describes a fault in words. `nameOf` names the machine that it concerns, if that is known already. */
-export function describeFault(fault: Fault, nameOf: NameOf = sameName): string {
+export function describeFault(fault: Fault, nameOf = (whom: Whom) => whom): string {
   switch (fault.kind) {
     case 'shape':
-      return `${fault.shape} around ${nameOf(fault.centre)} for ${ms(fault.forMs)}`;
+      return `${fault.shape} around ${nameOf(fault.centre)} for ${formatMs(fault.forMs)}`;
     case 'transfer':
       return `transfer from ${nameOf(fault.whom)} to ${fault.to === undefined ? 'the heir' : nameOf(fault.to)}`;
     case 'stepDown':
       return `stepDown of ${nameOf(fault.whom)}`;
     case 'position':
-      return `position of ${nameOf(fault.whom)} is ${fault.to} for ${ms(fault.forMs)}`;
+      return `position of ${nameOf(fault.whom)} is ${fault.to} for ${formatMs(fault.forMs)}`;
     case 'replaceDisk':
-      return `disk of ${nameOf(fault.whom)} replaced by an empty one, start again after ${ms(fault.forMs)}`;
+      return `disk of ${nameOf(fault.whom)} replaced by an empty one, start again after ${formatMs(fault.forMs)}`;
     default:
       return describeCommonFault(fault, nameOf);
   }
-}
-
-/** Describes a fault that any world can have. */
-export function describeCommonFault(fault: CommonFault, nameOf: NameOf = sameName): string {
-  switch (fault.kind) {
-    case 'cut': {
-      const arrow = fault.ways === 'both' ? '<->' : '->';
-      return `cut ${nameOf(fault.from)} ${arrow} ${nameOf(fault.to)} for ${ms(fault.forMs)}`;
-    }
-    case 'isolate': {
-      const ways = { both: 'from all', in: 'deaf', out: 'dumb' }[fault.ways];
-      return `isolate ${nameOf(fault.whom)} (${ways}) for ${ms(fault.forMs)}`;
-    }
-    case 'split':
-      return `split ${fault.groups.map((group) => `{${group.join(' ')}}`).join(' ')} for ${ms(fault.forMs)}`;
-    case 'freeze':
-      return `freeze the network for ${ms(fault.forMs)}`;
-    case 'storm':
-      return `storm: ${describeNetwork(fault.network)} for ${ms(fault.forMs)}`;
-    case 'crash':
-      return `${fault.how} ${nameOf(fault.whom)}, start again after ${ms(fault.forMs)}`;
-    case 'crashAtWrite':
-      return `${fault.how} ${nameOf(fault.whom)} at step ${fault.step} of its next write, start again after ${ms(fault.forMs)}`;
-    case 'failWrites':
-      return `writes of ${nameOf(fault.whom)} fail at step ${fault.step} for ${ms(fault.forMs)}`;
-    case 'hangWrites':
-      return `writes of ${nameOf(fault.whom)} hang for ${ms(fault.forMs)}`;
-    case 'pause':
-    case 'suspend':
-      return `${fault.kind} ${nameOf(fault.whom)} for ${ms(fault.forMs)}`;
-    case 'wallJump':
-      return `wall clock of ${nameOf(fault.whom)} jumps by ${ms(fault.byMs)}`;
-    case 'restart':
-      return `close ${nameOf(fault.whom)}, start again after ${ms(fault.forMs)}`;
-    case 'rollingRestart':
-      return `rolling restart (${fault.how}): one every ${ms(fault.everyMs)}, down for ${ms(fault.downMs)}`;
-    default:
-      return fault satisfies never;
-  }
-}
-
-export function describeNetwork({ delayMs, loss, repeat, reorder }: NetworkPlan): string {
-  const [min, max] = delayMs;
-  return `delay ${round(min)} to ${ms(max)}, loss ${round(loss)}, repeat ${round(repeat)}${reorder ? ', reorder' : ''}`;
-}
-
-function ms(milliseconds: number): string {
-  return `${round(milliseconds)} ms`;
-}
-
-function round(value: number): string {
-  return String(Math.round(value * 100) / 100);
 }

@@ -5,32 +5,33 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import type { Node } from '../../node/node.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { decodeFrame } from '../../wire/election/codec.js';
-import { SimulatedClock } from '../clock/simulated-clock.js';
-import { CommonFaults, cutsOf, type EndOfFault, FaultsInForce } from '../engine/fault-injector.js';
-import { type Breach, Watch } from '../engine/monitor.js';
-import { PATIENCE_MS, WatchedTime } from '../engine/simulation.js';
-import type { FrameEvent } from '../network/memory-network.js';
-import { MemoryNetwork } from '../network/memory-network.js';
-import { derivedRng } from '../random.js';
+import { type EndOfFault, linksAmong } from '../engine/fault-injector.js';
+import type { Whom } from '../engine/plan.js';
+import { DEFAULT_LIMIT_MS, Simulation } from '../engine/simulation.js';
+import type { Direction } from '../network/links.js';
+import type { FrameFacts } from '../network/memory-network.js';
 import type { Hearer, Invariant, MemberView, WorldEvent, WorldView } from './events.js';
 import { everyInvariant } from './invariants/index.js';
-import type { ServiceFactory } from './machine.js';
-import { Machine } from './machine.js';
-import type { Fault, Plan, Whom } from './plan.js';
-import { CALM_OPTIONS, type CalmPlanOptions, calmPlan, describeFault } from './plan.js';
+import { NodeMachine, type ServiceFactory } from './machine.js';
+import {
+  CALM_OPTIONS,
+  type CalmPlanOptions,
+  calmPlan,
+  describeFault,
+  type Fault,
+  type Plan,
+  type Shape,
+} from './plan.js';
 
-/** Options of a {@link World}: a plan, or the options of a calm one. */
+/** Options of a {@link World}: a plan, or the options for a plan without faults. */
 export interface WorldOptions extends CalmPlanOptions {
-  /**
-   * The plan of the world. Its schedule is ignored here; `runWorld` carries it out. Default: made from the other
-   * options.
-   */
+  /** Default: built from the other options. Its schedule is ignored here; `runWorld` plays it. */
   readonly plan?: Plan;
-  /** Makes the service that runs beside the node in each process. Default: none. */
+  /** Creates the application that runs beside the node in each process. Default: none. */
   readonly service?: ServiceFactory;
-  /** Further invariants, in addition to those of the library. */
+  /** Invariants to check in addition to the library's. */
   readonly invariants?: readonly Invariant[];
-  /** Receivers of all events, or of some. */
+  /** Event listeners. */
   readonly hearers?: readonly Hearer[];
 }
 
@@ -45,41 +46,26 @@ const GROUP: OptionGroup = {
   } satisfies OptionNames<WorldOptions>,
 };
 
-const STEP: WorldEvent = Object.freeze({ kind: 'step' });
-
 /**
- * A simulated cluster of real nodes. The nodes really encode their messages, and write real bytes to their logs. The
- * clocks, the network, the disks and the processes are simulated, and fail when they are told to. One seed decides
- * everything that happens.
+ * A simulated cluster of real nodes, which encode their messages and write their vote files as in production. Clocks,
+ * network, disks and processes are simulated, and fail on request. One seed decides everything that happens.
  *
- * The library's invariants are checked after every event. If one is broken, the call that lets time pass rejects with
- * an `InvariantViolation`.
- *
- * - {@link Machine} has a disk and clocks, and runs one process after the other.
- * - {@link Faults} begins and ends faults. `plan/plan.ts` lists them.
- * - {@link Watch} shows each event to the invariants, which are in `invariants/`.
- * - {@link WatchedTime} lets time pass.
+ * The library's invariants are checked after every event. A violation rejects the call that advances time with an
+ * `InvariantViolation`.
  */
-export class World implements WorldView {
-  readonly plan: Plan;
-  readonly clock = new SimulatedClock();
-  readonly network: MemoryNetwork;
-  readonly #members = new Map<string, Machine>();
-  readonly #faults: Faults;
-  readonly #watch: Watch<WorldEvent, WorldView>;
-  readonly #time: WatchedTime<WorldEvent, WorldView>;
-  #lastLeader: Machine | undefined;
-  #quietSinceMs = Number.POSITIVE_INFINITY;
+export class World extends Simulation<Plan, Fault, WorldEvent, WorldView> implements WorldView {
+  readonly #members = new Map<string, NodeMachine>();
+  #lastLeader: NodeMachine | undefined;
 
-  /** Makes a world and starts all its processes. Nobody leads yet when this resolves. */
+  /** Creates a world and starts all its processes. There is no leader yet when this resolves. */
   static async start(options: WorldOptions = {}): Promise<World> {
     const world = new World(options);
     world.startAll();
-    await world.until(() => [...world.#members.values()].every(({ node }) => node !== undefined), PATIENCE_MS);
+    await world.until(() => world.isReady);
     return world;
   }
 
-  /** Makes a world in which no process has started yet. */
+  /** Creates a world in which no process has started yet. */
   constructor(options: WorldOptions = {}) {
     checkOptions(options, GROUP, [], warnIgnored);
     const { plan = calmPlan(options), service = () => ({}), invariants = [], hearers = [] } = options;
@@ -89,42 +75,22 @@ export class World implements WorldView {
         `service is ${describe(service)}: give a function that makes the service of one process, () => ({ run })`,
       );
     }
-    this.plan = plan;
-    this.network = new MemoryNetwork({ clock: this.clock, rng: derivedRng(plan.seed, 'network') });
-    const tell = (event: WorldEvent): void => this.#tell(event);
-    const broken = (cause: unknown): void => this.#time.break(cause);
-    const ports = { plan, clock: this.clock, network: this.network, service, tell, broken };
-    for (const machine of plan.machines) this.#members.set(machine.id, new Machine(machine, ports));
     const own = everyInvariant(plan);
-    const isDemanded = (invariant: Invariant): boolean => invariant.holdsIn?.(plan) ?? true;
-    const expected = own.filter((invariant) => !isDemanded(invariant));
-    this.#watch = new Watch([...own.filter(isDemanded), ...invariants], expected, hearers);
-    this.#time = new WatchedTime({ world: this, clock: this.clock, watch: this.#watch, step: STEP });
-    this.#faults = new Faults({
-      plan,
-      clock: this.clock,
-      network: this.network,
-      machines: this.#members,
-      tell,
-      lastLeader: () => this.#lastLeader,
+    const applies = (invariant: Invariant): boolean => invariant.holdsIn?.(plan) ?? true;
+    super(plan, {
+      invariants: [...own.filter(applies), ...invariants],
+      waived: own.filter((invariant) => !applies(invariant)),
+      hearers,
     });
-    if (this.#watch.wants('sent') || this.#watch.wants('delivered') || this.#watch.wants('lost')) {
-      this.network.tap((frame) => this.#onFrame(frame));
+    for (const each of plan.machines) {
+      const machine = new NodeMachine(each, service, this.deps);
+      this.#members.set(machine.id, machine);
+      this.addMachine(machine);
     }
-  }
-
-  // ---------------------------------------------------------------- questions
-
-  get nowMs(): number {
-    return this.clock.nowMs();
   }
 
   get members(): ReadonlyMap<string, MemberView> {
     return this.#members;
-  }
-
-  get quietSinceMs(): number {
-    return this.#quietSinceMs;
   }
 
   get inFlight(): number {
@@ -141,75 +107,14 @@ export class World implements WorldView {
     return timers;
   }
 
-  /** The number of steps so far. A step is an instant at which anything happened. */
-  get steps(): number {
-    return this.#watch.step;
-  }
-
-  /** The broken invariant, if there is one. */
-  get breach(): Breach | undefined {
-    return this.#watch.breach;
-  }
-
-  /** The names of broken invariants whose breach the plan expects. */
-  get harms(): readonly string[] {
-    return [...this.#watch.harms];
-  }
-
-  /** The node that leads at this instant, by its own clock. */
+  /** The node that is leader at this instant, by its own clock. */
   get leader(): Node | undefined {
-    return [...this.#members.values()].find((machine) => machine.isLeader())?.node;
-  }
-
-  /**
-   * The node that runs on machine `id`.
-   * @throws AssertionError when none does.
-   */
-  node(id: string): Node {
-    const node = this.#members.get(id)?.node;
-    if (node !== undefined) return node;
-    throw new AssertionError({ message: `no node runs on ${id} at ${this.nowMs} ms` });
-  }
-
-  // ---------------------------------------------------------------- time
-
-  /**
-   * Lets `ms` milliseconds pass.
-   * @throws InvariantViolation
-   */
-  run(ms: number): Promise<void> {
-    return this.#time.run(ms);
-  }
-
-  /**
-   * Lets time pass until `condition` is true.
-   * @returns the milliseconds that it took.
-   * @throws AssertionError when it is still false after `limitMs` milliseconds; InvariantViolation.
-   */
-  until(condition: () => boolean, limitMs = PATIENCE_MS): Promise<number> {
-    return this.#time.until(condition, limitMs);
-  }
-
-  /**
-   * Lets time pass until `promise` settles.
-   * @throws the errors of {@link until}, or the reason of the promise.
-   */
-  settled<T>(promise: Promise<T>, limitMs = PATIENCE_MS): Promise<T> {
-    return this.#time.settled(promise, limitMs);
-  }
-
-  /**
-   * Lets time pass until there is a leader that all running processes know.
-   * @returns its node.
-   */
-  async untilLeader(limitMs = PATIENCE_MS): Promise<Node> {
-    await this.until(() => this.agreedLeader !== undefined, limitMs);
-    return this.agreedLeader ?? this.node('nobody');
+    return [...this.#members.values()].find((machine) => machine.isLeader())?.program;
   }
 
   /** The leader that all running processes know, if there is one. */
   get agreedLeader(): Node | undefined {
-    let leader: Machine | undefined;
+    let leader: NodeMachine | undefined;
     for (const machine of this.#members.values()) {
       if (machine.condition === 'running' && machine.isLeader()) leader ??= machine;
     }
@@ -217,220 +122,128 @@ export class World implements WorldView {
     for (const { condition, leader: known, term } of this.#members.values()) {
       if (condition === 'running' && (known !== leader.id || term !== leader.term)) return undefined;
     }
-    return leader.node;
+    return leader.program;
   }
 
-  // ---------------------------------------------------------------- actions
-
-  /** Starts a process on every machine that has none. */
-  startAll(): void {
-    for (const machine of this.#members.values()) machine.start();
+  /** @throws AssertionError if no node is running on machine `id`. */
+  node(id: string): Node {
+    const node = this.#members.get(id)?.program;
+    if (node !== undefined) return node;
+    throw new AssertionError({ message: `no node runs on ${id} at ${this.nowMs} ms` });
   }
 
-  /** Begins a fault or an operation now. It ends after its `forMs`, which may be `Infinity`, or with {@link heal}. */
-  strike(fault: Fault): void {
-    this.#faults.strike(fault);
+  /** Advances time until there is an {@link agreedLeader}, and returns it. */
+  async untilLeader(limitMs = DEFAULT_LIMIT_MS): Promise<Node> {
+    await this.until(() => this.agreedLeader !== undefined, limitMs);
+    return this.agreedLeader ?? this.node('nobody');
   }
 
-  /** Ends all faults. The network loses nothing any more, the disks work, and every machine runs. */
-  heal(): void {
-    this.#faults.endAll();
-  }
-
-  /** True when every process runs, and all messages from before the healing have arrived. */
-  get isHealed(): boolean {
-    if (this.nowMs < this.#faults.lastArrivalMs) return false;
-    return [...this.#members.values()].every(({ node, isClosing }) => node !== undefined && !isClosing);
-  }
-
-  /** Ends all faults, and waits until that has taken effect. From then on, invariants of liveness must hold. */
+  /** Ends all faults, and waits until that has taken effect. Liveness invariants apply from then on. */
   async quieten(): Promise<void> {
     this.heal();
     await this.until(() => this.isHealed);
     this.beginQuiet();
   }
 
-  /** Tells the invariants of liveness that no fault comes any more, so that they must hold from now on. */
-  beginQuiet(): void {
-    this.#quietSinceMs = this.nowMs;
-  }
-
-  /** Closes all processes in good order, and checks that no timer and no message is left. */
+  /** Closes all processes gracefully, and checks that no timer and no message is left. */
   async close(): Promise<void> {
     await this.quieten();
     for (const machine of this.#members.values()) await this.settled(machine.close());
-    await this.until(() => this.network.inFlight === 0);
-    this.end();
-    if (this.pendingTimers === 0) return;
-    throw new AssertionError({ message: `${this.pendingTimers} timers are left after closing all nodes` });
+    await this.endClosed();
   }
 
-  /**
-   * Ends the world, and gives the invariants a last look at it.
-   * @throws InvariantViolation
-   */
-  end(): void {
-    this.#tell({ kind: 'end' });
-    this.#time.look();
+  protected get view(): WorldView {
+    return this;
   }
 
-  /** Drops all processes at once, without any further event. */
-  abandon(): void {
-    for (const machine of this.#members.values()) machine.abandon();
-  }
-
-  // ---------------------------------------------------------------- inside
-
-  #tell(event: WorldEvent): void {
+  protected override emit(event: WorldEvent): void {
     if (event.kind === 'stateChange' && event.to === 'LEADER') this.#lastLeader = this.#members.get(event.by);
-    this.#time.tell(event);
+    super.emit(event);
   }
 
-  #onFrame(frame: FrameEvent): void {
-    const kind = frame.kind === 'dropped' ? 'lost' : frame.kind;
-    const { from, to, bytes } = frame;
-    if (from === undefined) return;
-    if (!this.#watch.wants(kind)) {
-      this.#time.touch();
-      return;
-    }
-    this.#tell({ kind, from, to, message: frame.message ?? decodeFrame(bytes) });
-  }
-}
-
-/** The parts of a world that faults change. */
-export interface FaultSite {
-  readonly plan: Plan;
-  readonly clock: SimulatedClock;
-  readonly network: MemoryNetwork;
-  readonly machines: ReadonlyMap<string, Machine>;
-  readonly tell: (event: WorldEvent) => void;
-  /** The machine that led last. */
-  readonly lastLeader: () => Machine | undefined;
-}
-
-type Of<Kind extends Fault['kind']> = Extract<Fault, { kind: Kind }>;
-
-/** Begins and ends the faults of a world of nodes. */
-export class Faults {
-  readonly #site: FaultSite;
-  readonly #common: CommonFaults;
-  readonly #inForce: FaultsInForce<Fault>;
-
-  constructor(site: FaultSite) {
-    const { clock, network, machines, plan } = site;
-    this.#site = site;
-    this.#inForce = new FaultsInForce(clock, (text, of) => site.tell({ kind: 'fault', text, ...of }));
-    this.#common = new CommonFaults({
-      clock,
-      network,
-      machines,
-      weather: plan.network,
-      find: (whom) => this.#machine(whom),
-      strike: (fault) => this.strike(fault),
-      tell: (text) => site.tell({ kind: 'fault', text }),
-    });
+  protected frameEvent(kind: 'sent' | 'delivered' | 'lost', from: string, frame: FrameFacts): WorldEvent {
+    return { kind, from, to: frame.to, message: frame.message ?? decodeFrame(frame.bytes) };
   }
 
-  /** {@inheritDoc CommonFaults.lastArrivalMs} */
-  get lastArrivalMs(): number {
-    return this.#common.lastArrivalMs;
+  // ---------------------------------------------------------------- faults
+
+  protected resolveRole(role: Whom): string | undefined {
+    const voters = this.#voters();
+    const leader = voters.find((machine) => machine.isLeader()) ?? this.#lastLeader;
+    if (role === 'LEADER') return (leader ?? voters[0])?.id;
+    if (role !== 'HEIR') return undefined;
+    const heir = this.#members.get(leader?.program?.status().heir ?? '');
+    return (heir ?? voters.find((voter) => voter !== leader) ?? voters[0])?.id;
   }
 
-  /** Begins a fault now. It ends after its time, or with {@link endAll}. */
-  strike(fault: Fault): void {
-    const text = describeFault(fault, (whom) => this.#machine(whom).id);
-    this.#site.tell({ kind: 'fault', text, begins: fault });
-    this.#inForce.add(fault, this.#begin(fault));
+  protected describeFault(fault: Fault, nameOf: (whom: Whom) => string): string {
+    return describeFault(fault, nameOf);
   }
 
-  /** Ends all faults. Makes the network and the disks reliable, and starts every machine that is down. */
-  endAll(): void {
-    this.#inForce.endAll();
-    this.#common.healAll();
-  }
-
-  #begin(fault: Fault): EndOfFault {
+  protected inject(fault: Fault): EndOfFault {
     switch (fault.kind) {
       case 'shape':
-        return this.#shape(fault);
+        return this.#cutShape(fault.shape, this.find(fault.centre).id);
       case 'transfer':
-        this.#call(this.#machine(fault.whom), 'transfer', fault.to);
-        return undefined;
       case 'stepDown':
-        this.#call(this.#machine(fault.whom), 'stepDown', undefined);
+        this.#member(fault.whom)?.call(fault.kind, 'to' in fault && fault.to ? this.find(fault.to).id : undefined);
         return undefined;
       case 'position':
-        return this.#position(fault);
-      case 'replaceDisk':
-        return this.#replaceDisk(fault);
+        return this.#member(fault.whom)?.setPosition(fault.to);
+      case 'replaceDisk': {
+        const machine = this.#member(fault.whom);
+        machine?.replaceDisk();
+        return () => machine?.start();
+      }
       default:
-        return this.#common.begin(fault);
+        return this.injectCommon(fault);
     }
   }
 
-  #shape({ shape, centre }: Of<'shape'>): EndOfFault {
+  #cutShape(shape: Shape, middle: string): EndOfFault {
     const voters = this.#voters().map(({ id }) => id);
-    const leader = this.#machine('LEADER').id;
-    // In the shape `periphery` the leader must not be the centre. In all others it may be.
-    const middle = this.#machine(centre).id;
+    const leader = this.find('LEADER').id;
+    // Only `periphery` needs a centre other than the leader.
     const other = voters.find((id) => id !== leader) ?? leader;
-    const site = { voters, leader, centre: shape === 'periphery' && middle === leader ? other : middle };
-    return this.#common.cut(cutsOf(shape, site));
+    const centre = shape === 'periphery' && middle === leader ? other : middle;
+    return this.cutLinks(cutsOf(shape, { voters, leader, centre }));
   }
 
-  #replaceDisk({ whom }: Of<'replaceDisk'>): EndOfFault {
-    const machine = this.#machine(whom);
-    machine.replaceDisk();
-    return () => machine.start();
+  #member(whom: Whom): NodeMachine | undefined {
+    return this.#members.get(this.find(whom).id);
   }
 
-  #position({ whom, to }: Of<'position'>): EndOfFault {
-    const machine = this.#machine(whom);
-    machine.position = to;
-    return () => {
-      machine.position = machine.plan.position;
-    };
+  #voters(): readonly NodeMachine[] {
+    return [...this.#members.values()].filter(({ observer }) => !observer);
   }
+}
 
-  /** Calls a method of a node, as its user does. Does nothing if the process is stopped or does not lead. */
-  #call(machine: Machine, call: 'transfer' | 'stepDown', to: Whom | undefined): void {
-    const { node, id, condition } = machine;
-    if (node === undefined || condition !== 'running' || !node.isLeader()) return;
-    const { tell } = this.#site;
-    const target = to === undefined ? undefined : this.#machine(to).id;
-    tell({ kind: 'call', by: id, call, ...(target !== undefined && { to: target }) });
-    const calling = call === 'transfer' ? node.transfer({ to: target }) : node.stepDown();
-    calling.then(
-      (successor) => tell({ kind: 'callEnded', by: id, call, outcome: successor ?? 'done' }),
-      (cause: unknown) => {
-        const outcome = cause instanceof GraftError ? cause.code : String(cause);
-        tell({ kind: 'callEnded', by: id, call, outcome });
-      },
-    );
-  }
+/** The voters of a world, and their places in a {@link Shape}. */
+interface ShapeSite {
+  readonly voters: readonly string[];
+  readonly centre: string;
+  /** The leader, or the first voter if there is none. */
+  readonly leader: string;
+}
 
-  // ---------------------------------------------------------------- machines
-
-  #machine(whom: Whom): Machine {
-    const { machines, lastLeader } = this.#site;
-    const known = machines.get(whom);
-    if (known !== undefined) return known;
-    const voters = this.#voters();
-    const leader = voters.find((machine) => machine.isLeader()) ?? lastLeader();
-    const heir = whom === 'HEIR' ? machines.get(leader?.node?.status().heir ?? '') : undefined;
-    const found = heir ?? (whom === 'HEIR' ? voters.find((each) => each !== leader) : leader) ?? voters[0];
-    if (found === undefined || (whom !== 'LEADER' && whom !== 'HEIR')) {
-      throw new GraftError('INVALID_OPTION', `${whom} is no machine of this world (${this.#ids().join(', ')})`);
+/** The links that `shape` cuts, in both directions. */
+function cutsOf(shape: Shape, { voters, centre, leader }: ShapeSite): readonly Direction[] {
+  const others = voters.filter((id) => id !== centre);
+  switch (shape) {
+    case 'quorumLoss':
+      return linksAmong(others, () => true);
+    case 'periphery':
+      return linksAmong(others, (one, other) => one === leader || other === leader);
+    case 'chain': {
+      const half = Math.floor(others.length / 2);
+      const line = [...others.slice(0, half), centre, ...others.slice(half)];
+      return linksAmong(voters, (one, other) => Math.abs(line.indexOf(one) - line.indexOf(other)) !== 1);
     }
-    return found;
-  }
-
-  #voters(): readonly Machine[] {
-    return [...this.#site.machines.values()].filter(({ observer }) => !observer);
-  }
-
-  #ids(): readonly string[] {
-    return [...this.#site.machines.keys()];
+    case 'bridge': {
+      const left = new Set(others.slice(0, Math.floor(others.length / 2)));
+      return linksAmong(others, (one, other) => left.has(one) !== left.has(other));
+    }
+    default:
+      return shape satisfies never;
   }
 }

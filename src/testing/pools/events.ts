@@ -5,8 +5,8 @@ import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';
 import type { MembershipStatus } from '../../pool/member/pool.js';
 import type { ControlMessage } from '../../wire/pool/codec.js';
-import type { ProcessEvent } from '../engine/machine.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
+import type { EngineEvent } from '../engine/simulation.js';
 import type { PoolFault, PoolPlan, VoterChange } from './plan.js';
 
 /** A machine with a copy of the service at the present instant, as invariants see it. */
@@ -53,7 +53,7 @@ export interface PoolWorldView {
 
 /** An event in a world of a pool. `by` is the id of a member or a voter. */
 export type PoolWorldEvent =
-  | ProcessEvent
+  | EngineEvent<PoolFault>
   | { readonly kind: 'elected'; readonly by: string; readonly election: string; readonly term: number }
   | {
       readonly kind: 'deposed';
@@ -73,13 +73,7 @@ export type PoolWorldEvent =
       readonly from: string;
       readonly to: string;
       readonly message: PoolMessage | ControlMessage;
-    }
-  /** A fault begins or ends. `text` says it in words. If neither is set, the text tells a consequence. */
-  | { readonly kind: 'fault'; readonly text: string; readonly begins?: PoolFault; readonly ends?: PoolFault }
-  /** Comes after each step in which anything happened. Invariants may now compare leases. */
-  | { readonly kind: 'step' }
-  /** The world has ended. */
-  | { readonly kind: 'end' };
+    };
 
 /**
  * A claim that must hold in every world of a pool. Each world gets an invariant of its own, which may remember earlier

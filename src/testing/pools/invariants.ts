@@ -5,7 +5,7 @@ import type { Answer, Frame } from '../../core/pool/messages.js';
 import { electionOf, parseShards } from '../../core/pool/shards.js';
 import type { VoterStatus } from '../../core/pool/status.js';
 import type { VoterDurableState } from '../../core/pool/voter/journal.js';
-import { instant } from '../nodes/invariants/ground-rules.js';
+import { instant } from '../engine/report.js';
 import type { PoolInvariant, PoolMemberView, PoolVoterView, PoolWorldEvent, PoolWorldView } from './events.js';
 import type { PoolPlan } from './plan.js';
 
@@ -157,12 +157,12 @@ export class VotesAreKept implements PoolInvariant {
     const { by, state } = event;
     const before = this.#held.get(by);
     this.#held.set(by, state);
-    const breach = before === undefined ? undefined : breachIn(before, state);
+    const breach = before === undefined ? undefined : findViolation(before, state);
     return breach === undefined ? undefined : `${by} ${breach}, at ${instant(nowMs)}`;
   }
 }
 
-function breachIn(before: VoterDurableState, state: VoterDurableState): string | undefined {
+function findViolation(before: VoterDurableState, state: VoterDurableState): string | undefined {
   for (const pool of before.pools()) {
     if (state.floor(pool) < before.floor(pool)) return `lowers the floor to ${state.floor(pool)}`;
     for (const election of before.electionsOf(pool)) {
@@ -182,7 +182,7 @@ function breachIn(before: VoterDurableState, state: VoterDurableState): string |
 }
 
 /** The number of frames that are remembered of each session. A candidacy has fewer. */
-const MOST_FRAMES = 100;
+const MAX_FRAMES = 100;
 
 /**
  * A vote is on the disk of its voter before the answer that gives it is sent.
@@ -212,7 +212,7 @@ export class VotesAreDurable implements PoolInvariant {
     const frames = this.#asked.get(session) ?? new Map<number, ReadonlyMap<ElectionName, number>>();
     this.#asked.set(session, frames.set(number, new Map(terms)));
     const [oldest] = frames.keys();
-    if (frames.size > MOST_FRAMES && oldest !== undefined) frames.delete(oldest);
+    if (frames.size > MAX_FRAMES && oldest !== undefined) frames.delete(oldest);
   }
 
   #check(voter: string, { session, frame, stances }: Answer, { nowMs, plan }: PoolWorldView): string | undefined {
@@ -301,7 +301,7 @@ const HEALING_PROMISES = 8;
 export const LEASE_PROMISES = 1.1;
 
 /** The time between two looks while something is wrong, in milliseconds. */
-export const LOOK_EVERY_MS = 10;
+export const POLL_INTERVAL_MS = 10;
 
 /** The longest time that a healed world with this plan may need until all is well, in milliseconds. */
 export function poolHealingMs({ promiseMs, network, disk }: PoolPlan): number {
@@ -322,7 +322,7 @@ export class AllIsWellAfterHealing implements PoolInvariant {
   readonly hears = ['deposed', 'step', 'end'] as const;
   readonly #withinMs: number;
   #isWell = false;
-  #lookAgainMs = 0;
+  #nextPollMs = 0;
 
   constructor(plan: PoolPlan) {
     this.#withinMs = poolHealingMs(plan);
@@ -337,17 +337,17 @@ export class AllIsWellAfterHealing implements PoolInvariant {
       if (!this.#isWell || reason === 'gaveUp') return undefined;
       return `${by} loses ${election} at ${instant(nowMs)} (${reason}), though nothing is wrong`;
     }
-    if (this.#isWell || (nowMs < this.#lookAgainMs && event.kind !== 'end')) return undefined;
-    this.#lookAgainMs = nowMs + LOOK_EVERY_MS;
-    const trouble = troubleIn(world);
-    this.#isWell = trouble === undefined;
-    if (trouble === undefined || (tookMs <= this.#withinMs && event.kind !== 'end')) return undefined;
-    return `${trouble} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+    if (this.#isWell || (nowMs < this.#nextPollMs && event.kind !== 'end')) return undefined;
+    this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
+    const problem = findProblem(world);
+    this.#isWell = problem === undefined;
+    if (problem === undefined || (tookMs <= this.#withinMs && event.kind !== 'end')) return undefined;
+    return `${problem} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
   }
 }
 
 /** Describes the first thing that is wrong; `undefined` when all is well. */
-export function troubleIn({ members, voters, pendingChange }: PoolWorldView): string | undefined {
+export function findProblem({ members, voters, pendingChange }: PoolWorldView): string | undefined {
   if (pendingChange !== undefined) return `${pendingChange.kind} ${pendingChange.voter} is not over`;
   const statuses = [...members.values()].flatMap((member) => member.status() ?? []);
   const wanted = new Set(statuses.flatMap(({ elections }) => elections.map(({ election }) => election)));
@@ -386,7 +386,7 @@ export class ShardsAreSpread implements PoolInvariant {
   readonly hears = ['deposed', 'step', 'end'] as const;
   /** The time since which the shards have been spread evenly; `undefined` while they are not. */
   #evenSinceMs: number | undefined;
-  #lookAgainMs = 0;
+  #nextPollMs = 0;
 
   observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
     const { nowMs, quietSinceMs, plan } = world;
@@ -399,19 +399,19 @@ export class ShardsAreSpread implements PoolInvariant {
       if (evenForMs < promiseMs * CALM_PROMISES) return undefined;
       return `${event.by} gives ${event.election} up at ${instant(nowMs)}, though the shards were spread evenly`;
     }
-    if (nowMs < this.#lookAgainMs && event.kind !== 'end') return undefined;
-    this.#lookAgainMs = nowMs + LOOK_EVERY_MS;
-    const trouble = unevennessIn(world);
-    this.#evenSinceMs = trouble === undefined ? (this.#evenSinceMs ?? nowMs) : undefined;
+    if (nowMs < this.#nextPollMs && event.kind !== 'end') return undefined;
+    this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
+    const problem = findImbalance(world);
+    this.#evenSinceMs = problem === undefined ? (this.#evenSinceMs ?? nowMs) : undefined;
     const tookMs = nowMs - quietSinceMs;
     const withinMs = promiseMs * (SETTLING_PROMISES + MOVING_PROMISES * shards);
-    if (trouble === undefined || (tookMs <= withinMs && event.kind !== 'end')) return undefined;
-    return `${trouble} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+    if (problem === undefined || (tookMs <= withinMs && event.kind !== 'end')) return undefined;
+    return `${problem} at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
   }
 }
 
 /** Describes how unevenly the shards are spread; `undefined` if each member has its share, or if there are no shards. */
-export function unevennessIn({ plan, members }: PoolWorldView): string | undefined {
+export function findImbalance({ plan, members }: PoolWorldView): string | undefined {
   const { shards = 0 } = plan;
   if (shards === 0) return undefined;
   const { group } = parseShards({ shards });

@@ -1,8 +1,16 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, parseNodeId } from '../../base/names.js';
 import type { OptionNames } from '../../base/options.js';
-import type { CommonFault, DiskPlan, NetworkPlan, Whom } from '../nodes/plan.js';
-import { describeCommonFault, describeItems, describeNetwork } from '../nodes/plan.js';
+import {
+  CALM_NETWORK,
+  type CommonFault,
+  type DiskPlan,
+  describeCommonFault,
+  describeDisk,
+  describeNetwork,
+  type NetworkPlan,
+  type Whom,
+} from '../engine/plan.js';
 
 /** Everything that a seed decides about a world of a pool before anything happens in it. It is plain data. */
 export interface PoolPlan {
@@ -133,7 +141,7 @@ export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
     promiseMs,
     forgetAfterMs: 86_400_000,
     hasBegun: false,
-    network: { delayMs: [0.2, 2], loss: 0, repeat: 0, reorder: false, ...weather },
+    network: { ...CALM_NETWORK, ...weather },
     disk: { stepMs: 0, failure: 0 },
     schedule: [],
     quietAtMs: 0,
@@ -165,13 +173,7 @@ export function describePoolPlan(plan: PoolPlan): string {
     ...(shards === undefined ? [] : [`${shards} shards`]),
     `promise ${promiseMs} ms`,
     describeNetwork(network),
-    ...(disk.stepMs > 0 ? [`disk steps to ${disk.stepMs.toFixed(1)} ms`] : []),
-    ...(disk.failure > 0 ? [`writes fail ${disk.failure.toFixed(2)}`] : []),
+    ...describeDisk(disk),
     ...(rates.length > 0 ? [`rates ${rates.map(({ id, rate }) => `${id} ${rate.toFixed(3)}`).join(' ')}`] : []),
   ].join('; ');
-}
-
-/** Describes the schedule: the index, the time and the fault of each item that is kept, one line for each. */
-export function describePoolSchedule({ schedule }: PoolPlan, keep?: readonly number[]): readonly string[] {
-  return describeItems(schedule, (item) => describePoolFault(item), keep);
 }

@@ -4,18 +4,17 @@ import { AMONG_VOTERS } from '../../pool/channel.js';
 import { drawIncarnation } from '../../runtime/host.js';
 import type { Channel } from '../../transport/channel-driver.js';
 import { decodePoolMessage, encodePoolMessage } from '../../wire/pool/codec.js';
+import type { CommonFault } from '../engine/plan.js';
 import { openMemoryChannel } from '../network/memory-channel.js';
-import type { CommonFault } from '../nodes/plan.js';
 import { derivedRng } from '../random.js';
-import type { PoolMachinePorts } from './machines.js';
-import { VoterMachine } from './machines.js';
+import { type PoolDeps, VoterMachine } from './machines.js';
 import type { VoterChange } from './plan.js';
 
 /** The number of looks at a change in the time of one promise. */
-const LOOKS = 5;
+const POLLS_PER_PROMISE = 5;
 
-export interface VoterChangeSite {
-  readonly ports: PoolMachinePorts;
+export interface VoterChangeDeps {
+  readonly deps: PoolDeps;
   /** The machines of all voters, past and present. */
   readonly voters: ReadonlyMap<string, VoterMachine>;
   /** Makes a new machine a part of the world. */
@@ -25,15 +24,15 @@ export interface VoterChangeSite {
 
 /** Replaces, adds and removes voters as a person does: one change after the other (rule P10, replacing voters). */
 export class VoterChanges {
-  readonly #site: VoterChangeSite;
+  readonly #world: VoterChangeDeps;
   readonly #pending: VoterChange[] = [];
   /** Goes on with the change that is under way, and tells whether it is over; `undefined` between two changes. */
-  #goOn: (() => boolean) | undefined;
+  #poll: (() => boolean) | undefined;
   /** Changes that were asked for before the faults ended. A machine that they replace stays up. */
   #healed: readonly VoterChange[] = [];
 
-  constructor(site: VoterChangeSite) {
-    this.#site = site;
+  constructor(world: VoterChangeDeps) {
+    this.#world = world;
   }
 
   /** The oldest change that is not over. */
@@ -41,9 +40,9 @@ export class VoterChanges {
     return this.#pending[0];
   }
 
-  ask(change: VoterChange): void {
+  request(change: VoterChange): void {
     this.#pending.push(change);
-    if (this.#pending.length === 1) this.#look();
+    if (this.#pending.length === 1) this.#tick();
   }
 
   /** Lets the pending changes go on without any further fault. */
@@ -55,91 +54,91 @@ export class VoterChanges {
   loseDisk(id: string): void {
     const present = this.#present();
     const voter = present.find((each) => each.id === id);
-    if (voter === undefined || present.length < 3 || this.#goOn !== undefined) return;
-    if (!present.every((each) => each === voter || each.hasSeat)) return;
-    this.#site.ports.tell({ kind: 'diskLost', by: id });
+    if (voter === undefined || present.length < 3 || this.#poll !== undefined) return;
+    if (!present.every((each) => each === voter || each.isVoter)) return;
+    this.#world.deps.emit({ kind: 'diskLost', by: id });
     voter.loseDisk();
     voter.start();
   }
 
-  #look(): void {
-    const { clock, plan } = this.#site.ports;
+  #tick(): void {
+    const { clock, plan } = this.#world.deps;
     while (this.pending !== undefined && this.#advance(this.pending)) this.#pending.shift();
-    if (this.pending !== undefined) clock.setTimer(plan.promiseMs / LOOKS, () => this.#look());
+    if (this.pending !== undefined) clock.setTimer(plan.promiseMs / POLLS_PER_PROMISE, () => this.#tick());
   }
 
   /** @returns true if the change is over, or makes no sense. */
   #advance(change: VoterChange): boolean {
-    const { tell } = this.#site.ports;
+    const { emit } = this.#world.deps;
     const present = this.#present();
-    if (this.#goOn === undefined) {
-      if (!present.every(({ hasSeat }) => hasSeat)) return false;
-      this.#goOn = this.#begin(change, present);
-      if (this.#goOn === undefined) return true;
-      tell({ kind: 'changeBegun', change, voters: present.length });
+    if (this.#poll === undefined) {
+      if (!present.every(({ isVoter }) => isVoter)) return false;
+      this.#poll = this.#begin(change, present);
+      if (this.#poll === undefined) return true;
+      emit({ kind: 'changeBegun', change, voters: present.length });
     }
-    if (!this.#goOn()) return false;
-    this.#goOn = undefined;
-    tell({ kind: 'changeOver', change, voters: present.length });
+    if (!this.#poll()) return false;
+    this.#poll = undefined;
+    emit({ kind: 'changeOver', change, voters: present.length });
     return true;
   }
 
   #begin(change: VoterChange, present: readonly VoterMachine[]): (() => boolean) | undefined {
-    const { ports, strike } = this.#site;
+    const { deps, strike } = this.#world;
     const old = present.find(({ name }) => name === change.voter);
     if (change.kind === 'addVoter') return old === undefined ? this.#startMachine(change.voter) : undefined;
     if (old === undefined || present.length < (change.kind === 'removeVoter' ? 2 : 3)) return undefined;
     old.isRetired = true;
     if (change.kind === 'removeVoter') {
-      const removal = new VoterRemoval(change.voter, ports);
-      return () => removal.goOn();
+      const removal = new VoterRemoval(change.voter, deps);
+      return () => removal.poll();
     }
-    const hasSeat = this.#startMachine(change.voter);
-    if (this.#healed.includes(change)) return hasSeat;
+    const isVoter = this.#startMachine(change.voter);
+    if (this.#healed.includes(change)) return isVoter;
     const away = { whom: old.id, forMs: change.awayMs };
     if (change.how === 'down') strike({ kind: 'crash', how: 'powerCut', ...away });
     else strike({ kind: 'isolate', ways: 'both', ...away });
-    return hasSeat;
+    return isVoter;
   }
 
   /** @returns a function that tells whether the new voter has its seat. */
   #startMachine(name: string): () => boolean {
-    const { ports, voters, install } = this.#site;
-    const planned = ports.plan.voters;
+    const { deps, voters, install } = this.#world;
+    const planned = deps.plan.voters;
     const id = voters.has(name) ? `${name}-${voters.size + 1}` : name;
-    const machine = new VoterMachine({ id, rate: planned[voters.size % planned.length]?.rate ?? 1 }, ports, name);
+    const machine = new VoterMachine({ id, rate: planned[voters.size % planned.length]?.rate ?? 1 }, deps, name);
     install(machine);
     machine.start();
-    return () => machine.hasSeat;
+    return () => machine.isVoter;
   }
 
   #present(): readonly VoterMachine[] {
-    return [...this.#site.voters.values()].filter(({ isRetired }) => !isRetired);
+    return [...this.#world.voters.values()].filter(({ isRetired }) => !isRetired);
   }
 }
 
 /** Does the work of `graft voters remove`, on the network of a world. It never gives up. */
-export class VoterRemoval {
-  readonly #ports: PoolMachinePorts;
+class VoterRemoval {
+  readonly #deps: PoolDeps;
   readonly #change: ListChange;
   readonly #channel: Channel;
   #isOver = false;
 
-  constructor(voter: string, ports: PoolMachinePorts) {
-    const { plan, clock, network, broken } = ports;
-    this.#ports = ports;
+  constructor(voter: string, deps: PoolDeps) {
+    const { plan, clock, network, abort } = deps;
+    this.#deps = deps;
     this.#change = new ListChange({
       change: { kind: 'remove', voter: parseNodeId(voter) },
       proposer: drawIncarnation(derivedRng(plan.seed, `removal ${voter} ${clock.nowMs()}`)),
       promiseMs: plan.promiseMs,
     });
     this.#channel = openMemoryChannel(network, {
-      id: parseNodeId('person'),
+      id: parseNodeId('operator'),
       subjects: [AMONG_VOTERS],
       permissions: '',
-      receive: (_subject, payload) => this.#hear(payload),
-      report: broken,
-      ended: broken,
+      receive: (_subject, payload) => this.#receive(payload),
+      report: abort,
+      ended: abort,
     });
   }
 
@@ -147,17 +146,17 @@ export class VoterRemoval {
    * Asks the voters, if it is time.
    * @returns true once the voter is removed.
    */
-  goOn(): boolean {
+  poll(): boolean {
     if (this.#isOver) return true;
-    const request = this.#change.poll(this.#ports.clock.nowMs());
+    const request = this.#change.poll(this.#deps.clock.nowMs());
     if (request !== undefined) this.#channel.publish(AMONG_VOTERS, encodePoolMessage(request));
     return false;
   }
 
-  #hear(payload: Uint8Array): void {
+  #receive(payload: Uint8Array): void {
     const message = decodePoolMessage(payload);
     if (message.kind !== 'listReply') return;
-    this.#isOver = this.#change.receive(message, this.#ports.clock.nowMs()) !== undefined;
-    if (this.goOn()) void this.#channel.close();
+    this.#isOver = this.#change.receive(message, this.#deps.clock.nowMs()) !== undefined;
+    if (this.poll()) void this.#channel.close();
   }
 }

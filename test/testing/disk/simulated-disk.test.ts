@@ -5,8 +5,8 @@ import { describe, expect, test } from 'vitest';
 import { replaceFile } from '../../../src/storage/files/durable-writes.js';
 import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/storage/vote-file/format.js';
 import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
+import { WRITE_STEPS } from '../../../src/testing/engine/plan.js';
 import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.js';
-import { WRITE_STEPS } from '../../../src/testing/nodes/plan.js';
 import { seededRng } from '../../../src/testing/random.js';
 
 const OLD = { term: 3, votedFor: 'n1', nodeId: undefined, isNew: false };

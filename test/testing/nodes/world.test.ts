@@ -1,5 +1,6 @@
 /** Whole nodes in simulated worlds: one seed decides everything, and what a world is told to do it does. */
 import { describe, expect, test } from 'vitest';
+import { digestOf } from '../../../src/testing/engine/runner.js';
 import {
   allSometimes,
   drawPlan,
@@ -10,12 +11,14 @@ import {
   type ServiceFactory,
   World,
 } from '../../../src/testing/index.js';
-import { digestOf } from '../../../src/testing/nodes/scenario.js';
+import { Trace } from '../../../src/testing/nodes/events.js';
 import { rounds } from '../../support/rounds.js';
+
+const digest = (seed: number) => digestOf((write) => runWorld(seed, { hearers: [new Trace(write)] }));
 
 describe('one seed', () => {
   test.each([1, 2, 3, 5, 8, 13, 21, 34])('%i: run twice, the same world, byte for byte', async (seed) => {
-    const [one, other] = [await digestOf(seed), await digestOf(seed)];
+    const [one, other] = [await digest(seed), await digest(seed)];
     expect(one.report.steps).toBeGreaterThan(20);
     expect(one.digest).toBe(other.digest);
   });
@@ -43,7 +46,7 @@ describe('one seed', () => {
   });
 
   test('and another one differ', async () => {
-    expect((await digestOf(1)).digest).not.toBe((await digestOf(2)).digest);
+    expect((await digest(1)).digest).not.toBe((await digest(2)).digest);
   });
 
   const first = rounds({ quick: 15, all: 150 });

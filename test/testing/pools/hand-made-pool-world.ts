@@ -5,8 +5,7 @@ import type { VoterStatus } from '../../../src/core/pool/status.js';
 import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
 import type { MembershipStatus } from '../../../src/pool/member/pool.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../../../src/testing/pools/events.js';
-import type { PoolPlan, VoterChange } from '../../../src/testing/pools/plan.js';
-import { calmPoolPlan } from '../../../src/testing/pools/plan.js';
+import { calmPoolPlan, type PoolPlan, type VoterChange } from '../../../src/testing/pools/plan.js';
 
 const POOL = parsePoolName('simulated');
 const A = parseElectionName('a');

@@ -1,21 +1,24 @@
-// Whole replicas, as they ship, in simulated worlds: processes are killed, machines lose their power or their disks, disks
-// fill up or hang, processes stand still, and links are cut in one direction or both. `npm run simulate -- --replicas`
-// runs more of them.
+// Real replicas in simulated worlds: processes are killed or paused, machines lose power or their disks, writes fail or
+// stall, and links are cut in one direction or both. `npm run simulate -- --replicas` runs more seeds.
 import { expect, test } from 'vitest';
+import { CoverageCounter } from '../../../src/testing/engine/coverage.js';
+import { describeRun } from '../../../src/testing/engine/report.js';
+import { runScenario } from '../../../src/testing/engine/runner.js';
 import { rounds } from '../../support/rounds.js';
-import { describeReplicaFailure, runReplicaWorld } from '../simulation/replicas/run-replica-world.js';
+import { MAP_SCENARIO } from '../simulation/replicas/map-world.js';
 
 test('a map is linearizable in every world, and works again when all faults are over', {
   timeout: 600_000,
 }, async () => {
-  const seeds = rounds({ quick: 4, all: 100 });
+  const seeds = rounds({ quick: 8, all: 100 });
   const sum = new Map<string, number>();
   for (let seed = 1; seed <= seeds; seed++) {
-    const report = await runReplicaWorld(seed);
+    const counters = MAP_SCENARIO.coverage.map((condition) => new CoverageCounter(condition));
+    const report = await runScenario(MAP_SCENARIO, seed, { hearers: counters });
     if (report.verdict !== 'passed') {
-      throw new Error(describeReplicaFailure(report, { command: 'npm run simulate -- --replicas' }));
+      throw new Error(describeRun(MAP_SCENARIO, report, { command: 'npm run simulate -- --replicas' }));
     }
-    for (const { name, count } of report.sometimes) sum.set(name, (sum.get(name) ?? 0) + count);
+    for (const { name, count } of counters) sum.set(name, (sum.get(name) ?? 0) + count);
   }
   expect([...sum].filter(([, count]) => count === 0)).toEqual([]);
 });

@@ -38,10 +38,5 @@ export function quorumsOverlap(plan: Plan): boolean {
   return !groundRulesOf(plan).hasSurplusVoters;
 }
 
-/** Writes an instant of true time, for the report of a failure. */
-export function instant(ms: number): string {
-  return `${ms.toFixed(1)} ms`;
-}
-
 /** Two instants that differ by less than this are the same: the speeds of clocks cause rounding errors. */
 export const ROUNDING_MS = 1e-3;

@@ -1,8 +1,9 @@
 import type { Message, VoteResponse } from '../../../base/messages.js';
 import type { Timings } from '../../../base/timings.js';
+import { instant } from '../../engine/report.js';
 import type { Invariant, MemberView, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
-import { clocksKeepTime, type GroundRules, instant, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
 import { CampaignTimes, HeartbeatTimes, LeaseReckoning } from './lease-model.js';
 
 /**

@@ -1,8 +1,10 @@
 import type { HeartbeatResponse, Incarnation } from '../../../base/messages.js';
 import { quorumSize } from '../../../base/quorum.js';
+import { WRITE_STEPS } from '../../engine/plan.js';
+import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
-import { type Plan, WRITE_STEPS } from '../plan.js';
-import { clocksKeepTime, type GroundRules, instant, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import type { Plan } from '../plan.js';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
 import { LeaseReckoning } from './lease-model.js';
 
 /** The most elections that a healed world may need to agree on a leader. */

@@ -1,8 +1,9 @@
 import type { GraftErrorCode } from '../../../base/errors.js';
 import type { State } from '../../../base/states.js';
+import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Fault, Plan } from '../plan.js';
-import { type GroundRules, instant, quorumsOverlap } from './ground-rules.js';
+import { type GroundRules, quorumsOverlap } from './ground-rules.js';
 
 /** The last change that a process has reported. */
 interface Told {

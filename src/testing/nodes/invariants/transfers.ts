@@ -1,6 +1,6 @@
 import type { VoteRequest } from '../../../base/messages.js';
+import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
-import { instant } from './ground-rules.js';
 
 /**
  * A node sends TimeoutNow only after it has given up its lease, and never leads that term again. The heir's request

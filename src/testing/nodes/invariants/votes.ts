@@ -1,9 +1,10 @@
 import type { Message, PreVoteRequest } from '../../../base/messages.js';
 import { quorumSize } from '../../../base/quorum.js';
 import type { DurableState } from '../../../storage/vote-file/term-log.js';
+import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
-import { type GroundRules, instant, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import { type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
 
 /**
  * At most one node wins the vote of a term, with or without a lease (election safety). A heartbeat shows that its

@@ -28,7 +28,7 @@ const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {
   'test/verification/simulation/bugs/nodes': nodes,
   'src/core/pool/voter/voter-rules': { VoterRules },
   'src/core/pool/member/member-rules': { MemberRules },
-  'src/storage/group-commit': { GroupCommit },
+  'src/storage/wal/group-commit': { GroupCommit },
   'test/core/pool/mutants/without': pools,
   'test/verification/simulation/bugs/pool-parts': poolParts,
 };

@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import type { KindName } from './world-kind.js';
+import type { ScenarioName } from './scenarios.js';
 
 /** The arguments of `npm run simulate`. */
-export type Command = { readonly worlds: KindName } & (
+export type Command = { readonly worlds: ScenarioName } & (
   | { readonly kind: 'help' }
   | { readonly kind: 'sweep'; readonly from: number; readonly seeds: number; readonly workers: number }
   | { readonly kind: 'ci'; readonly workers: number }

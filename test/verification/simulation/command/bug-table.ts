@@ -1,6 +1,6 @@
 import type { SoughtBug } from '../bugs/bugs.js';
 import { type Command, EXIT, UsageError } from './arguments.js';
-import { KINDS } from './kinds.js';
+import { scenarioOf } from './scenarios.js';
 import { type SweepOptions, sweep } from './sweep.js';
 import type { Failure } from './tally.js';
 
@@ -8,7 +8,7 @@ import type { Failure } from './tally.js';
 export type BugHomes = (bug: SoughtBug) => string;
 
 /** So many seeds are tried where the bug does not say within how many it is caught. */
-const MOST_SEEDS = 20_000;
+const MAX_SEEDS = 20_000;
 
 interface Row {
   readonly bug: SoughtBug;
@@ -21,34 +21,30 @@ export async function bugTable(
   { worlds, only, workers }: Extract<Command, { kind: 'bugs' }>,
   { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },
 ): Promise<number> {
-  const all = KINDS[worlds].bugs;
+  const all = scenarioOf(worlds).mutants;
   const bugs = all.filter(({ name, by }) => only === undefined || name === only || by.className === only);
   if (bugs.length === 0) {
     throw new UsageError(`--bug is ${only}: one of ${all.map(({ by }) => by.className).join(', ')}`);
   }
-  const head = ['deliberate bug', 'rule', 'caught by', 'first seed', 'within'];
+  const head = ['mutant', 'rule', 'caught by', 'first seed', 'within'];
   print(line(head));
   print(line(head.map((name) => '-'.repeat(name.length))));
   let isMissed = false;
   for (const bug of bugs) {
     const row = await tried(bug, { kind: worlds, workers, home: bugHomes(bug) });
-    isMissed ||= !isCaughtInTime(row);
+    isMissed ||= row.caught === undefined;
     print(rowOf(row));
   }
   return isMissed ? EXIT.missed : EXIT.passed;
 }
 
 async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers' | 'home'>): Promise<Row> {
-  const count = bug.withinSeeds > 0 ? bug.withinSeeds : MOST_SEEDS;
+  const count = bug.withinSeeds > 0 ? bug.withinSeeds : MAX_SEEDS;
   const counts = ({ invariant }: Failure): boolean => bug.breaks.length === 0 || bug.breaks.includes(invariant);
   const onProgress = ({ failures }: { readonly failures: readonly Failure[] }): boolean => failures.some(counts);
   const { failures, worlds } = await sweep({ ...how, ranges: [{ from: 1, count }], onProgress });
   const [caught] = failures.filter(counts).sort((one, other) => one.seed - other.seed);
   return { bug, caught, tried: worlds };
-}
-
-function isCaughtInTime({ caught }: Row): boolean {
-  return caught !== undefined;
 }
 
 function rowOf({ bug, caught, tried: worlds }: Row): string {

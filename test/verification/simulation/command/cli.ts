@@ -1,35 +1,33 @@
+import { describeItems, describeRun } from '../../../../src/testing/engine/report.js';
+import { digestOf, runScenario, shrinkRun } from '../../../../src/testing/engine/runner.js';
 import { type Command, EXIT, parseCommand, UsageError } from './arguments.js';
 import { type BugHomes, bugTable } from './bug-table.js';
-import { KINDS } from './kinds.js';
+import { COMMAND, type ScenarioName, scenarioOf } from './scenarios.js';
 import { ciSeeds, commitId } from './seeds.js';
 import { sweep } from './sweep.js';
-import type { Tally } from './tally.js';
-import { neverHappened, progressLine, summary } from './tally.js';
-import type { KindName, PartOfWorld } from './world-kind.js';
+import { neverHappened, progressLine, summary, type Tally } from './tally.js';
 
-const COMMAND = 'npm run simulate --';
+const HELP = `${COMMAND} --seeds 10000        runs the seeds 1 to 10000; --from N starts at another one
+${COMMAND} --seed N             runs one seed; --trace prints every event, --until STEP stops early,
+                                         --keep 3,7,9 injects only these faults, --shrink finds the fewest that fail
+${COMMAND} --bugs               checks that every mutant is caught; --bug NAME checks one
+${COMMAND} --ci                 runs a fixed range of seeds, and a range derived from the commit
 
-const HELP = `${COMMAND} --seeds 10000        worlds of the seeds 1 to 10000; --from N begins elsewhere
-${COMMAND} --seed N             one world; --trace tells everything, --until STEP ends it there,
-                                      --keep 3,7,9 leaves the other faults out, --shrink looks for the shortest schedule
-${COMMAND} --bugs               the deliberate bugs: each must be caught; --bug NAME for one of them
-${COMMAND} --ci                 a fixed set of seeds, and some that the commit decides
+--pools          simulates pools on voters instead of nodes
+--replicas       simulates the replicas of a map
+--workers N      the number of processes; default: one per core
 
---pools        worlds of pools, with members and voters, instead of worlds of nodes
---replicas     worlds of replicas of a map, with their logs
---workers N    how many processes; default: one for each core
-
-Exit codes: 0 all holds, 1 safety, 2 liveness, 3 crash, 4 wrong use, 5 something that has to happen never did,
-            6 a deliberate bug was missed.`;
+Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,
+            5 a coverage condition was never met, 6 a mutant was not caught.`;
 
 /** The number of failures that are run again, shrunk and printed. */
-const MOST_TOLD = 3;
+const MAX_PRINTED = 3;
 /** The number of seeds that are run twice and compared, byte for byte. */
 const COMPARED_SEEDS = 20;
 const PROGRESS_EVERY_MS = 2_000;
 
 /** The output of the command line, and the folder that it was compiled to. */
-export interface Surroundings {
+export interface CommandDeps {
   readonly print: (text: string) => void;
   /** The folder with the compiled simulator, and those with deliberate bugs in it. */
   readonly home: string;
@@ -37,10 +35,10 @@ export interface Surroundings {
 }
 
 /** Runs a command line. @returns the exit code. */
-export async function main(args: readonly string[], surroundings: Surroundings): Promise<number> {
-  const { print } = surroundings;
+export async function main(args: readonly string[], deps: CommandDeps): Promise<number> {
+  const { print } = deps;
   try {
-    return await run(parseCommand(args), surroundings);
+    return await run(parseCommand(args), deps);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     print(`${error.message}\n\n${HELP}`);
@@ -48,21 +46,21 @@ export async function main(args: readonly string[], surroundings: Surroundings):
   }
 }
 
-async function run(command: Command, surroundings: Surroundings): Promise<number> {
+async function run(command: Command, deps: CommandDeps): Promise<number> {
   switch (command.kind) {
     case 'help':
-      surroundings.print(HELP);
+      deps.print(HELP);
       return EXIT.usage;
     case 'one':
-      return await runOne(command, surroundings);
+      return await runOne(command, deps);
     case 'sweep':
-      return await runMany([{ from: command.from, count: command.seeds }], command, surroundings);
+      return await runMany([{ from: command.from, count: command.seeds }], command, deps);
     case 'ci': {
-      const code = await runMany(ciSeeds(commitId()), command, surroundings);
-      return code === EXIT.passed ? await compareRuns(command.worlds, surroundings) : code;
+      const code = await runMany(ciSeeds(commitId()), command, deps);
+      return code === EXIT.passed ? await compareRuns(command.worlds, deps) : code;
     }
     case 'bugs':
-      return await bugTable(command, surroundings);
+      return await bugTable(command, deps);
     default:
       return command satisfies never;
   }
@@ -70,40 +68,41 @@ async function run(command: Command, surroundings: Surroundings): Promise<number
 
 async function runOne(
   { worlds, seed, keep, until, trace, shrink: isToShrink }: Extract<Command, { kind: 'one' }>,
-  { print }: Surroundings,
+  { print }: CommandDeps,
 ): Promise<number> {
-  const part = { ...(keep !== undefined && { keep }), ...(until !== undefined && { untilStep: until }) };
-  if (isToShrink) return await tellFailure(worlds, { seed, part }, print);
+  const part = { keep, untilStep: until };
+  if (isToShrink) return await printShrunk(worlds, seed, part, print);
   print(`seed    ${seed}    build ${build()}`);
-  const told = await KINDS[worlds].run(seed, part, build(), trace ? print : undefined);
-  if (told.verdict === 'passed') {
-    print(`world   ${told.world}`);
-    for (const line of told.schedule) print(`        ${line}`);
-    print(`${until === undefined ? 'passed ' : 'so far '} ${told.steps} steps, ${told.simulatedMs.toFixed(0)} ms`);
-    return EXIT.passed;
-  }
-  print(told.failure);
-  return EXIT[told.verdict];
+  const { scenario, command } = scenarioOf(worlds);
+  const report = await runScenario(scenario, seed, { ...part, trace: trace ? print : undefined });
+  const { plan, verdict, steps, simulatedMs } = report;
+  if (verdict === 'passed') {
+    print(`world   ${scenario.describePlan(plan)}`);
+    for (const line of describeItems(plan.schedule, (item) => scenario.describeFault(item), keep))
+      print(`        ${line}`);
+    print(`${until === undefined ? 'passed ' : 'so far '} ${steps} steps, ${simulatedMs.toFixed(0)} ms`);
+  } else print(describeRun(scenario, report, { command, build: build(), keep }));
+  return EXIT[verdict];
 }
 
 async function runMany(
   ranges: readonly { readonly from: number; readonly count: number }[],
   { worlds, workers }: Pick<Extract<Command, { kind: 'sweep' }>, 'worlds' | 'workers'>,
-  { print, home }: Surroundings,
+  { print, home }: CommandDeps,
 ): Promise<number> {
   const seeds = ranges.reduce((sum, { count }) => sum + count, 0);
   const named = ranges.map(({ from, count }) => `${from} to ${from + count - 1}`).join(' and ');
   print(`seeds   ${named}    build ${build()}    ${workers} workers`);
   const startMs = performance.now();
-  let saidAtMs = startMs;
-  let told = 0;
+  let printedAtMs = startMs;
+  let printed = 0;
   const onProgress = (tally: Tally): boolean => {
     const nowMs = performance.now();
-    // At once: a long run that is broken off has told them.
-    for (const { seed, invariant } of tally.failures.slice(told)) print(`failed  seed ${seed} (${invariant})`);
-    told = tally.failures.length;
-    if (nowMs - saidAtMs >= PROGRESS_EVERY_MS) {
-      saidAtMs = nowMs;
+    // At once: a long run that is broken off has printed them.
+    for (const { seed, invariant } of tally.failures.slice(printed)) print(`failed  seed ${seed} (${invariant})`);
+    printed = tally.failures.length;
+    if (nowMs - printedAtMs >= PROGRESS_EVERY_MS) {
+      printedAtMs = nowMs;
       print(progressLine(tally, seeds, nowMs - startMs));
     }
     return false;
@@ -114,14 +113,18 @@ async function runMany(
 }
 
 /** Tells of what failed, the worst first, and says how the run is to end. */
-export async function conclude(tally: Tally, print: (text: string) => void, kind: KindName = 'nodes'): Promise<number> {
+export async function conclude(
+  tally: Tally,
+  print: (text: string) => void,
+  kind: ScenarioName = 'nodes',
+): Promise<number> {
   const { failures, worlds } = tally;
   const worst = (['safety', 'crash', 'liveness'] as const).find((verdict) =>
     failures.some((failure) => failure.verdict === verdict),
   );
   if (worst !== undefined) {
-    const told = failures.filter(({ verdict }) => verdict === worst).slice(0, MOST_TOLD);
-    for (const { seed } of told) await tellFailure(kind, { seed, part: {} }, print);
+    const printed = failures.filter(({ verdict }) => verdict === worst).slice(0, MAX_PRINTED);
+    for (const { seed } of printed) await printShrunk(kind, seed, {}, print);
     print(`failed seeds: ${failures.map(({ seed, invariant }) => `${seed} (${invariant})`).join(', ')}`);
     return EXIT[worst];
   }
@@ -131,26 +134,29 @@ export async function conclude(tally: Tally, print: (text: string) => void, kind
   return EXIT.idle;
 }
 
-/** Shrinks a failing seed and prints what is left of it. @returns its exit code. */
-async function tellFailure(
-  worlds: KindName,
-  { seed, part }: { readonly seed: number; readonly part: PartOfWorld },
+/** Shrinks a failing seed and prints the result. @returns its exit code. */
+async function printShrunk(
+  worlds: ScenarioName,
+  seed: number,
+  part: { readonly keep?: readonly number[] | undefined; readonly untilStep?: number | undefined },
   print: (text: string) => void,
 ): Promise<number> {
-  const { verdict, failure, faults, runs } = await KINDS[worlds].shrink(seed, part, build());
-  if (verdict === 'passed') {
-    print(`seed ${seed} passes: there is nothing to shrink`);
-    return EXIT.passed;
+  const { scenario, command } = scenarioOf(worlds);
+  const { keep, report, runs } = await shrinkRun((keep) => runScenario(scenario, seed, { ...part, keep }), part.keep);
+  if (report.verdict === 'passed') print(`seed ${seed} passes: there is nothing to shrink`);
+  else {
+    print(`\n${describeRun(scenario, report, { command, build: build(), keep })}`);
+    print(`shrunk  from ${report.plan.schedule.length} faults to ${keep.length}, in ${runs} runs\n`);
   }
-  print(`\n${failure}`);
-  print(`shrunk  from ${faults.before} faults to ${faults.after}, in ${runs} runs\n`);
-  return EXIT[verdict];
+  return EXIT[report.verdict];
 }
 
-/** The same seed is the same run: byte for byte. */
-async function compareRuns(worlds: KindName, { print }: Surroundings): Promise<number> {
+/** Checks determinism: two runs of a seed must have the same trace, byte for byte. */
+async function compareRuns(worlds: ScenarioName, { print }: CommandDeps): Promise<number> {
+  const { scenario } = scenarioOf(worlds);
+  const digest = async (seed: number) => (await digestOf((trace) => runScenario(scenario, seed, { trace }))).digest;
   for (let seed = 1; seed <= COMPARED_SEEDS; seed++) {
-    const [one, other] = [await KINDS[worlds].digest(seed), await KINDS[worlds].digest(seed)];
+    const [one, other] = [await digest(seed), await digest(seed)];
     if (one === other) continue;
     print(`seed ${seed} ran in two ways: ${one} and ${other}`);
     return EXIT.crash;

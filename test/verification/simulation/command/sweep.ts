@@ -1,13 +1,13 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { type ScenarioName, scenarioOf } from './scenarios.js';
 import { addTallies, EMPTY_TALLY, type Tally } from './tally.js';
 import type { Job } from './worker.js';
-import type { KindName } from './world-kind.js';
 
 /** Settings of a {@link sweep}. */
 export interface SweepOptions {
   /** Default: of nodes. */
-  readonly kind?: KindName;
+  readonly kind?: ScenarioName;
   /** Ranges of seeds. */
   readonly ranges: readonly { readonly from: number; readonly count: number }[];
   /** The number of worker processes. */
@@ -23,9 +23,6 @@ export interface SweepOptions {
  * events and messages, which come in two dozen shapes. V8 gives that up at five shapes otherwise.
  */
 const V8_SETTINGS = ['--max-semi-space-size=32', '--max-valid-polymorphic-map-count=24'];
-
-/** The number of seeds that a worker gets at a time. They take about a second. */
-const CHUNKS: Readonly<Record<KindName, number>> = { nodes: 50, pools: 50, replicas: 10 };
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
@@ -49,8 +46,8 @@ export async function sweep(options: SweepOptions): Promise<Tally> {
   return tally;
 }
 
-function chunksOf(kind: KindName, ranges: SweepOptions['ranges']): Job[] {
-  const chunk = CHUNKS[kind];
+function chunksOf(kind: ScenarioName, ranges: SweepOptions['ranges']): Job[] {
+  const { chunk } = scenarioOf(kind);
   return ranges.flatMap(({ from, count }) =>
     Array.from({ length: Math.ceil(count / chunk) }, (_, index) => ({
       kind,

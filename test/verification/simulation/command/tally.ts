@@ -1,6 +1,6 @@
-import type { Verdict } from '../../../../src/testing/engine/runner.js';
-import type { Harm } from '../../../../src/testing/nodes/plan.js';
-import type { WorldKind } from './world-kind.js';
+import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
+import { runScenario, type Verdict } from '../../../../src/testing/engine/runner.js';
+import { type ScenarioName, scenarioOf } from './scenarios.js';
 
 /** The results of a range of seeds. It is plain data, since worker processes send it. */
 export interface Tally {
@@ -12,7 +12,7 @@ export interface Tally {
   /** The number of times that each kind of fault was scheduled. */
   readonly faults: Readonly<Record<string, number>>;
   /** Worlds of each kind, and how many of them broke an invariant that they need not keep. */
-  readonly kinds: Readonly<Partial<Record<Harm, { readonly worlds: number; readonly harmed: number }>>>;
+  readonly kinds: Readonly<Record<string, { readonly worlds: number; readonly harmed: number }>>;
   readonly failures: readonly Failure[];
 }
 
@@ -33,10 +33,14 @@ export const EMPTY_TALLY: Tally = Object.freeze({
 });
 
 /** Runs the world of one seed, and says what it adds. */
-export async function tallyOf(kind: WorldKind, seed: number): Promise<Tally> {
-  const { verdict, breach, harm, harms, steps, simulatedMs, faults, happened } = await kind.count(seed);
+export async function tallyOf(name: ScenarioName, seed: number): Promise<Tally> {
+  const { scenario } = scenarioOf(name);
+  const counters = scenario.coverage.map((condition) => new CoverageCounter(condition));
+  const { plan, verdict, breach, harms, steps, simulatedMs } = await runScenario(scenario, seed, { hearers: counters });
+  const { harm = 'none' } = plan;
+  const happened = Object.fromEntries(counters.map(({ name, count }) => [name, count]));
   const counts: Record<string, number> = {};
-  for (const fault of faults) counts[fault] = (counts[fault] ?? 0) + 1;
+  for (const { kind } of plan.schedule) counts[kind] = (counts[kind] ?? 0) + 1;
   const invariant = breach?.invariant ?? 'none';
   return {
     worlds: 1,
@@ -51,10 +55,7 @@ export async function tallyOf(kind: WorldKind, seed: number): Promise<Tally> {
 
 export function addTallies(one: Tally, other: Tally): Tally {
   const kinds = { ...one.kinds };
-  for (const [harm, { worlds, harmed }] of Object.entries(other.kinds) as [
-    Harm,
-    { worlds: number; harmed: number },
-  ][]) {
+  for (const [harm, { worlds, harmed }] of Object.entries(other.kinds)) {
     const before = kinds[harm] ?? { worlds: 0, harmed: 0 };
     kinds[harm] = { worlds: before.worlds + worlds, harmed: before.harmed + harmed };
   }
@@ -110,7 +111,7 @@ export function summary(tally: Tally, elapsedMs: number): string {
   ].join('\n');
 }
 
-export function grouped(count: number): string {
+function grouped(count: number): string {
   return Math.round(count).toLocaleString('en').replaceAll(',', ' ');
 }
 
@@ -125,10 +126,12 @@ const RARE: ReadonlySet<string> = new Set([
 /** From so many worlds on, whatever is not rare must have happened: as many as `--ci` runs always (seeds.ts). */
 export const MANY_WORLDS = 1_500;
 /** From so many on, all of it. */
-export const MOST_WORLDS = 10_000;
+const ALL_COVERED_WORLDS = 10_000;
 
 /** The events that should have happened and never did. A short run cannot show that, and gives none. */
 export function neverHappened({ worlds, happened }: Pick<Tally, 'worlds' | 'happened'>): readonly string[] {
   if (worlds < MANY_WORLDS) return [];
-  return Object.keys(happened).filter((name) => happened[name] === 0 && (worlds >= MOST_WORLDS || !RARE.has(name)));
+  return Object.keys(happened).filter(
+    (name) => happened[name] === 0 && (worlds >= ALL_COVERED_WORLDS || !RARE.has(name)),
+  );
 }

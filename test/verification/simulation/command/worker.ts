@@ -1,11 +1,11 @@
 // A worker process of `npm run simulate`: runs the seeds that it is sent, and answers with what came of them.
-import { KINDS } from './kinds.js';
+
+import type { ScenarioName } from './scenarios.js';
 import { addTallies, EMPTY_TALLY, tallyOf } from './tally.js';
-import type { KindName } from './world-kind.js';
 
 /** An order to a worker process. */
 export interface Job {
-  readonly kind: KindName;
+  readonly kind: ScenarioName;
   readonly from: number;
   readonly count: number;
 }
@@ -17,7 +17,7 @@ let queue: Promise<void> = Promise.resolve();
 process.on('message', ({ kind, from, count }: Job) => {
   queue = queue.then(async () => {
     let tally = EMPTY_TALLY;
-    for (let seed = from; seed < from + count; seed++) tally = addTallies(tally, await tallyOf(KINDS[kind], seed));
+    for (let seed = from; seed < from + count; seed++) tally = addTallies(tally, await tallyOf(kind, seed));
     process.send?.(tally);
   });
 });

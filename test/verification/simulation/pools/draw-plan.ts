@@ -1,6 +1,5 @@
-import { CommonFaultDraw } from '../../../../src/testing/engine/draw.js';
-import { drawDisk, drawNetwork, drawRate } from '../../../../src/testing/nodes/draw-plan.js';
-import type { NetworkPlan, Whom } from '../../../../src/testing/nodes/plan.js';
+import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../../../../src/testing/engine/draw.js';
+import type { NetworkPlan, Whom } from '../../../../src/testing/engine/plan.js';
 import type {
   MemberPlan,
   PoolFault,
@@ -120,11 +119,7 @@ function drawPoolSchedule(
     return random.pick(random.chance(0.6) ? voters : members).id;
   };
   const common = new CommonFaultDraw(random, { minMs: promiseMs, maxMs: promiseMs, machinesSleep, ids, whom });
-  const weights = { ...WEIGHTS };
-  // Three kinds of faults are more frequent in this world, since trouble often comes from combinations.
-  for (let favourite = 0; favourite < 3; favourite++) {
-    weights[random.pick(Object.keys(WEIGHTS) as (keyof typeof WEIGHTS)[])] += 15;
-  }
+  const weights = biasWeights(random, WEIGHTS);
   if (!machinesSleep) weights.suspend = 0;
 
   const schedule: PoolScheduleItem[] = [];

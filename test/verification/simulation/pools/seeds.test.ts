@@ -1,13 +1,13 @@
 /** Whole pools in simulated worlds, from a seed: what a seed means, and that nothing breaks in the first ones. */
 import { describe, expect, test } from 'vitest';
-import { digestOfTrace } from '../../../../src/testing/nodes/scenario.js';
+import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
+import { digestOf } from '../../../../src/testing/engine/runner.js';
 import { rounds } from '../../../support/rounds.js';
-import { allPoolSometimes } from './coverage.js';
+import { POOL_COVERAGE } from './coverage.js';
 import { drawPoolPlan } from './draw-plan.js';
 import { runPoolWorld } from './scenario.js';
-import { PoolTrace } from './trace.js';
 
-const digest = (seed: number) => digestOfTrace((write) => runPoolWorld(seed, { hearers: [new PoolTrace(write)] }));
+const digest = (seed: number) => digestOf((trace) => runPoolWorld(seed, { trace }));
 
 describe('one seed', () => {
   test.each([1, 2, 3, 5])('%i: run twice, the same world, byte for byte', async (seed) => {
@@ -19,7 +19,7 @@ describe('one seed', () => {
   test('means for ever what it means today: plan, steps and occurrences of a few are pinned', async () => {
     const meanings = [];
     for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const sometimes = allPoolSometimes();
+      const sometimes = POOL_COVERAGE.map((condition) => new CoverageCounter(condition));
       const { plan, verdict, steps, simulatedMs } = await runPoolWorld(seed, { hearers: sometimes });
       const happened = sometimes.flatMap(({ name, count }) => (count > 0 ? [`${name}: ${count}`] : []));
       const machines = `${plan.voters.length} voters, ${plan.members.length} members`;

@@ -1,18 +1,10 @@
 import type { PoolMessage } from '../../../../src/core/pool/messages.js';
 import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
-import { describeCommonEvent, TraceOf } from '../../../../src/testing/nodes/events.js';
-import type { PoolHearer, PoolWorldEvent } from '../../../../src/testing/pools/events.js';
+import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
+import type { PoolWorldEvent } from '../../../../src/testing/pools/events.js';
 import type { ControlMessage } from '../../../../src/wire/pool/codec.js';
 
-/** Writes the events of a world of a pool, one line for each. */
-export class PoolTrace extends TraceOf<PoolWorldEvent> implements PoolHearer {
-  /** @param write receives each line, without a line break. */
-  constructor(write: (line: string) => void) {
-    super(write, describePoolEvent);
-  }
-}
-
-function describePoolEvent(event: PoolWorldEvent): string {
+export function describePoolEvent(event: PoolWorldEvent): string {
   switch (event.kind) {
     case 'elected':
       return `${event.by} leads ${event.election} with token ${event.term}`;

@@ -1,3 +1,5 @@
+import { NO_IMPOSSIBLE_ERROR, RECOVERS } from '../../../../src/testing/replicas/world.js';
+
 /** Everything that has to hold in a world of replicas. docs/internals/verification.md says what each means. */
 export const REPLICA_INVARIANTS = {
   'entries have a term that was won': { kind: 'safety', source: 'rule 16' },
@@ -8,8 +10,8 @@ export const REPLICA_INVARIANTS = {
   'applied at most once': { kind: 'safety', source: 'rule 26' },
   'acknowledged for ever': { kind: 'safety', source: 'rules 17 to 22' },
   linearizable: { kind: 'safety', source: 'rules 17 to 26' },
-  'no impossible error': { kind: 'safety', source: 'rule 14' },
-  'all is well after healing': { kind: 'liveness', source: 'rules 16 and 25' },
+  'no impossible error': { kind: NO_IMPOSSIBLE_ERROR.kind, source: NO_IMPOSSIBLE_ERROR.source },
+  'all is well after healing': { kind: RECOVERS.kind, source: RECOVERS.source },
   'a lost disk counts again': { kind: 'liveness', source: 'rule 22' },
 } as const;
 
