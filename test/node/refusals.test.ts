@@ -34,7 +34,7 @@ describe('Node.start', () => {
     [{ cluster: { name: 'x', voters: ['a,b,c'] } }, 'cluster.voters[0] is several ids in one string, "a,b,c"'],
     [{ cluster: ['a', 'b'] }, 'cluster is a list: give an object'],
     [{ cluster: { name: 'x', Voters: ['a'] } }, 'cluster.Voters is not an option: did you mean cluster.voters?'],
-    [{ id: 1 }, 'id is 1: an id is a text'],
+    [{ id: 1 }, 'id is 1: an id is a string'],
     [{ rpc: NatsRpcDriver }, 'rpc is the class NatsRpcDriver: give an RpcDriver'],
     [{ handler: { asyncError: 'log' } }, 'handler.asyncError is "log": give a function'],
     [{ log: new URL('file:///x') }, 'log is an object of the class URL: give the path'],

@@ -20,7 +20,7 @@ interface Crash {
   readonly before: WriteStep | undefined;
 }
 
-/** Tells whether a step is skipped and reported as done, for the twins. `isDropping` is true while old segments go. */
+/** Tells whether a step is skipped and reported as done, for the mutants. `isDropping` is true while old segments go. */
 type Skips = (step: WriteStep, during: { readonly isDropping: boolean }) => boolean;
 
 interface CrashAt {

@@ -58,7 +58,7 @@ describe('a start is refused, names the file, the place and the way back, and ch
       code: 'LOG_CORRUPT',
       message: expect.stringMatching(message),
     });
-    await expect(LogUser.open(storage)).rejects.toThrow(/start the node with an empty one: it then learns the log/);
+    await expect(LogUser.open(storage)).rejects.toThrow(/start the node with an empty one: it then catches up/);
     expect(await readdir(directory)).toEqual(before);
   });
 

@@ -18,23 +18,23 @@ export function copyGraph<T extends object>(root: T, isShared: IsShared): T {
     }
     if (isListOfNumbers(object)) return remember(object, object.slice());
     if (Array.isArray(object)) return remember(object, object.map(copyValue));
-    const twin: Fields = remember(object, Object.create(Object.getPrototypeOf(object)));
-    for (const [key, value] of Object.entries(object)) twin[key] = copyValue(value);
-    return twin;
+    const clone: Fields = remember(object, Object.create(Object.getPrototypeOf(object)));
+    for (const [key, value] of Object.entries(object)) clone[key] = copyValue(value);
+    return clone;
   }
-  function remember<O extends object>(object: object, twin: O): O {
-    copies.set(object, twin);
-    return twin;
+  function remember<O extends object>(object: object, clone: O): O {
+    copies.set(object, clone);
+    return clone;
   }
   function copyValue(value: unknown): unknown {
     return typeof value === 'object' && value !== null ? copy(value) : value;
   }
-  const twin = copy(root);
-  return isLike(root, twin) ? twin : root;
+  const clone = copy(root);
+  return isLike(root, clone) ? clone : root;
 }
 
-function isLike<T extends object>(root: T, twin: object): twin is T {
-  return Object.getPrototypeOf(root) === Object.getPrototypeOf(twin);
+function isLike<T extends object>(root: T, clone: object): clone is T {
+  return Object.getPrototypeOf(root) === Object.getPrototypeOf(clone);
 }
 
 /** Calls `visit` for every object of the graph once, held before holder last. */

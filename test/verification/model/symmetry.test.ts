@@ -35,7 +35,7 @@ describe('exploring one state for all that differ in who is who is exploring the
     expect(states.length).toBeLessThanOrEqual(classes.size * 24);
     // Whatever one member can do, the state that stands for it can do, and the invariants hold of both or of neither.
     for (const state of states)
-      if (differs(cluster, state, settle)) throw new Error(`${state.join()} is not like its twin`);
+      if (differs(cluster, state, settle)) throw new Error(`${state.join()} is not like its permuted`);
   });
 });
 
@@ -82,11 +82,11 @@ function folder(cluster: Cluster, settle: Settle) {
 
 /** Whether a state and the one that stands for it break different invariants, or lead to different states. */
 function differs(cluster: Cluster, state: Uint32Array, settle: Settle): boolean {
-  const twin = state.slice();
-  settle(twin);
-  if ((cluster.violationIn(state) === undefined) !== (cluster.violationIn(twin) === undefined)) return true;
-  if (cluster.leadersOf(state).length !== cluster.leadersOf(twin).length) return true;
-  return stepsOf(cluster, state, settle) !== stepsOf(cluster, twin, settle);
+  const permuted = state.slice();
+  settle(permuted);
+  if ((cluster.violationIn(state) === undefined) !== (cluster.violationIn(permuted) === undefined)) return true;
+  if (cluster.leadersOf(state).length !== cluster.leadersOf(permuted).length) return true;
+  return stepsOf(cluster, state, settle) !== stepsOf(cluster, permuted, settle);
 }
 
 function stepsOf(cluster: Cluster, state: Uint32Array, settle: Settle): string {

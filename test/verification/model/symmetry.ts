@@ -84,8 +84,8 @@ export class Symmetry {
   #machine(id: number, exchange: Exchange): number {
     const known = exchange.machines[id];
     if (known !== undefined && known >= 0) return known;
-    const twin = this.#exchangeMachine(this.#machines.at(id), exchange);
-    const result = this.#machines.idOf(twin);
+    const permuted = this.#exchangeMachine(this.#machines.at(id), exchange);
+    const result = this.#machines.idOf(permuted);
     fill(exchange.machines, id);
     exchange.machines[id] = result;
     return result;
@@ -93,11 +93,11 @@ export class Symmetry {
 
   #exchangeMachine(machine: Machine, { to }: Exchange): Machine {
     const { isShared, ids, settings } = this.#machines;
-    const twin = copyGraph(machine, isShared);
+    const permuted = copyGraph(machine, isShared);
     const newId = new Map<unknown, string>(ids.map((id, voter) => [id, ids[to[voter] ?? 0] ?? id]));
     const newSettings = new Map<unknown, unknown>(settings.map((old, voter) => [old, settings[to[voter] ?? 0]]));
     const exchanged = (value: unknown) => newId.get(value) ?? newSettings.get(value) ?? value;
-    visitGraph(twin, isShared, (object) => {
+    visitGraph(permuted, isShared, (object) => {
       if (object instanceof Float64Array) return;
       if (object instanceof Set) {
         const members = [...object].map(exchanged);
@@ -110,7 +110,7 @@ export class Symmetry {
       // Peers stand in the order of the list of voters.
       if (isListOfPeers(object)) object.sort((a, b) => (a.id < b.id ? -1 : 1));
     });
-    return Object.assign(twin, { voter: to[machine.voter] ?? 0 });
+    return Object.assign(permuted, { voter: to[machine.voter] ?? 0 });
   }
 
   #set(id: number, exchange: Exchange): number {
