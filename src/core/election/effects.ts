@@ -155,7 +155,7 @@ export const DUE = Object.freeze({
   surplusVoters: 7,
 } as const);
 
-export type Deadline = (typeof DUE)[keyof typeof DUE];
+export type DeadlineKind = (typeof DUE)[keyof typeof DUE];
 
 /** One time per entry of {@link DUE}. */
 type Times = [number, number, number, number, number, number, number, number];
@@ -167,11 +167,11 @@ const NEVER: Readonly<Times> = [NONE, NONE, NONE, NONE, NONE, NONE, NONE, NONE];
 export class DeadlineTable {
   readonly #atMs: Times = [...NEVER];
 
-  set(deadline: Deadline, atMs: number): void {
+  set(deadline: DeadlineKind, atMs: number): void {
     this.#atMs[deadline] = atMs;
   }
 
-  clear(deadline: Deadline): void {
+  clear(deadline: DeadlineKind): void {
     this.#atMs[deadline] = NONE;
   }
 
@@ -179,12 +179,12 @@ export class DeadlineTable {
     this.#atMs.fill(NONE);
   }
 
-  at(deadline: Deadline): number {
+  at(deadline: DeadlineKind): number {
     return this.#atMs[deadline];
   }
 
   /** Returns whether the deadline is due, and clears it if so. */
-  take(deadline: Deadline, nowMs: number): boolean {
+  take(deadline: DeadlineKind, nowMs: number): boolean {
     if (this.at(deadline) > nowMs) return false;
     this.clear(deadline);
     return true;

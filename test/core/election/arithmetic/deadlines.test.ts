@@ -1,9 +1,9 @@
 // The one table of everything that an elector waits for.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Deadline, DeadlineTable, DUE } from '../../../../src/core/election/effects.js';
+import { type DeadlineKind, DeadlineTable, DUE } from '../../../../src/core/election/effects.js';
 
-const deadlines: readonly Deadline[] = Object.values(DUE);
+const deadlines: readonly DeadlineKind[] = Object.values(DUE);
 
 test('there is none at first', () => {
   expect(new DeadlineTable().next()).toBe(Number.POSITIVE_INFINITY);
