@@ -104,7 +104,7 @@ export const beginAnewCommand: Command = {
     const change = { kind: 'forceRemove', voters: lost } as const;
     const promiseMs = longestPromise(reports);
     const limits = { timeoutMs: DEFAULT_TIMEOUT_MS + 2 * promiseMs, signal };
-    // `leastNumber` keeps fencing tokens increasing even if the lost voters had a newer configuration.
+    // `minNumber` keeps fencing tokens increasing even if the lost voters had a newer configuration.
     printVoters(
       await changeVoters(
         await createQueryDriver(call),
