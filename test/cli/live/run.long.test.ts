@@ -21,7 +21,7 @@ describe('graft run', () => {
     await using node = await GraftProcess.start(stage.run(script, { cluster: 'stubborn', args: ['--grace', '100ms'] }));
     await node.says(/^child \d+$/m);
     expect(await node.end('SIGTERM')).toBe(0);
-    expect(node.stderr).toMatch(/killed \(SIGKILL\)/);
+    expect(node.stderr).toMatch(/killing the program \(SIGKILL\)/);
     const child = Number(/^child (\d+)$/m.exec(node.stdout)?.[1]);
     await vi.waitUntil(() => isGone(child), 10_000);
 
