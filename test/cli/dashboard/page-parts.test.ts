@@ -176,6 +176,10 @@ describe('the timeline', () => {
     expect(spansWithin(PERIODS, 1_000, 400).map(({ period }) => period.leader)).toEqual(['a']);
   });
 
+  test('has a period that begins in the millisecond of the snapshot', () => {
+    expect(lanesOf(spansWithin(PERIODS, 600, 800))).toContain('a');
+  });
+
   test('has a lane for each leader, by name, and one for times without a leader', () => {
     expect(lanesOf(spansWithin(PERIODS, 1_000, 800))).toEqual(['a', 'b', 'nobody leads']);
   });

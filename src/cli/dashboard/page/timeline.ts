@@ -129,7 +129,7 @@ export function spansWithin(periods: readonly LeaderPeriod[], untilMs: number, w
   return periods.flatMap((period) => {
     const from = Math.max(0, (period.sinceMs - beginMs) / windowMs);
     const to = Math.min(1, ((period.untilMs ?? untilMs) - beginMs) / windowMs);
-    return to > 0 && from < 1 ? [{ period, from, to }] : [];
+    return to > 0 && from <= 1 ? [{ period, from, to }] : [];
   });
 }
 
