@@ -64,7 +64,9 @@ describe('with the permissions in docs/guide/pools.md', () => {
   test('a service cannot join the pool of another one, and the missing permission is named', async () => {
     await expect(join({ name: 'billing', jetstream: jetstream() })).rejects.toMatchObject({
       code: 'DRIVER_FAILED',
-      message: expect.stringMatching(/^the server does not let this user subscribe to \S*billing\S*; .*jetstream\.md/),
+      message: expect.stringMatching(
+        /^the server does not let this user subscribe to \S*billing\S*; .*guide\/pools\.md/,
+      ),
     });
   });
 
