@@ -136,13 +136,13 @@ export function poolTroublesOf(reports: readonly Report[]): readonly string[] {
   if (waiting.size > 0 && meeting.length === reports.length) {
     return [`the first start waits for ${[...waiting].join(', ')}: nobody is elected until then`];
   }
-  const seats = [...reports.flatMap(voterProblemsOf), ...conflictsOf(reports)];
+  const problems = [...reports.flatMap(voterProblemsOf), ...conflictsOf(reports)];
   if (voting < quorum)
-    return [`${voting} of ${voters.length} voters vote: nobody can be elected, in any pool`, ...seats];
+    return [`${voting} of ${voters.length} voters vote: nobody can be elected, in any pool`, ...problems];
   if (voting === quorum && voters.length > 1) {
-    return [`${voting} of ${voters.length} voters vote: one more loss, and no service has a leader`, ...seats];
+    return [`${voting} of ${voters.length} voters vote: one more loss, and no service has a leader`, ...problems];
   }
-  return seats;
+  return problems;
 }
 
 function voterProblemsOf({ voter, votes, membership, waitsFor }: Report): readonly string[] {

@@ -9,9 +9,9 @@ import type { MemberStatus } from '../../core/pool/status.js';
 import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
 import {
   decodeElectionRecord,
-  decodeHeardWrite,
   decodeIdentity,
   decodeNotice,
+  decodeObservedWrite,
   decodeSessionRecord,
   electionKey,
   encodeRecord,
@@ -74,7 +74,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           owner.post({ kind: 'answer', number, answer: this.#decode(reply) });
         },
         heard: (key, value) => {
-          const write = decodeHeardWrite(key.slice(pool.length + 1), value);
+          const write = decodeObservedWrite(key.slice(pool.length + 1), value);
           if (write !== undefined) postIfOpen({ kind: 'observed', write });
         },
         told: (payload) => {

@@ -6,10 +6,10 @@ import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import type {
   ElectionRecord,
-  HeardWrite,
   IdentityRecord,
   KnownBucket,
   Notice,
+  ObservedWrite,
   ReleasedElection,
   SessionRecord,
   ShardCount,
@@ -91,7 +91,7 @@ export function decodeElectionRecord(value: Uint8Array | undefined): ElectionRec
 }
 
 /** Decodes a write observed on the bucket's subjects. `key` is relative to the pool's prefix. */
-export function decodeHeardWrite(key: string, value: Uint8Array): HeardWrite | undefined {
+export function decodeObservedWrite(key: string, value: Uint8Array): ObservedWrite | undefined {
   const dot = key.indexOf('.');
   const [kind, name] = [key.slice(0, dot), key.slice(dot + 1)];
   if (kind === 'sessions') {

@@ -11,7 +11,7 @@ import { BucketShares } from './bucket-shares.js';
 import type { OtherSession, OtherSessions } from './other-sessions.js';
 import { Holders } from './other-sessions.js';
 import { type OwnSession, renewEveryMs } from './own-session.js';
-import type { HeardWrite, ReleasedElection, ShardCount } from './records.js';
+import type { ObservedWrite, ReleasedElection, ShardCount } from './records.js';
 
 /** How long a member waits for each one ahead of it in the order (rule J7, order). */
 const TURN_MS = 500;
@@ -174,7 +174,7 @@ export class BucketElections {
   // ------------------------------------------------------------ writes and notices of others
 
   /** Handles another member's write to an election key. The bucket may still reject it. */
-  receive({ election, record }: Extract<HeardWrite, { readonly kind: 'writeElection' }>): void {
+  receive({ election, record }: Extract<ObservedWrite, { readonly kind: 'writeElection' }>): void {
     const one = this.#elections.get(election);
     if (one === undefined || record.session === this.deps.own.session) return;
     one.greatestTerm = Math.max(one.greatestTerm, record.term);

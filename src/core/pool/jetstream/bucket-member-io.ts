@@ -1,7 +1,7 @@
 import type { Instant } from '../../../base/instants.js';
 import type { NodeId } from '../../../base/names.js';
 import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
-import type { BucketAction, BucketAnswer, HeardWrite, Notice } from './records.js';
+import type { BucketAction, BucketAnswer, Notice, ObservedWrite } from './records.js';
 
 export interface BucketMemberSettings {
   /** For operators, and for the takeover order (rule J7, order). Need not be unique. */
@@ -17,7 +17,7 @@ export type RequestNumber = number;
 /** A message to this member, from the bucket or from another member. */
 export type FromBucket =
   | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
-  | { readonly kind: 'observed'; readonly write: HeardWrite }
+  | { readonly kind: 'observed'; readonly write: ObservedWrite }
   | { readonly kind: 'notice'; readonly notice: Notice };
 
 export type BucketMemberInput = Instant & (MemberCall | FromBucket | { readonly kind: 'deadline' });

@@ -9,7 +9,7 @@ import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSe
 import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession, renewEveryMs } from './own-session.js';
-import type { BucketNotice, HeardWrite, KnownBucket, Notice } from './records.js';
+import type { BucketNotice, KnownBucket, Notice, ObservedWrite } from './records.js';
 
 /** The request timeout is a third of `promiseMs`, up to this. */
 const MAX_REQUEST_TIMEOUT_MS = 1_000;
@@ -194,7 +194,7 @@ export class BucketMemberRules {
       this.#outbox.send({ kind: 'notify', notice: { kind: 'confirmed', session: this.session, renewal } });
   }
 
-  #onWrite(write: HeardWrite, { nowMs }: Instant): void {
+  #onWrite(write: ObservedWrite, { nowMs }: Instant): void {
     this.#identity.notePromise(write.record.promiseMs);
     if (write.kind === 'writeElection') this.#elections.receive(write);
     else if (write.session !== this.session) this.#others.receive(write.session, write.record, nowMs);

@@ -83,7 +83,7 @@ export type BucketAnswer =
   | { readonly kind: 'refused' };
 
 /** A write as the other members see it when it is published. The bucket may still reject it. */
-export type HeardWrite =
+export type ObservedWrite =
   | { readonly kind: 'writeSession'; readonly session: Session; readonly record: SessionRecord }
   | { readonly kind: 'writeElection'; readonly election: ElectionName; readonly record: ElectionRecord };
 

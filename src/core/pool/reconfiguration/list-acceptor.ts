@@ -39,7 +39,7 @@ export class ListAcceptor {
   }
 
   receive({ round, list, next }: ListRequest): void {
-    const { durable } = this;
+    const durable = this.#durable;
     if (!durable.hasBegun) return;
     if (list !== undefined) this.adopt(list);
     if (!durable.isListed || durable.list === undefined) return;
@@ -80,15 +80,11 @@ export class ListAcceptor {
   }
 
   protected mayPromiseRound({ number }: ListRequest['round']): boolean {
-    return number > this.durable.round.number;
+    return number > this.#durable.round.number;
   }
 
   protected isAboveAllTerms({ number }: VoterList): boolean {
-    return number > this.durable.greatestTerm();
-  }
-
-  protected get durable(): VoterDurableState {
-    return this.#durable;
+    return number > this.#durable.greatestTerm();
   }
 
   #accept(round: number, list: VoterList): void {
@@ -97,9 +93,11 @@ export class ListAcceptor {
 
   #reportReplaced(): void {
     const { id } = this.#settings;
-    const seat = this.#durable.list === undefined ? undefined : journalOf(this.#durable.list, id);
+    const journal = this.#durable.list === undefined ? undefined : journalOf(this.#durable.list, id);
     const reason =
-      seat === undefined ? `${id} was removed from the list of voters` : `another directory has replaced that of ${id}`;
+      journal === undefined
+        ? `${id} was removed from the list of voters`
+        : `another directory has replaced that of ${id}`;
     this.#outbox.report(
       'VOTER_REPLACED',
       `${reason}, so this one does not vote any more: stop this voter. If it should vote again, give it an empty ` +
