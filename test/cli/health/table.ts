@@ -14,6 +14,7 @@ export const STATES = { ...NODE_STATES, ...POOL_STATES };
 
 /** The rows of the table in docs/operations/health.md. */
 export const ROWS = (await readPage('docs/operations/health.md')).text
+  .replace(/^.*?(?=^\| product \|)/ms, '')
   .split('\n')
   .filter((line) => line.startsWith('| '))
   .slice(1)
