@@ -379,7 +379,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   /**
    * Closes the node because its driver or its core has failed permanently. Otherwise it would look alive, but could
-   * neither vote nor lead (rule 16, only a person ends a node).
+   * neither vote nor lead (rule L1, recovery).
    */
   #closeWith(failure: GraftError): void {
     if (!this.isOpen) return;

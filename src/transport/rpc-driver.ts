@@ -30,8 +30,8 @@ export interface DriverContext {
   /** Reports a problem that the user should hear of, such as a malformed message or a lost connection. */
   readonly report: (error: GraftError) => void;
   /**
-   * Tells the node that this driver will never carry anything again. The node reports `error` and closes (rule 16, only
-   * a person ends a node). Call it only for what the user alone can mend; the driver waits for trouble that may pass.
+   * Tells the node that this driver will never carry anything again. The node reports `error` and closes (rule L1,
+   * recovery). Call it only for what the user alone can mend; the driver waits for trouble that may pass.
    * Absent where there is no node.
    */
   readonly ended?: (error: GraftError) => void;

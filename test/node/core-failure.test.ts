@@ -1,4 +1,4 @@
-// Rule 16: a node whose elector has thrown must not look alive. It stops leading at once, says why, and closes.
+// Rule L1: a node whose elector has thrown must not look alive. It stops leading at once, says why, and closes.
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Elector } from '../../src/core/election/elector.js';

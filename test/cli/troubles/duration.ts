@@ -1,6 +1,6 @@
 /**
  * How long each trouble lasts, in milliseconds: two seconds, so that all of them pass within a minute or two. With
- * GRAFT_TROUBLE_SECONDS=10, as docs/reference/nats.md has it, they last for as long as people take to notice.
+ * GRAFT_TROUBLE_SECONDS=10, they last for as long as people take to notice.
  */
 export const TROUBLE_MS = Number(process.env['GRAFT_TROUBLE_SECONDS'] ?? 2) * 1_000;
 

@@ -324,7 +324,7 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
   },
 ];
 
-/** Too large for CI; docs/internals/verification.md has their figures. */
+/** Too large for CI. */
 export const LARGE_CONFIGURATIONS: readonly Configuration[] = [
   {
     ...PLAIN,

@@ -14,7 +14,7 @@ export interface Rest {
 }
 
 /**
- * Takes away what makes no difference to what comes: see docs/internals/verification.md, "What is one state". Time is 0 from
+ * Takes away what makes no difference to what comes: see docs/internals/verification.md, "Model checking". Time is 0 from
  * now on, a candidate asks in round 1, and what is only ever shown to people is gone.
  */
 export function putToRest(machine: { readonly elector: Elector }, { leaseMs, isShared, heirs }: Rest): void {

@@ -3,7 +3,7 @@ import type { Fields, IsShared } from '../model/object-graph.js';
 import { visitGraph } from '../model/object-graph.js';
 
 /**
- * Removes differences that have no effect on the future (docs/internals/verification.md, "Pools"). Time is 0 from now on.
+ * Removes differences that have no effect on the future (docs/internals/verification.md, "Model checking"). Time is 0 from now on.
  * Members that only wait never count as dead, and send no frames without a reason. An end that nothing waits for is
  * removed.
  *
