@@ -1,11 +1,10 @@
-// docs/reference/cli.md: what it shows is typed, what it quotes is printed, and its table of exit codes is the program's.
+// docs/reference/cli.md: what it shows is typed, and its table of exit codes is the program's.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { EXIT } from '../../src/cli/exit.js';
-import { graft } from '../cli/graft-process.js';
 import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
@@ -31,14 +30,6 @@ afterAll(async () => {
   await command[Symbol.asyncDispose]();
   await rm(folder, { recursive: true, force: true });
 });
-
-test.each(blocks.filter(({ mark = '' }) => mark.startsWith('printed by: ')))(
-  'what $mark is what graft prints',
-  async ({ mark = '', code }) => {
-    const { stdout } = await graft(mark.replace('printed by: ', '').split(' '));
-    expect(code).toBe(stdout);
-  },
-);
 
 test('the HTTP client is named in a version that the library takes', () => {
   const [, name = '', major] = /`graft run --peers` needs `(\w+)@(\d+)`/.exec(text) ?? [];

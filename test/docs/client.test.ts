@@ -1,8 +1,8 @@
-// docs/reference/client.md: each piece of code is compiled, and the first one is run against a cluster.
+// docs/reference/client.md: its first example is run against a cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AskedCluster, VOTERS } from '../client/inquirers.js';
 import { NatsServer } from '../support/nats-server.js';
-import { asFiles, codeBlocks } from './code-blocks.js';
+import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
@@ -16,12 +16,6 @@ beforeAll(async () => {
   server = await NatsServer.start();
 });
 afterAll(() => server.stop());
-
-test('the code in docs/reference/client.md compiles under strict options', async () => {
-  await using project = await UserProject.create();
-  expect(programs).toHaveLength(4);
-  expect(await project.complaints(asFiles(programs))).toBe('');
-});
 
 test('its first example names the leader and every node', async () => {
   const [block] = programs.filter(({ mark }) => mark === 'runs: against three nodes');

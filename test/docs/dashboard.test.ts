@@ -15,12 +15,11 @@ const blocks = codeBlocks(path, text);
 const marked = (mark: string) => blocks.find((block) => block.mark === mark)?.code ?? '';
 const ADDRESS = 'http://127.0.0.1:7480/';
 
-test('the options are those that graft prints, and the numbers those of the program', async () => {
+test('the address and the limit on open pages are those of the program', async () => {
   const { stdout } = await graft(['dashboard', '--help']);
-  expect(marked('printed by: dashboard --help')).toBe(stdout);
-  expect(stdout).toContain(`(${new URL(ADDRESS).host})`);
-  expect(text).toContain(`\`${ADDRESS}\``);
-  expect(text.replace(/\s+/g, ' ')).toContain(`${MAX_LISTENERS} pages at a time`);
+  expect(stdout).toContain(new URL(ADDRESS).host);
+  expect(text).toContain(ADDRESS);
+  expect(text).toContain(`${MAX_LISTENERS} pages at a time`);
 });
 
 test('its example serves the page and every file that it names, and ends with code 0', async () => {

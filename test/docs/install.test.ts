@@ -17,7 +17,7 @@ const BY_NAME = new RegExp(FETCHES.source + ARGUMENTS.source + NAME.source, 'g')
 
 function filesIn(folder: string): readonly Page[] {
   return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
+    .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name))
     .map((path) => ({ path: relative(root, path), text: readFileSync(path, 'utf8') }));
 }
@@ -40,7 +40,7 @@ test.each([
   'npm exec -- graft demo',
   'yarn global add "graft-election"',
   'pnpm dlx graft-election',
-])('twin: %j is found', (text) => {
+])('mutant: %j is found', (text) => {
   expect(text.match(BY_NAME)).toHaveLength(1);
 });
 

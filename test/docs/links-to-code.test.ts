@@ -15,7 +15,7 @@ interface Mention {
 /** Functions are written `Class.method()` or `name()`. */
 function mentionsIn(text: string): readonly Mention[] {
   return text.split('\n').flatMap((line) => {
-    const path = /\]\(\.\.\/(src\/[^)]+)\)/.exec(line)?.[1];
+    const path = /\]\((?:\.\.\/)+(src\/[^)]+)\)/.exec(line)?.[1];
     return [...line.matchAll(/`([\w#.]+)\(\)`/g)].map(([, name = '']) => ({ name, path }));
   });
 }

@@ -1,4 +1,4 @@
-// A link that leads nowhere is a promise that is not kept: every relative one must resolve, its heading included.
+// Every relative link must resolve, including its heading.
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type Page, readPages } from './pages.js';
@@ -44,7 +44,7 @@ describe('relative links', () => {
     expect(faultsIn(pages)).toEqual([]);
   });
 
-  test('twin: a missing file and a missing heading are seen, and code is not read', () => {
+  test('mutant: a missing file and a missing heading are seen, and code is not read', () => {
     const pages = [
       {
         path: 'docs/a.md',

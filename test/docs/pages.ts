@@ -13,9 +13,12 @@ export async function readPage(path: string): Promise<Page> {
   return { path, text: await readFile(`${root}${path}`, 'utf8') };
 }
 
-/** Every page: those beside the README, and those in docs/. */
+/** Every page: those beside the README, and those in the folders for users. */
 export async function readPages(): Promise<readonly Page[]> {
-  const [top, docs] = await Promise.all([readdir(root), readdir(`${root}docs`, { recursive: true })]);
-  const paths = [...top, ...docs.map((name) => `docs/${name}`)].filter((path) => path.endsWith('.md'));
-  return await Promise.all(paths.sort().map(readPage));
+  const paths = await readdir(root);
+  for (const folder of ['deploy', 'docs', 'examples', 'findings']) {
+    paths.push(...(await readdir(root + folder, { recursive: true })).map((name) => `${folder}/${name}`));
+  }
+  const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));
+  return await Promise.all(pages.sort().map(readPage));
 }

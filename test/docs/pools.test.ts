@@ -9,8 +9,8 @@ import { RunningService } from './running-service.js';
 import { ShellCommand } from './shell-command.js';
 import { UserProject } from './user-project.js';
 
-const blocks = (await Promise.all(['README.md', 'docs/guide/pools.md', 'docs/guide/pools.md'].map(readPage))).flatMap(
-  ({ path, text }) => codeBlocks(path, text),
+const blocks = (await Promise.all(['README.md', 'docs/guide/pools.md'].map(readPage))).flatMap(({ path, text }) =>
+  codeBlocks(path, text),
 );
 const shown = (mark: string) => blocks.find((each) => each.mark === `runs: ${mark}`)?.code ?? '';
 
@@ -79,4 +79,13 @@ test('copies on JetStream elect one of them, with nothing else running; after SI
   const first = await newLeader([a, b]);
   expect(await first.end('SIGTERM'), first.output).toBe(0);
   await newLeader([a, b], tokenOf(first));
+});
+
+test('the program for shards takes all twelve when it runs alone', async () => {
+  await using server = await JetstreamCluster.start(1);
+  await using project = await UserProject.create();
+  const program = await programOf('shards', project, { url: server.urls.join() });
+  await using only = new RunningService(program, [], project.folder);
+  await only.prints(/(?:.* owns shard \d+ .*\n){12}/);
+  expect(await only.end('SIGTERM'), only.output).toBe(0);
 });

@@ -1,37 +1,24 @@
 // Every program that the pages for users show is compiled, and those that can run by themselves are run.
 import { describe, expect, test } from 'vitest';
 import { asFiles, codeBlocks } from './code-blocks.js';
-import { readPage } from './pages.js';
+import { readPages } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-const PAGES = [
-  'README.md',
-  'docs/reference/errors.md',
-  'docs/guide/elections.md',
-  'docs/guide/pools.md',
-  'docs/guide/elections.md',
-  'docs/reference/options.md',
-  'docs/guide/pools.md',
-  'docs/guide/replicas.md',
-  'docs/guide/testing.md',
-];
+/** The README, and the pages for users. `npm run check:package` compiles and runs the recipes and the CommonJS code. */
+const PAGES = /^(?:README|docs\/(?:guide|operations|reference)\/(?!recipes|compatibility))/;
+/** test/transport/suite.test.ts runs the example driver with the conformance suite. */
+const DRIVER_EXAMPLE = /EventHubRpcDriver/;
 
-/** Besides code: commands to type, statements for a database, and what a program prints. */
-const NO_PROGRAMS = ['sh', 'sql', 'text'];
-
-const blocks = (await Promise.all(PAGES.map(readPage))).flatMap(({ path, text }) => codeBlocks(path, text));
-const programs = blocks.filter(({ language }) => !NO_PROGRAMS.includes(language));
+const blocks = (await readPages())
+  .filter(({ path }) => PAGES.test(path))
+  .flatMap(({ path, text }) => codeBlocks(path, text));
+const programs = blocks.filter(({ language, code }) => /^[jt]s$/.test(language) && !DRIVER_EXAMPLE.test(code));
 
 describe('the code of the pages for users', () => {
-  test('is JavaScript or TypeScript, and each piece says whether it is checked or also run', () => {
-    expect([...new Set(programs.map(({ page }) => page))]).toEqual(PAGES);
-    for (const { page, line, language, mark = '' } of programs) {
-      expect(language, `${page}:${line}`).toMatch(/^[jt]s$/);
-      expect(mark, `${page}:${line}`).toMatch(
-        /^(?:checked: .*|runs: three processes|runs: three copies that vote|runs: any number of copies|runs: copies on JetStream|runs: while NATS is away|runs: three replicas|runs: as printed below)$/,
-      );
-    }
+  test('is marked as checked, or as also run', () => {
+    expect(programs.length).toBeGreaterThan(30);
+    for (const { page, line, mark = '' } of programs) expect(mark, `${page}:${line}`).toMatch(/^(?:checked|runs: )/);
   });
 
   test('compiles under strict options, against the types of this library', async () => {
@@ -39,7 +26,7 @@ describe('the code of the pages for users', () => {
     expect(await project.complaints(asFiles(programs))).toBe('');
   });
 
-  test('twin: code that does not fit the library is complained about', async () => {
+  test('mutant: code that does not fit the library is complained about', async () => {
     await using project = await UserProject.create();
     const complaints = await project.complaints(
       new Map([

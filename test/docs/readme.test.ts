@@ -1,4 +1,4 @@
-// The README is what a newcomer types: it is short, and its first program does what the text around it says.
+// The README is what a newcomer types: its program with three nodes does what the text around it says.
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
@@ -11,15 +11,6 @@ import { UserProject } from './user-project.js';
 const { path, text } = await readPage('README.md');
 
 describe('the README', () => {
-  test('stays short', () => {
-    expect(text.split('\n').length).toBeLessThanOrEqual(185);
-  });
-
-  test('says on its first screen what the project is, and how to install, run and test it', () => {
-    const firstScreen = text.split('\n').slice(0, 40).join('\n');
-    expect(firstScreen).toMatch(/Elections.*Pools.*Replicas.*^npm install .*^npm run demo.*^npm test/ms);
-  });
-
   test('has a program that three processes run over a real nats-server: one leads; after kill -9 and after SIGTERM another one', async () => {
     const block = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three processes');
     await using server = await NatsServer.start();

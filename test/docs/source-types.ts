@@ -1,10 +1,27 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 
-/** The members of a type, read from the source up to the next empty line: types are gone when tests run. */
-export async function membersOf(file: string, declaration: RegExp, member: RegExp): Promise<readonly string[]> {
-  const source = await readFile(new URL(`../../src/${file}`, import.meta.url), 'utf8');
-  const start = declaration.exec(source)?.index ?? Number.NaN;
-  const end = source.indexOf('\n\n', start);
-  const body = source.slice(start, end < 0 ? undefined : end);
-  return [...body.matchAll(member)].map(([, name = '']) => name);
+const SOURCE = new URL('../../src/', import.meta.url);
+const API_REPORT = new URL('../compatibility/api/types.api.md', import.meta.url);
+
+/** The members of a type, read from whichever source file declares it, up to the next empty line. */
+export async function membersOf(declaration: RegExp, member: RegExp): Promise<readonly string[]> {
+  for (const file of await readdir(SOURCE, { recursive: true })) {
+    if (!file.endsWith('.ts')) continue;
+    const source = await readFile(new URL(file, SOURCE), 'utf8');
+    const start = source.search(declaration);
+    if (start < 0) continue;
+    const [body = ''] = source.slice(start).split('\n\n');
+    return [...body.matchAll(member)].map(([, name = '']) => name);
+  }
+  throw new Error(`no file in src/ matches ${declaration}`);
+}
+
+/** The fields of a public interface, including inherited ones, according to the API report. */
+export async function publicFieldsOf(name: string): Promise<readonly string[]> {
+  const report = await readFile(API_REPORT, 'utf8');
+  const [, head, body] = new RegExp(`^interface ${name}\\b([^{]*)\\{$(.*?)^\\}`, 'ms').exec(report) ?? [];
+  if (head === undefined || body === undefined) throw new Error(`the API report has no interface ${name}`);
+  const parents = /extends (.*)/.exec(head)?.[1]?.match(/\w+/g) ?? [];
+  const inherited = await Promise.all(parents.map(publicFieldsOf));
+  return [...inherited.flat(), ...(body.match(/(?<=^ {4}readonly )\w+/gm) ?? [])];
 }

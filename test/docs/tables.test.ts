@@ -4,12 +4,13 @@ import { describe, expect, test } from 'vitest';
 import { leaseDurationMs } from '../../src/base/lease.js';
 import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/base/timings.js';
 import { readPage, readPages } from './pages.js';
-import { membersOf } from './source-types.js';
+import { membersOf, publicFieldsOf } from './source-types.js';
 
-/** The cells of a page's table rows. */
-async function rowsOf(path: string): Promise<readonly (readonly string[])[]> {
+/** The cells of the table rows of a page, or of one of its sections. */
+async function rowsOf(path: string, section?: string): Promise<readonly (readonly string[])[]> {
   const { text } = await readPage(path);
-  const rows = text.split('\n').filter((line) => line.startsWith('| '));
+  const part = section === undefined ? text : text.split(/^## /m).find((each) => each.startsWith(`${section}\n`));
+  const rows = (part ?? '').split('\n').filter((line) => line.startsWith('| '));
   return rows.map((line) =>
     line
       .slice(1, -1)
@@ -19,53 +20,58 @@ async function rowsOf(path: string): Promise<readonly (readonly string[])[]> {
 }
 
 /** What the first cells name in backticks. */
-async function namesIn(path: string): Promise<readonly string[]> {
-  return (await rowsOf(path)).flatMap(([first = '']) =>
+async function namesIn(path: string, section?: string): Promise<readonly string[]> {
+  return (await rowsOf(path, section)).flatMap(([first = '']) =>
     [...first.matchAll(/`([\w.]+)`/g)].map(([, name = '']) => name),
   );
 }
 
 describe('docs/reference/errors.md', () => {
   test('explains every error code that there is, and no other', async () => {
-    const codes = await membersOf('base/errors.ts', /^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
+    const codes = await membersOf(/^export type GraftErrorCode/m, /^ {2}\| '([A-Z_]+)'/gm);
     expect(codes.length).toBeGreaterThan(20);
     expect([...(await namesIn('docs/reference/errors.md'))].sort()).toEqual([...codes].sort());
   });
 });
 
 describe('docs/reference/options.md', () => {
-  test('lists every option and every timing that there is, and no other', async () => {
-    const field = /^ {2}readonly (\w+)\??:/gm;
-    const options = [
-      ...(await membersOf('core/election/options.ts', /^export interface ElectionOptions/m, field)),
-      ...(await membersOf('node/options.ts', /^export interface NodeOptions/m, field)),
-    ];
-    const timings = await membersOf('base/timings.ts', /^export interface Timings/m, field);
-    expect(options.length).toBeGreaterThan(10);
-    expect(timings).toHaveLength(5);
-    const ofReplicas = [
-      ...(await membersOf('replica/options.ts', /^export interface ReplicationOptions/m, field)),
-      ...(await membersOf('replica/options.ts', /^export interface ReplicaOptions/m, field)),
-    ];
-    expect(ofReplicas).toContain('machine');
-    const parts = [['cluster', ['cluster.name', 'cluster.voters', 'cluster.size']] as const];
-    const expected = [
-      ...options.filter((name) => name !== 'cluster'),
-      ...parts.flatMap(([, names]) => names),
-      ...timings.map((name) => `timings.${name}`),
-      ...ofReplicas.filter((name) => !options.includes(name)),
-    ];
-    const listed = (await namesIn('docs/reference/options.md')).filter((name) => name !== 'size' && name !== 'voters');
-    expect([...listed].sort()).toEqual([...expected].sort());
+  const PAGE = 'docs/reference/options.md';
+
+  test.each([
+    ['Node', ['NodeOptions']],
+    ['Timings', ['Timings']],
+    ['Leader work', ['LeadOptions', 'RetryOptions']],
+    ['Threads', ['ThreadOptions']],
+    ['Pool members', ['PoolOptions']],
+    ['Pool voters', ['VoterStartOptions']],
+    ['Replicas', ['ReplicaOptions']],
+    ['NATS driver', ['NatsDriverOptions']],
+    ['HTTP driver', ['HttpDriverOptions']],
+    ['Cluster client', ['ClusterClientOptions']],
+  ])('lists under %j the fields of %j, and no others', async (section, types) => {
+    const fields = new Set((await Promise.all(types.map(publicFieldsOf))).flat());
+    expect([...(await namesIn(PAGE, section))].sort()).toEqual([...fields].sort());
   });
 
-  test('gives the defaults of the timings as they are', async () => {
-    const defaults = new Map((await rowsOf('docs/reference/options.md')).map(([name, value]) => [name, value]));
-    for (const [name, value] of Object.entries(DEFAULT_TIMINGS)) {
-      expect(defaults.get(`\`timings.${name}\``), name).toBe(String(value));
+  test('gives the default and relaxed timings as they are', async () => {
+    const rows = new Map((await rowsOf(PAGE, 'Timings')).map(([name, ...cells]) => [name, cells]));
+    for (const [column, timings] of [DEFAULT_TIMINGS, RELAXED_TIMINGS].entries()) {
+      for (const [name, value] of Object.entries(timings)) {
+        expect(rows.get(`\`${name}\``)?.[column], name).toBe(String(value));
+      }
     }
-    expect(defaults.get('`timings.requestIntervalMs`')).toMatch(/^0\.3 of the heartbeat interval/);
+    expect(rows.get('`requestIntervalMs`')?.[0]).toMatch(/^0\.3 of the heartbeat interval/);
     expect(parseTimings({ heartbeatIntervalMs: 200 }).requestIntervalMs).toBe(60);
+  });
+});
+
+describe('docs/reference/cli.md', () => {
+  test('names every flag and variable of the API report, and no other flag', async () => {
+    const surface = await readFile(new URL('../compatibility/api/surface.txt', import.meta.url), 'utf8');
+    const { text } = await readPage('docs/reference/cli.md');
+    const flagsIn = (source: string) => new Set(source.match(/(?<![\w-])--[a-z][a-z-]*/g));
+    expect(flagsIn(text)).toEqual(flagsIn(surface));
+    for (const variable of surface.match(/\b(?:GRAFT|NATS)_[A-Z]+\b/g) ?? []) expect(text).toContain(variable);
   });
 });
 
@@ -88,7 +94,7 @@ describe('docs/reference/formats.md', () => {
 describe('docs/README.md', () => {
   test('lists every page', async () => {
     const { text } = await readPage('docs/README.md');
-    const listed = [...text.matchAll(/\]\(([\w-]+\.md)\)/g)].map(([, name]) => `docs/${name}`);
+    const listed = [...text.matchAll(/\]\(([\w/-]+\.md)\)/g)].map(([, name]) => `docs/${name}`);
     const pages = (await readPages()).map(({ path }) => path);
     const others = pages.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
     expect(listed.sort()).toEqual(others);

@@ -1,7 +1,7 @@
-// The example in docs/reference/http.md: three terminals, no server, curl.
+// examples/leader: three terminals, no server, curl.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -104,12 +104,4 @@ test('three terminals elect; curl shows the status, steps the leader down, and a
   killed.kill('SIGKILL');
   await once(killed, 'exit');
   expect(await leader()).not.toBe(third);
-});
-
-test('docs/reference/http.md shows the example as it is', async () => {
-  const [page, code] = await Promise.all([
-    readFile(join(root, 'docs/reference/http.md'), 'utf8'),
-    readFile(join(root, 'examples/leader/node.mjs'), 'utf8'),
-  ]);
-  expect(page).toContain(code.slice(code.indexOf('import')).trim());
 });

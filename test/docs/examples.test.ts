@@ -1,0 +1,64 @@
+// The projects in examples/ do what their READMEs say. test/transport/http/example.long.test.ts runs examples/leader.
+import { copyFile, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { ReservedPorts } from '../transport/http/reserved-ports.js';
+import { RunningService } from './running-service.js';
+import { UserProject } from './user-project.js';
+
+const WAIT = { timeout: 30_000, interval: 50 };
+
+/** Copies an example into a project that has the library installed, and returns its path there. */
+async function install(example: string, project: UserProject): Promise<string> {
+  const program = join(project.folder, basename(example));
+  await copyFile(new URL(`../../examples/${example}`, import.meta.url), program);
+  return program;
+}
+
+function shardCountOf({ output }: RunningService): number {
+  return (output.match(/^took /gm)?.length ?? 0) - (output.match(/^released /gm)?.length ?? 0);
+}
+
+test('shards: two workers own six each, and one owns all twelve after the other has stopped', async () => {
+  await using server = await JetstreamCluster.start(1);
+  await using project = await UserProject.create();
+  const program = await install('shards/worker.mjs', project);
+  const start = () => new RunningService(program, [], project.folder, { NATS_URL: server.urls.join() });
+  await using a = start();
+  await using b = start();
+  await vi.waitFor(() => expect([a, b].map(shardCountOf)).toEqual([6, 6]), WAIT);
+  expect(await a.end('SIGINT'), a.output).toBe(0);
+  await vi.waitFor(() => expect([a, b].map(shardCountOf)).toEqual([0, 12]), WAIT);
+});
+
+test('shared-state: the stock never goes below zero, and a replica recovers it after a lost disk', async () => {
+  await using project = await UserProject.create();
+  await using ports = await ReservedPorts.reserve(6);
+  const program = await install('shared-state/stock.mjs', project);
+  const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
+  const start = (at: number) =>
+    new RunningService(program, ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
+  const request = async (at: number, change?: number) => {
+    const method = change === undefined ? 'GET' : 'POST';
+    const response = await fetch(`http://127.0.0.1:${apiPorts[at]}/apples?change=${change}`, { method });
+    return `${response.status} ${(await response.text()).trim()}`;
+  };
+  const untilReads = (at: number, count: number) =>
+    vi.waitFor(async () => expect(await request(at)).toBe(`200 ${count}`), WAIT);
+
+  for (const port of ports.all) await ports.take(port);
+  await using a = start(0);
+  await using b = start(1);
+  await using _c = start(2);
+  for (const at of [0, 1, 2]) await untilReads(at, 0);
+  expect(await request(0, 5)).toBe('200 5');
+  expect(await request(1, -2)).toBe('200 3');
+  expect(await request(2, -4)).toBe('409 only 3 in stock');
+
+  await a.end('SIGKILL');
+  await rm(join(project.folder, 'stock-a'), { recursive: true });
+  await using _replacement = start(0);
+  await untilReads(0, 3);
+  expect(await b.end('SIGTERM'), b.output).toBe(0);
+});
