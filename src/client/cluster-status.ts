@@ -2,31 +2,28 @@ import type { ClusterName, NodeId } from '../base/names.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { troublesOf } from './problems.js';
 
-/** The status of the nodes of a cluster. Each node answers at its own instant within one round of questions. */
+/** The status of a cluster's nodes. Each responds at its own instant within one round of requests. */
 export interface ClusterStatus {
   readonly cluster: ClusterName;
   /** The end of the round, in milliseconds of wall time. */
   readonly atMs: number;
-  /**
-   * The node that says that it leads. During a leadership transfer there can be two, and the one with the higher term
-   * counts.
-   */
+  /** The node that claims to lead. During a leadership transfer there can be two, and the higher term wins. */
   readonly leader: NodeId | undefined;
-  /** The highest term that a node has told; 0 if nobody answered. */
+  /** The highest reported term; 0 if no node responded. */
   readonly term: number;
-  /** The voters: as given to the client, or else as the nodes tell. `undefined` where only their number is known. */
+  /** As given to the client, or else as the nodes report. `undefined` if only their number is known. */
   readonly voters: readonly NodeId[] | undefined;
-  /** The nodes that answered, by id. Two processes that share an id are two. */
+  /** The nodes that responded, sorted by id. Processes that share an id are listed separately. */
   readonly nodes: readonly NodeReport[];
-  /** The voters that did not answer in time, where voters are known. */
+  /** The voters that did not respond in time, if the voters are known. */
   readonly missing: readonly NodeId[];
-  /** The number of voters that did not answer in time, known by name or not. */
+  /** The number of voters that did not respond in time, whether or not their ids are known. */
   readonly missingCount: number;
-  /** Problems of the cluster, in words. */
+  /** Descriptions of the cluster's problems. */
   readonly troubles: readonly string[];
 }
 
-/** Collects the answers of one round. */
+/** Collects the responses of one round. */
 export class Round {
   readonly #cluster: ClusterName;
   readonly #voters: readonly NodeId[] | undefined;
@@ -39,14 +36,14 @@ export class Round {
   }
 
   add(report: NodeReport): void {
-    // No real cluster has more nodes: somebody is inventing them.
+    // No real cluster has more nodes, so further responses are forged.
     if (this.#reports.size >= MAX_NODES) return;
     this.#reports.set(`${report.id} ${report.incarnation}`, report);
   }
 
-  /** Tells whether every voter has answered. Observers are not listed, and may still answer. */
+  /** Observers are not listed anywhere, and may still respond. */
   get hasAllVoters(): boolean {
-    // Not sorted: this is asked at every answer, and there can be any number of observers.
+    // Not sorted: this runs for every response, and there can be any number of observers.
     const nodes = [...this.#reports.values()];
     return nodes.length > 0 && this.#missingCount(nodes) === 0;
   }
@@ -73,7 +70,7 @@ export class Round {
     };
   }
 
-  /** The list of the leader counts, since its voters have elected it. */
+  /** Prefers the leader's list, since those voters have elected it. */
   #voterList(nodes: readonly NodeReport[]): readonly NodeId[] | undefined {
     return this.#voters ?? (leaderAmong(nodes) ?? nodes.find(({ voters }) => voters !== undefined))?.voters;
   }
@@ -97,7 +94,7 @@ function missingAmong(nodes: readonly NodeReport[], voters: readonly NodeId[] | 
   return (voters ?? []).filter((voter) => !present.has(voter));
 }
 
-/** A difference between one round of questions and the next. */
+/** A difference between one round of requests and the next. */
 export type ClusterChange =
   | {
       readonly kind: 'leader';
@@ -120,7 +117,7 @@ export function changesBetween(before: ClusterStatus | undefined, now: ClusterSt
   const nodesNow = byId(now);
   for (const [id, node] of nodesNow) changes.push(...changesOf(nodesBefore.get(id), node));
   for (const id of nodesBefore.keys()) if (!nodesNow.has(id)) changes.push({ kind: 'silent', id });
-  // A voter that never answered is reported once.
+  // A voter that never responded is reported once.
   if (before === undefined) for (const id of now.missing) changes.push({ kind: 'silent', id });
   const troublesBefore = before?.troubles ?? [];
   for (const text of now.troubles) if (!troublesBefore.includes(text)) changes.push({ kind: 'trouble', text });

@@ -7,25 +7,21 @@ import type { ClusterStatus } from './cluster-status.js';
 /** The measurements of all nodes of a cluster, and the timings that follow from them. */
 export interface ClusterTimings extends TimingsAdvice {
   /**
-   * The present timings: those of the leader, or of a voter while nobody leads. All nodes should have the same. {@link
-   * ClusterStatus.troubles} names those that differ.
+   * The current timings: the leader's, or a voter's if there is no leader. {@link ClusterStatus.troubles} names the
+   * nodes whose timings differ.
    */
   readonly timings: Timings;
-  /** The worst values of any voter, since each of them may lead tomorrow. */
+  /** The worst values of any voter, since each of them may become the leader. */
   readonly measured: Measured;
 }
 
-/**
- * Advises on the timings of a cluster, from one round of answers. `undefined` when no voter tells its timings. Changes
- * nothing.
- */
+/** Recommends timings from one round of responses. `undefined` if no voter reports its timings. */
 export function adviseCluster({ nodes, leader }: ClusterStatus): ClusterTimings | undefined {
   const voters = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
   const timings = (voters.find(({ id, isLeader }) => id === leader && isLeader) ?? voters[0])?.timings;
   if (timings === undefined) return undefined;
   const of = (quantity: keyof Measured): readonly Spread[] => voters.map((node) => measuredBy(node)[quantity]);
-  // A leader of a moment has measured few round trips, and their percentiles say little. They count only if there are
-  // no others.
+  // A short-lived leader has too few round trips for useful percentiles, so use them only if there are no others.
   const roundTrips = of('roundTrip').filter(({ count }) => count >= ENOUGH_ROUND_TRIPS);
   const measured: Measured = {
     roundTrip: worstOf(roundTrips.length === 0 ? of('roundTrip') : roundTrips),

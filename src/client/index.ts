@@ -1,5 +1,5 @@
 /**
- * Asks a cluster for its status and sends it commands, from outside (`graft-election/client`). The transport is a
+ * Queries a cluster and sends it commands from outside (`graft-election/client`). The transport is a
  * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
  */
 

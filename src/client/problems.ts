@@ -1,17 +1,16 @@
 import type { NodeId } from '../base/names.js';
 import type { NodeReport } from '../transport/control/node-report.js';
-import type { ClusterStatus } from './cluster-status.js';
 
-/** Finds signs of a wrongly configured or broken cluster, and words them. */
+/** Describes the signs of a misconfigured or broken cluster that one round of responses shows. */
 export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return [
     ...sharedIds(nodes),
     ...sharedTerms(nodes),
-    ...otherVoters(nodes, voters),
+    ...differingVoters(nodes, voters),
     ...unlisted(nodes, voters),
-    ...otherTimings(nodes),
+    ...differingTimings(nodes),
     ...withoutWork(nodes),
-    ...notCounting(nodes),
+    ...learners(nodes),
   ];
 }
 
@@ -19,24 +18,24 @@ function sharedIds(nodes: readonly NodeReport[]): readonly string[] {
   const shared = nodes.filter(({ id }, index) => nodes.findIndex((node) => node.id === id) === index - 1);
   return shared.map(({ id }) => {
     const known = nodes.filter((node) => node.id === id && node.host !== undefined);
-    // Sorted, so that a lasting problem is always described in the same words.
+    // Sorted, so that a lasting problem keeps the same description.
     const places = known.map(({ host, pid }) => `${pid} on ${host}`).sort();
     const where = places.length === 0 ? '' : ` (${places.join(', ')})`;
     return (
-      `two processes have the id ${id}${where}: neither votes or leads until one is gone; another service may use the ` +
+      `two processes have the id ${id}${where}: neither votes nor leads until one is gone; another service may use the ` +
       "cluster's name"
     );
   });
 }
 
 function sharedTerms(nodes: readonly NodeReport[]): readonly string[] {
-  // In interop mode there is no lease. A leader that was cut off leads on for a while, in an older term.
+  // Compare terms: in interop mode there is no lease, so a partitioned leader keeps leading its older term for a while.
   const first = new Map<number, NodeReport>();
   return nodes.flatMap((node) => {
     if (!node.isLeader) return [];
     const one = first.get(node.term);
     if (one !== undefined) {
-      // Compares each leader with the first, not with every other: somebody may answer in the names of all nodes.
+      // Compare with the first leader only, to bound the output if responses are forged.
       return [`${one.id} and ${node.id} both lead term ${node.term}: a log was lost, copied or shared`];
     }
     first.set(node.term, node);
@@ -44,7 +43,7 @@ function sharedTerms(nodes: readonly NodeReport[]): readonly string[] {
   });
 }
 
-function otherVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
+function differingVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   const expected = listed(voters);
   return nodes
     .filter((node) => node.voters !== undefined && voters !== undefined && listed(node.voters) !== expected)
@@ -60,21 +59,21 @@ function otherVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] | u
 function unlisted(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return nodes
     .filter(({ id, observer }) => !observer && voters !== undefined && !voters.includes(id))
-    .map(({ id }) => `${id} takes part and is no voter: it is not listened to`);
+    .map(({ id }) => `${id} takes part but is not a voter: its messages are ignored`);
 }
 
-/** The timings that promises and leases rest on. The others can differ. */
-const PROMISED = ['electionTimeoutMinMs', 'electionTimeoutMaxMs', 'maxClockDrift'] as const;
+/** The timings that leases depend on. The others may differ. */
+const LEASE_TIMINGS = ['electionTimeoutMinMs', 'electionTimeoutMaxMs', 'maxClockDrift'] as const;
 
 /**
- * Finds nodes whose timings differ. If a voter's promise is shorter than its leader expects, a second leader can be
- * elected while the lease of the first still holds (rule 8, lease).
+ * If a voter grants a shorter lease than its leader assumes, a second leader can be elected while the lease of the
+ * first still holds (rule 8, lease).
  */
-function otherTimings(nodes: readonly NodeReport[]): readonly string[] {
-  const told = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
-  const reference = told.find(({ isLeader }) => isLeader) ?? told[0];
-  return told.flatMap(({ id, timings }) =>
-    PROMISED.filter((name) => timings?.[name] !== reference?.timings?.[name]).map(
+function differingTimings(nodes: readonly NodeReport[]): readonly string[] {
+  const voters = nodes.filter(({ observer, timings }) => !observer && timings !== undefined);
+  const reference = voters.find(({ isLeader }) => isLeader) ?? voters[0];
+  return voters.flatMap(({ id, timings }) =>
+    LEASE_TIMINGS.filter((name) => timings?.[name] !== reference?.timings?.[name]).map(
       (name) =>
         `${id} has ${name} ${timings?.[name]}, and ${reference?.id} ${reference?.timings?.[name]}: stop all nodes, then ` +
         'start them with the same timings',
@@ -82,7 +81,7 @@ function otherTimings(nodes: readonly NodeReport[]): readonly string[] {
   );
 }
 
-/** Finds a leader at which no work runs, and other nodes whose work has failed or has outlived their leadership. */
+/** Finds a leader whose work is not running, and other nodes whose work has failed or outlived their leadership. */
 function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
   return nodes.flatMap(({ id, isLeader, work }) => {
     if (isLeader && work === 'failing') return [`${id} leads, and its work fails again and again: see its log`];
@@ -93,8 +92,8 @@ function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
   });
 }
 
-/** Finds replicas that answer, and are of no use for a majority (rule 22, lost disk). */
-function notCounting(nodes: readonly NodeReport[]): readonly string[] {
+/** Finds replicas that are learners, and so do not count toward a quorum (rule 22, lost disk). */
+function learners(nodes: readonly NodeReport[]): readonly string[] {
   return nodes
     .filter(({ replica }) => replica?.counts === false)
     .map(
@@ -107,20 +106,27 @@ function listed(voters: readonly NodeId[] | undefined): string {
   return [...(voters ?? [])].sort().join(', ');
 }
 
-/** A node is stalled when it has failed to keep up with the leader, without any progress, for this many milliseconds. */
+/** A node is stalled when it has lagged behind the leader without any progress for this long. */
 export const STALL_MS = 2_000;
 
+/** The part of a `ClusterStatus` that stall detection uses. */
+interface RoundResult {
+  readonly nodes: readonly NodeReport[];
+  readonly leader: NodeId | undefined;
+  readonly troubles: readonly string[];
+}
+
 /**
- * Finds nodes that answer the client but do not keep up with the leader: they do not hear it, or their log has stopped. One
- * round cannot show that. Every handover leaves nodes without the new leader for a moment, and under load every replica is
- * a few entries behind. So this compares rounds.
+ * Finds nodes that respond to the client but get no heartbeats, or whose log has stopped. One round cannot show that:
+ * every leadership transfer briefly leaves nodes without a leader, and under load every replica is a few entries
+ * behind. So this compares rounds.
  */
 export class StallWatch {
   /** The time at which each lag was first seen. */
   #sinceMs: ReadonlyMap<string, number> = new Map();
 
-  /** Returns `status` with a trouble for each stalled node. `nowMs` is monotonic. */
-  take(status: ClusterStatus, nowMs: number): ClusterStatus {
+  /** Adds each stalled node to `troubles`. `nowMs` is monotonic. */
+  take<Status extends RoundResult>(status: Status, nowMs: number): Status {
     const lags = lagsIn(status);
     this.#sinceMs = new Map([...lags.keys()].map((key) => [key, this.#sinceMs.get(key) ?? nowMs]));
     const stalled = [...lags].filter(([key]) => nowMs - (this.#sinceMs.get(key) ?? nowMs) >= STALL_MS);
@@ -128,14 +134,14 @@ export class StallWatch {
   }
 }
 
-/** Tells whether a node that lagged in the round `before` has made no progress since. */
-export function mayBeStalled(before: ClusterStatus, now: ClusterStatus): boolean {
+/** Whether a node that lagged in the round `before` has made no progress since. */
+export function mayBeStalled(before: RoundResult, now: RoundResult): boolean {
   const lagged = lagsIn(before);
   return [...lagsIn(now).keys()].some((key) => lagged.has(key));
 }
 
 /** Returns a description of each lag, under a key that changes when the node makes progress or restarts. */
-function lagsIn({ nodes, leader }: ClusterStatus): ReadonlyMap<string, string> {
+function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, string> {
   const leading = nodes.find(({ id, isLeader }) => isLeader && id === leader);
   if (leading === undefined) return new Map();
   return new Map(
@@ -149,7 +155,7 @@ function lagsIn({ nodes, leader }: ClusterStatus): ReadonlyMap<string, string> {
 function lagOf(node: NodeReport, leading: NodeReport): Record<'position' | 'text', string> | undefined {
   const { id, leader, replica } = node;
   if (id !== leading.id && leader !== leading.id) {
-    const text = `${id} does not hear the leader ${leading.id}: check the connection between them`;
+    const text = `${id} gets no heartbeats from the leader ${leading.id}: check the connection between them`;
     return { position: `term ${leading.term}`, text };
   }
   const log = leading.replica;

@@ -1,64 +1,44 @@
 import type { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 
-/** The arguments of {@link ChannelDriver.openChannel}. */
+/** The arguments of {@link ChannelDriver.openChannel}. No function in it throws. */
 export interface ChannelContext {
-  /**
-   * The name of the owner, for logs and for simulated networks, which cut links by name. Several channels may share
-   * one.
-   */
+  /** The owner, for logs and for simulated networks, which cut links by name. Several channels may share one. */
   readonly id: NodeId;
-  /** The subjects to listen to: tokens with dots between them. A token `*` matches any one token. */
+  /** The subjects to subscribe to: dot-separated tokens, where `*` matches any one token. */
   readonly subjects: readonly string[];
   /**
-   * Takes a message that was published to `subject`. Call it once per arrival, in the order of arrival, from the event
-   * loop. It never throws, and keeps no part of `payload` unless {@link Channel.payloadsMayBeKept} allows that.
+   * Call it once for each incoming message, in the order of arrival, from the event loop. It keeps no part of `payload`
+   * unless {@link Channel.payloadsMayBeKept} allows that.
    */
   readonly receive: (subject: string, payload: Uint8Array) => void;
-  /**
-   * Reports a problem that the user should hear of, such as a lost connection or a missing permission. Never throws.
-   */
+  /** Reports a problem to the user, such as a lost connection or a missing permission. */
   readonly report: (error: GraftError) => void;
   /**
-   * Tells the owner that this channel will never carry anything again. The owner reports `error` and closes. Call it
-   * only for what the user alone can mend; the driver waits for trouble that may pass. Never throws.
+   * Signals that the channel has failed permanently. The owner reports `error` and closes. Call it only for what the
+   * user must repair; the driver waits out transient failures.
    */
   readonly ended: (error: GraftError) => void;
-  /** Tells where the permissions that the owner needs are documented, for errors about a missing one. */
+  /** Where the owner's permissions are documented, for errors about a missing one. */
   readonly permissions: string;
 }
 
-/** An open channel. */
 export interface Channel {
-  /**
-   * The most bytes that `payload` can have at present. Another connection may allow more or fewer. Undefined if there is
-   * no limit.
-   */
+  /** The payload limit in bytes, if there is one. It may change after a reconnect. */
   readonly longestPayload?: number | undefined;
-  /**
-   * True if the driver never changes the memory of a payload that has arrived. That saves replicas a copy of each entry.
-   * Default false.
-   */
+  /** Whether the driver never reuses the memory of a received payload, which saves replicas a copy. Default false. */
   readonly payloadsMayBeKept?: boolean | undefined;
-  /**
-   * Sends `payload` to everybody who listens to `subject`, which has no `*`. Never throws: what cannot be sent is lost.
-   */
+  /** Sends to all subscribers of `subject`, which has no `*`. Never throws: what cannot be sent is lost. */
   publish(subject: string, payload: Uint8Array): void;
-  /** Stops listening. Messages that were published before still leave. Never rejects; safe to call twice. */
+  /** Unsubscribes, and flushes what was published. Idempotent; never rejects. */
   close(): Promise<void>;
 }
 
-/**
- * Carries bytes by subject, as any publish-and-subscribe transport does. The members and voters of pools talk over it, and
- * replicas.
- *
- * Messages may be lost, repeated, reordered and delayed.
- */
+/** Publish-subscribe for bytes, used by pools and replicas. Messages may be lost, duplicated, reordered and delayed. */
 export interface ChannelDriver {
   /**
-   * Opens a channel. May be called any number of times.
-   * @returns a promise that resolves when everything that others publish from now on will arrive. If that is
-   *   impossible, or if `signal` aborts, it rejects, and everything that it had begun is undone.
+   * Opens one of any number of channels, and resolves when messages published from now on will arrive. If that fails,
+   * or if `signal` aborts, it rejects and leaves nothing open.
    */
   openChannel(context: ChannelContext, signal?: AbortSignal): Promise<Channel>;
 }

@@ -1,7 +1,6 @@
 /**
- * For authors of drivers for other transports (`graft-election/driver`): the interface to implement, the messages that
- * it carries and the codec that turns them into bytes. The tests that a driver must pass are in
- * `graft-election/testing`.
+ * For authors of drivers (`graft-election/driver`): the interfaces to implement, the messages that they carry, and
+ * their codec. The conformance tests are in `graft-election/testing`.
  */
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type {

@@ -1,23 +1,20 @@
 import type { NodeId } from '../base/names.js';
 
-/** An open channel to the peers of a node. */
 export interface PeerChannel {
-  /** The most bytes that `payload` can have at present. Undefined if there is no limit. */
+  /** The current payload limit in bytes, if there is one. */
   readonly longestPayload?: number | undefined;
   /** Sends `payload` to one peer, and keeps no part of it. Never throws: a message that cannot be sent is lost. */
   send(to: NodeId, payload: Uint8Array): void;
-  /** Stops listening and sending. Messages that were sent before still leave. Never rejects; safe to call twice. */
+  /** Stops receiving and sending. Messages that were already sent still leave. Idempotent; never rejects. */
   close(): Promise<void>;
 }
 
-/** Takes a message of the peer `from`, whose right to that name the driver has checked. Never throws. */
+/** Receives a message from `from`, whom the driver has authenticated. Never throws. */
 export type PeerReceiver = (from: NodeId, payload: Uint8Array) => void;
 
 /**
- * Carries bytes from the node that a driver serves to its peers, beside the messages of the election. Replicas talk over
- * it where the transport has no subjects.
- *
- * Messages may be lost, repeated, reordered and delayed.
+ * Carries bytes between peers, alongside the election messages. Replicas use it on transports without subjects.
+ * Messages may be lost, duplicated, reordered and delayed.
  */
 export interface PeerChannelDriver {
   /**

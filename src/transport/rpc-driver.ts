@@ -3,14 +3,14 @@ import type { Message } from '../base/messages.js';
 import type { ClusterName, NodeId } from '../base/names.js';
 import type { SharedParts } from '../runtime/host.js';
 
-/** The node behind a driver, as far as people may ask and command it over the driver's transport. */
+/** What operators may query and command over the driver's transport. */
 export interface NodeControls {
-  /** Milliseconds between heartbeats. A message that takes longer to send would hold up the next heartbeat. */
+  /** A message that takes longer than this to send would delay the next heartbeat. */
   readonly heartbeatIntervalMs: number;
-  /** Returns everything that the node knows at this instant, as plain data. Never throws. */
+  /** Returns the node's current status as plain data. Never throws. */
   readonly status: () => { readonly isLeader: boolean };
   /**
-   * Steps down: hands leadership to `to`, or to the heir if `to` is absent (rule 9, leadership transfer). Rejects with
+   * Transfers leadership to `to`, or to the designated successor (rule 9, leadership transfer). Rejects with
    * `NOT_LEADER`, `NO_HEIR` or `NO_SUCCESSOR` if `to` is given and does not take over.
    */
   readonly stepDown: (to?: NodeId) => Promise<void>;
@@ -19,45 +19,39 @@ export interface NodeControls {
 /** The arguments of {@link RpcDriver.init}. No function in it throws. */
 export interface DriverContext {
   readonly cluster: ClusterName;
-  /** The node's own id. Messages to this id are for this node. */
+  /** The node's own id. */
   readonly id: NodeId;
-  /**
-   * True for plain graft messages on the wire (rule 15, interop mode). A driver that cannot send them rejects `init`.
-   */
+  /** Whether to use Go graft's wire format (rule 15, interop mode). A driver that cannot do so rejects `init`. */
   readonly interop: boolean;
-  /** Takes a message that came in. Call it once per arrival, in the order of arrival, from the event loop. */
+  /** Call it once for each incoming message, in the order of arrival, from the event loop. */
   readonly receive: (message: Message) => void;
-  /** Reports a problem that the user should hear of, such as a malformed message or a lost connection. */
+  /** Reports a problem to the user, such as a malformed message or a lost connection. */
   readonly report: (error: GraftError) => void;
   /**
-   * Tells the node that this driver will never carry anything again. The node reports `error` and closes (rule L1,
-   * recovery). Call it only for what the user alone can mend; the driver waits for trouble that may pass.
-   * Absent where there is no node.
+   * Signals that the driver has failed permanently. The node reports `error` and closes (rule L1, recovery).
+   * Call it only for what the user must repair; the driver waits out transient failures. Absent without a node.
    */
   readonly ended?: (error: GraftError) => void;
   /**
-   * Tells the node that the process of `id` does not run, as far as the transport can tell: its address refuses
-   * connections, for example. Do not call it for a peer that is silent or slow, since a paused leader comes back. This
-   * is a hint and may be wrong. It spares the followers of a dead leader some waiting (rule 10, heir), and shortens no
-   * promise. Absent where there is no node.
+   * Signals that the process of `id` is not running: its address refuses connections, for example. Do not call it for a
+   * silent or slow peer, since a paused leader comes back. This hint may be wrong. It saves the followers of a dead
+   * leader some waiting (rule 10, heir), and shortens no lease. Absent without a node.
    */
   readonly peerGone?: (id: NodeId) => void;
-  /**
-   * The node itself. Most drivers have no use for it. Absent where a driver is used without a node, as in its tests.
-   */
+  /** Most drivers do not need this. Absent when a driver is used without a node, as in its tests. */
   readonly node?: NodeControls;
 }
 
 /**
  * Carries messages between the nodes of one cluster. One driver serves one node.
  *
- * Messages may be lost, repeated, reordered and delayed; the rules hold all the same. A driver must never deliver a
- * message to another cluster, and `broadcast` and `send` must never throw.
+ * Messages may be lost, duplicated, reordered and delayed. A driver must never deliver a message to another cluster,
+ * and `broadcast` and `send` must never throw.
  */
 export interface RpcDriver {
   /**
-   * Starts to listen. Resolves when messages that others send from now on will arrive. If that is impossible, or if
-   * `signal` aborts, it rejects, and everything that it had begun is undone.
+   * Starts listening, and resolves when messages sent from now on will arrive. If that fails, or if `signal` aborts, it
+   * rejects and leaves nothing open.
    */
   init(context: DriverContext, signal?: AbortSignal): Promise<void>;
   /** Sends `message` to every other node of the cluster. It may reach this node too, which ignores its own messages. */
@@ -65,19 +59,15 @@ export interface RpcDriver {
   /** Sends `message` to the node `to`: to every live process that has this id, where the transport can. */
   send(to: NodeId, message: Message): void;
   /**
-   * Encodes `message`, decodes the result and sends nothing. Called before `init` too. Optional: a node runs simulated
-   * elections when it starts, so that the code for a real one is compiled when it is needed. This adds the driver's
-   * code.
+   * Encodes and decodes `message` without sending it, even before `init`. A starting node runs simulated elections so
+   * that the code for a real one is already compiled, and this adds the driver's code.
    */
   warmUp?(message: Message): void;
   /** @deprecated Use {@link warmUp}. A node calls this only on a driver that has no `warmUp`. */
   rehearse?(message: Message): void;
-  /** Parts that this driver's node may share with others. Optional: give the drivers of many nodes the same object. */
+  /** Give the drivers of many nodes the same object, and the nodes share a timer. */
   readonly shared?: SharedParts;
-  /**
-   * Stops listening and closes what `init` opened, nothing else. Messages that were sent before still leave. Safe to
-   * call twice.
-   */
+  /** Stops listening, flushes what was sent, and closes only what `init` opened. Idempotent. */
   close(): Promise<void>;
 }
 

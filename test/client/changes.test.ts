@@ -23,7 +23,7 @@ function status(...reports: readonly NodeReport[]) {
   return round.end(0);
 }
 
-const SHARED_ID = "neither votes or leads until one is gone; another service may use the cluster's name";
+const SHARED_ID = "neither votes nor leads until one is gone; another service may use the cluster's name";
 
 describe('a round of answers', () => {
   test('is led by who says so; in a handover, by the one of the newer term', () => {
@@ -37,7 +37,7 @@ describe('a round of answers', () => {
     expect(round).toMatchObject({ voters: ['a', 'b', 'c'], missing: ['b', 'c'], missingCount: 2 });
     expect(round.troubles).toEqual([
       'd has the voters a, d, and not a, b, c: change one voter at a time',
-      'd takes part and is no voter: it is not listened to',
+      'd takes part but is not a voter: its messages are ignored',
     ]);
   });
 

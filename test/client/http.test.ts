@@ -93,7 +93,7 @@ test('without the secret nobody answers, and that is said', async () => {
   await using ports = await ReservedPorts.reserve(3);
   await using cluster = await startNodes(ports);
   await using client = new ClusterClient({ cluster: 'web', inquirer: new HttpInquirer({ peers: cluster.peers }) });
-  await expect(client.status(UNENDING)).rejects.toThrow('does not let this program in: status 401');
+  await expect(client.status(UNENDING)).rejects.toThrow('rejects the credentials: status 401');
 });
 
 describe('a status waits for nobody who cannot answer any more', () => {

@@ -83,7 +83,7 @@ describe('ClusterClient.status', () => {
     const { troubles } = await cluster.client().status();
     const here = `${process.pid} on ${hostname()}`;
     expect(troubles).toEqual([
-      `two processes have the id ${shared} (${here}, ${here}): neither votes or leads until one is gone; another service ` +
+      `two processes have the id ${shared} (${here}, ${here}): neither votes nor leads until one is gone; another service ` +
         "may use the cluster's name",
       `${shared} has the voters a, b, c, d, and not a, b, c: change one voter at a time`,
     ]);

@@ -102,9 +102,9 @@ test('a driver that cannot encode `presence` gets one warning, and its node repo
 test.each([
   [
     () => new NatsRpcDriver({ servers: 'n1', url: 'n1' }),
-    'url is no option of a NATS connection: did you mean servers',
+    'url is not an option of a NATS connection: did you mean servers',
   ],
-  [() => new NatsInquirer({ password: 'x' }), 'password is no option of a NATS connection: did you mean pass'],
+  [() => new NatsInquirer({ password: 'x' }), 'password is not an option of a NATS connection: did you mean pass'],
   [() => new NatsRpcDriver({ servers: 'tcp://n1:4222' }), 'has the unsupported scheme tcp://: give nats://'],
   [() => new ClusterClient({ cluster: 'x', inquirer: new NatsInquirer({}), voter: [] }), 'did you mean voters?'],
   [() => new MemoryNetwork({ delay: 5 }), 'delay is not an option: did you mean delayMs?'],

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, MAX_NAME_LENGTH, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, milliseconds, numberIn, type OptionTable, orNull } from '../../base/options.js';
+import { checkOptions, checkValue, milliseconds, numberIn, type OptionTable, orNull } from '../../base/options.js';
 import type { Rng } from '../../base/random.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
@@ -13,10 +13,11 @@ import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logge
 import { warnIgnored } from '../../runtime/warnings.js';
 import type { BucketDriver } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
+import type { NatsSource } from '../../transport/nats/connection-like.js';
 import { isNatsConnection } from '../../transport/nats/connection-like.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
-import { checkLimit, checkSource, type NatsSource } from '../../transport/nats/options.js';
+import { checkSource } from '../../transport/nats/options.js';
 import { hostOf, parseDriver } from '../channel.js';
 
 /** The options of `Pool.join` that choose the backend: voters, or a JetStream bucket. */
@@ -193,7 +194,9 @@ function parseBucketDriver(jetstream: NatsSource | BucketDriver, options: Keeper
   const nestedTimeoutMs = readNestedOptions(source);
   const { initTimeoutMs = nestedTimeoutMs ?? DEFAULT_INIT_TIMEOUT_MS } = options;
   const openTimeoutMs =
-    initTimeoutMs === Number.POSITIVE_INFINITY ? MAX_TIMER_MS : checkLimit('initTimeoutMs', initTimeoutMs);
+    initTimeoutMs === Number.POSITIVE_INFINITY
+      ? MAX_TIMER_MS
+      : checkValue('initTimeoutMs', initTimeoutMs, milliseconds(1));
   const apiPrefix = parseApiPrefix(
     { name: 'jetstreamDomain', value: options.jetstreamDomain },
     { name: 'jetstreamApiPrefix', value: options.jetstreamApiPrefix },

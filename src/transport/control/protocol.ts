@@ -1,126 +1,103 @@
+// The control protocol: the status and step-down requests that a node serves over any transport.
 import { causeText, GraftError } from '../../base/errors.js';
 import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
+import { parseJsonObject } from '../json.js';
 import type { NodeControls } from '../rpc-driver.js';
 
-/**
- * The version of questions and answers. Fields may be added without a new version. The meaning of a field never changes
- * within a version.
- */
+/** Fields may be added within a version, but their meaning never changes. */
 export const CONTROL_VERSION = 1;
+export const MAX_QUESTION_BYTES = 1_024;
 
-/** The reason why a node does not do what it was asked. */
-export type RefusalReason =
-  /** The question cannot be understood. */
-  | 'malformed'
-  /** Nobody may make this node step down from outside, since its driver was not given `allowStepDown`. */
-  | 'stepDownOff'
-  | 'notLeader'
-  /** No voter that could take over answers, or not the one that was named. The node still leads. */
-  | 'noHeir'
-  /** The node gave up leadership, and heard of no new leader. */
-  | 'noSuccessor'
-  | 'failed';
+export type QuestionKind = 'status' | 'stepDown';
 
-export interface ControlRefusal {
-  readonly error: RefusalReason;
-  /** An explanation for people. */
+/** The body of a request. Its kind follows from its subject or route. */
+export interface QuestionBody {
+  /** The node that should lead next. Default: the designated successor. */
+  readonly to: NodeId | undefined;
+}
+
+export const CONTROL_ERRORS = [
+  'malformed',
+  // The driver was not given `allowStepDown`.
+  'stepDownOff',
+  'notLeader',
+  // No eligible voter responds, or the named one does not. The node still leads.
+  'noHeir',
+  // The node stepped down, and has seen no new leader.
+  'noSuccessor',
+  'failed',
+] as const;
+
+export interface ControlError {
+  readonly error: (typeof CONTROL_ERRORS)[number];
   readonly message: string;
 }
 
-/** The node that was asked. */
-export interface AskedNode {
-  readonly id: NodeId;
-  readonly cluster: ClusterName;
-  readonly node: NodeControls;
-}
-
-/** The fields that every answer has. The status or a refusal is added to them, and all of it becomes JSON. */
-export type ControlAnswer = { readonly v: number; readonly id: NodeId; readonly cluster: ClusterName };
-
-/**
- * Answers with everything that the node knows. In interop mode there is no lease, and `leaseLeftMs` becomes null in
- * JSON.
- */
-export function answerStatus({ id, cluster, node }: AskedNode): ControlAnswer {
-  return { v: CONTROL_VERSION, id, cluster, ...node.status() };
-}
-
-export function refuseQuestion({ id, cluster }: AskedNode, refusal: ControlRefusal): ControlAnswer & ControlRefusal {
-  return { v: CONTROL_VERSION, id, cluster, ...refusal };
-}
-
-/** Makes the node step down, if that is allowed, and answers when it has. Never rejects. */
-export async function answerStepDown(
-  asked: AskedNode,
-  { allowStepDown, to }: { readonly allowStepDown: boolean; readonly to: NodeId | undefined },
-): Promise<ControlAnswer | (ControlAnswer & ControlRefusal)> {
-  const { id, node } = asked;
-  if (!allowStepDown) {
-    return refuseQuestion(asked, {
-      error: 'stepDownOff',
-      message: `node ${id} takes no step-down from outside: start its driver with allowStepDown: true`,
-    });
-  }
-  if (!node.status().isLeader) {
-    return refuseQuestion(asked, { error: 'notLeader', message: `node ${id} does not lead; its status says who does` });
-  }
-  try {
-    await node.stepDown(to);
-    return answerStatus(asked);
-  } catch (error) {
-    return refuseQuestion(asked, {
-      error: (error instanceof GraftError && REASONS.get(error.code)) || 'failed',
-      message: causeText(error),
-    });
-  }
-}
-
-const REASONS: ReadonlyMap<string, RefusalReason> = new Map([
+const ERRORS_BY_CODE: ReadonlyMap<string, ControlError['error']> = new Map([
   ['NOT_LEADER', 'notLeader'],
   ['NO_HEIR', 'noHeir'],
   ['NO_SUCCESSOR', 'noSuccessor'],
 ]);
 
-/** The kinds of questions that a node answers. */
-export type QuestionKind = 'status' | 'stepDown';
-
-/** The longest question that is read, in bytes. */
-export const MAX_QUESTION_BYTES = 1_024;
-
-/** The content of a question. Its kind is told by its subject or route. */
-export interface QuestionBody {
-  /** The node that should lead next. Default: the heir. */
-  readonly to: NodeId | undefined;
+interface ControlledNode {
+  readonly id: NodeId;
+  readonly cluster: ClusterName;
+  readonly node: NodeControls;
+  readonly allowStepDown: boolean;
 }
+
+/** The fields of every response. The node's status or an error is added to them. */
+type ControlResponse = { readonly v: number; readonly id: NodeId; readonly cluster: ClusterName };
 
 export function encodeQuestion({ to }: QuestionBody): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ v: CONTROL_VERSION, to }));
 }
 
-/** Reads a question: no bytes at all, or a JSON object. All its fields are optional, and unknown ones are skipped. */
-export function decodeQuestion(bytes: Uint8Array): QuestionBody | ControlRefusal {
+/** Accepts an empty body or a JSON object. All fields are optional, and unknown ones are skipped. */
+export function decodeQuestion(bytes: Uint8Array): QuestionBody | ControlError {
+  const malformed = (message: string): ControlError => ({ error: 'malformed', message });
   if (bytes.length === 0) return { to: undefined };
   if (bytes.length > MAX_QUESTION_BYTES) {
-    return malformed(`a question has ${MAX_QUESTION_BYTES} bytes at most, and this one ${bytes.length}`);
+    return malformed(`a request has at most ${MAX_QUESTION_BYTES} bytes, and this one has ${bytes.length}`);
   }
-  const value = parseJson(bytes);
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    return malformed('a question is empty, or a JSON object');
-  }
-  const { v = CONTROL_VERSION, to = undefined }: { readonly v?: unknown; readonly to?: unknown } = value;
+  const fields = parseJsonObject(bytes);
+  if (fields === undefined) return malformed('a request is empty, or a JSON object');
+  const { v = CONTROL_VERSION, to } = fields;
   if (v !== CONTROL_VERSION) return malformed(`v is ${describe(v)}: this node knows version ${CONTROL_VERSION}`);
   if (to !== undefined && !isNodeId(to)) return malformed(`to is ${describe(to)}: give the id of a voter`);
   return { to };
 }
 
-function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
-  } catch {
-    return undefined;
-  }
+/** Serves one request. The response to a step-down comes when the transfer has ended. Never rejects. */
+export async function respond(
+  target: ControlledNode,
+  kind: QuestionKind,
+  body: Uint8Array,
+): Promise<ControlResponse | (ControlResponse & ControlError)> {
+  const request = decodeQuestion(body);
+  const error = 'error' in request ? request : kind === 'stepDown' && (await stepDown(target, request));
+  return error ? { v: CONTROL_VERSION, id: target.id, cluster: target.cluster, ...error } : statusResponse(target);
 }
 
-function malformed(message: string): ControlRefusal {
-  return { error: 'malformed', message };
+/** In interop mode there is no lease, and `leaseLeftMs` becomes null in JSON. */
+export function statusResponse({ id, cluster, node }: Omit<ControlledNode, 'allowStepDown'>): ControlResponse {
+  return { v: CONTROL_VERSION, id, cluster, ...node.status() };
+}
+
+async function stepDown(target: ControlledNode, { to }: QuestionBody): Promise<ControlError | undefined> {
+  const { id, node, allowStepDown } = target;
+  if (!allowStepDown) {
+    const message = `node ${id} does not accept step-down requests: start its driver with allowStepDown: true`;
+    return { error: 'stepDownOff', message };
+  }
+  if (!node.status().isLeader) {
+    return { error: 'notLeader', message: `node ${id} does not lead; its status says who does` };
+  }
+  try {
+    await node.stepDown(to);
+    return undefined;
+  } catch (cause) {
+    const error = (cause instanceof GraftError && ERRORS_BY_CODE.get(cause.code)) || 'failed';
+    return { error, message: causeText(cause) };
+  }
 }

@@ -1,11 +1,12 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { causeText, GraftError, isError } from '../../base/errors.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
+import { checkOptions, type OptionGroup, type OptionTable, required } from '../../base/options.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
 import { encodeQuestion } from '../control/protocol.js';
+import { isRecord } from '../json.js';
 import {
   authorization,
   type CredentialOptions,
@@ -17,7 +18,7 @@ import {
 import { CLUSTER_HEADER, JSON_TYPE } from './protocol.js';
 
 export interface HttpInquirerOptions extends CredentialOptions {
-  /** The addresses of the nodes to ask, by id, as `HttpRpcDriver` takes them. */
+  /** The addresses of the nodes by id, as for `HttpRpcDriver`. */
   readonly peers: Readonly<Record<string, string>>;
   /** The path below which the routes are. Default `/cluster`. */
   readonly prefix?: string | undefined;
@@ -28,27 +29,26 @@ interface Peer {
   readonly agent: HttpAgent | HttpsAgent;
 }
 
-const OPTIONS: OptionNames<HttpInquirerOptions> = {
-  ...{ peers: true, prefix: true },
-  ...{ secret: true, secretFile: true, tls: true },
+const GROUP: OptionGroup = {
+  prefix: '',
+  names: {
+    peers: required({ accepts: isRecord, advice: "give { a: 'https://a:7400', b: ..., c: ... }" }),
+    ...{ prefix: true, secret: true, secretFile: true, tls: true },
+  } satisfies OptionTable<HttpInquirerOptions>,
 };
-const GROUP: OptionGroup = { prefix: '', names: OPTIONS };
 
 type Reply =
   | { readonly status: number; readonly payload: Uint8Array }
-  /** No answer came. The node may have received the question all the same, if it was sent. */
+  /** No response. The node may have received the request anyway, if it was sent. */
   | { readonly cause: unknown; readonly mayBeTaken: boolean };
 
-/**
- * Asks nodes over HTTP, each at its own address. With mutual TLS, each has to have its own name. Tells why nodes do not
- * answer.
- */
+/** Queries nodes over HTTP, each at its own address. With mutual TLS, each must have its own name. */
 export class HttpInquirer implements Inquirer {
   readonly #peers: ReadonlyMap<NodeId, Peer>;
   readonly #credentials: Credentials;
-  /** True if an address is `https:` and there is no certificate to show. A node there may ask for one. */
+  /** Whether an address is `https:` although there is no client certificate, which a node there may require. */
   readonly #lacksCertificate: boolean;
-  /** The reasons for missing answers to the newest question for the status, by id. */
+  /** Why nodes did not respond to the latest status request. */
   #failures: ReadonlyMap<NodeId, string> = new Map();
 
   /**
@@ -59,16 +59,10 @@ export class HttpInquirer implements Inquirer {
     checkOptions(options, GROUP);
     checkCredentialOptions(options);
     const { peers, prefix = '/cluster', tls } = options;
-    if (typeof peers !== 'object' || peers === null || Array.isArray(peers)) {
-      throw new GraftError(
-        'INVALID_OPTION',
-        `peers is ${describe(peers)}: give { a: 'https://a:7400', b: ..., c: ... }`,
-      );
-    }
     const parsed = Object.entries(peers).map(([key, address]) => {
       const id = parseNodeId(key, 'an id among peers');
       const base = parseBase(id, address, tls !== undefined) + prefix;
-      // Connections are kept open. Otherwise following a cluster would cost its nodes a handshake for each question.
+      // Without keep-alive, watching a cluster would cost its nodes a handshake for each request.
       const agent = base.startsWith('https:')
         ? new HttpsAgent({ keepAlive: true, ...(tls && toPeerNamed(certificateNameOf(id, tls))) })
         : new HttpAgent({ keepAlive: true });
@@ -96,10 +90,7 @@ export class HttpInquirer implements Inquirer {
     return reasons.join('; ') + (this.#lacksCertificate ? '; no certificate was shown' : '');
   }
 
-  /**
-   * {@inheritDoc Inquirer.open} Reads files again that were replaced. Rejects with `DRIVER_FAILED` also when the
-   * secret, the certificate, the key or the authority cannot be used.
-   */
+  /** {@inheritDoc Inquirer.open} Rereads credential files, and rejects with `DRIVER_FAILED` if they are unusable. */
   async open(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (!(await this.#credentials.renew())) return;
@@ -116,11 +107,11 @@ export class HttpInquirer implements Inquirer {
     signal: AbortSignal,
     fail: (failure: AskFailure) => void = () => undefined,
   ): void {
-    const asked = [...this.#peers].filter(([id]) => question.of === undefined || question.of === id);
-    // Each question has its own map, so that a late failure of an earlier question does not count for a later one.
+    const targets = [...this.#peers].filter(([id]) => question.of === undefined || question.of === id);
+    // Each request has its own map, so that a late failure of an earlier one does not count for a later one.
     const failures = new Map<NodeId, string>();
-    const silent = new Set(asked.map(([id]) => id));
-    // Only the status counts: a node that takes long to step down is no node that cannot be asked.
+    const silent = new Set(targets.map(([id]) => id));
+    // Only status requests count: a node that is slow to step down is not unreachable.
     if (question.inquiry === 'status') {
       this.#failures = failures;
       const end = (): void => {
@@ -128,15 +119,15 @@ export class HttpInquirer implements Inquirer {
       };
       signal.addEventListener('abort', end, { once: true });
     }
-    for (const [id, peer] of asked) {
-      const askedAtMs = performance.now();
+    for (const [id, peer] of targets) {
+      const sentAtMs = performance.now();
       this.#exchange(peer, question, signal).then((reply) => {
         if (signal.aborted) return;
         silent.delete(id);
         const failure = failureIn(reply);
         if (failure !== undefined) failures.set(id, failure.reason);
-        if ('payload' in reply) hear({ payload: reply.payload, roundTripMs: performance.now() - askedAtMs });
-        // Comes second, since a refusal that can be read is an answer.
+        if ('payload' in reply) hear({ payload: reply.payload, roundTripMs: performance.now() - sentAtMs });
+        // After `hear`, since an error that can be parsed is a response.
         if (failure !== undefined && !signal.aborted) fail({ of: id, ...failure });
       });
     }
@@ -158,10 +149,10 @@ export class HttpInquirer implements Inquirer {
 function parseBase(id: NodeId, address: string, isTls: boolean): string {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url?.protocol !== 'http:' && url?.protocol !== 'https:') {
-    throw new GraftError('INVALID_OPTION', `peers.${id} is no http: or https: address`);
+    throw new GraftError('INVALID_OPTION', `peers.${id} is not an http: or https: address`);
   }
   if (isTls && url.protocol !== 'https:') {
-    throw new GraftError('INVALID_OPTION', `peers.${id} is no https: address, and tls is given`);
+    throw new GraftError('INVALID_OPTION', `peers.${id} is not an https: address, and tls is given`);
   }
   return url.href.replace(/\/$/, '');
 }
@@ -171,15 +162,15 @@ function exchange(url: string, options: RequestOptions, body: string | Uint8Arra
     const request = url.startsWith('https:') ? httpsRequest : httpRequest;
     let isSent = false;
     const fail = (cause: unknown): void => resolve({ cause, mayBeTaken: isSent });
-    const asked = request(url, options, (response) => {
+    const outgoing = request(url, options, (response) => {
       const { statusCode: status = 0 } = response;
       readLimited(response).then((payload) => resolve({ status, payload }), fail);
     });
     // `finish` comes only after the connection is made and the certificate is accepted.
-    asked.on('finish', () => {
+    outgoing.on('finish', () => {
       isSent = true;
     });
-    asked.on('error', fail).end(body);
+    outgoing.on('error', fail).end(body);
   });
 }
 
@@ -187,11 +178,11 @@ function failureIn(reply: Reply): Omit<AskFailure, 'of'> | undefined {
   if ('cause' in reply) return { reason: reasonOf(reply.cause), mayBeTaken: reply.mayBeTaken };
   const { status } = reply;
   if (status >= 200 && status <= 299) return undefined;
-  // A gateway that answers with 5xx may have passed the question on, and stopped waiting for the answer.
+  // A gateway that responds with 5xx may have forwarded the request, and timed out waiting.
   return { reason: statusText(status), mayBeTaken: status >= 500 };
 }
 
-/** Reads the body up to the longest answer. One that is longer is cut off, and then is no valid answer. */
+/** Truncates a body that is too long, which makes it invalid. */
 async function readLimited(response: IncomingMessage): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
@@ -204,12 +195,12 @@ async function readLimited(response: IncomingMessage): Promise<Uint8Array> {
 }
 
 function statusText(status: number): string {
-  return status === 401 ? 'the node does not let this program in: status 401' : `status ${status}`;
+  return status === 401 ? 'the node rejects the credentials: status 401' : `status ${status}`;
 }
 
 /**
- * Words the cause. OpenSSL's own messages name its source files, so its `reason` is used. A name with several addresses
- * fails with one error for each and no message, so the first is used.
+ * OpenSSL's messages name its source files, so its `reason` is used. A name with several addresses fails with one error
+ * for each and no message, so the first is used.
  */
 function reasonOf(cause: unknown): string {
   if (!isError(cause)) return causeText(cause);

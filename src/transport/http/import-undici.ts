@@ -1,42 +1,9 @@
 import { causeText, GraftError } from '../../base/errors.js';
 
-/** Replaces `import` in tests. */
-export type ImportUndici = (name: string) => Promise<unknown>;
-
-/**
- * Loads undici.
- * @throws GraftError `DRIVER_FAILED` when undici is not installed, does not load, or is a version that this driver
- *   cannot use.
- */
-export async function importUndici(importClient?: ImportUndici): Promise<UndiciLike> {
-  let module: unknown;
-  try {
-    // Written as a literal so that bundlers can follow it, as in the NATS driver.
-    if (importClient !== undefined) module = await importClient('undici');
-    else module = await import('undici' as string);
-  } catch (cause) {
-    const why = causeText(cause);
-    throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@7 (${why})`, { cause });
-  }
-  if (isUndici(module)) return module;
-  throw new GraftError(
-    'DRIVER_FAILED',
-    'the undici that is installed has no Pool and buildConnector: npm install undici@7',
-  );
-}
-
-function isUndici(module: unknown): module is UndiciLike {
-  if (typeof module !== 'object' || module === null) return false;
-  return ['Pool', 'buildConnector'].every((name) => typeof Reflect.get(module, name) === 'function');
-}
-
-/**
- * The part of undici's `Pool` that the driver uses: a few keep-alive connections to one peer. It is declared here, so
- * that neither undici nor its types are needed to compile or import this driver.
- */
+/** The part of undici's `Pool` that the driver uses, so that it compiles and loads without undici and its types. */
 export interface HttpPoolLike {
   dispatch(request: HttpRequestLike, handler: HttpAnswerHandler): boolean;
-  /** `disconnect`: a connection that was up has ended, whoever ended it. */
+  /** An established connection has ended, from either side. */
   on(event: 'disconnect', listener: () => void): unknown;
   destroy(): Promise<void>;
 }
@@ -72,11 +39,34 @@ export interface HttpPoolOptions {
   readonly maxResponseSize: number;
 }
 
-/** Opens one connection, and calls back. Its arguments and result are undici's own business. */
+/** Opens one connection, and calls back. Its arguments and result are opaque to the driver. */
 export type HttpConnector = (...args: never[]) => unknown;
 
 export interface UndiciLike {
   /** Without it, connections keep the TLS certificate that the driver started with, and do not back off. */
   readonly buildConnector?: (options: object) => HttpConnector;
   readonly Pool: new (origin: string, options: HttpPoolOptions) => HttpPoolLike;
+}
+
+/** Replaces `import` in tests. */
+type ImportUndici = (name: string) => Promise<unknown>;
+
+/** @throws GraftError `DRIVER_FAILED` when undici is missing, does not load, or has an unusable version. */
+export async function importUndici(importClient?: ImportUndici): Promise<UndiciLike> {
+  let module: unknown;
+  try {
+    // Written as a literal so that bundlers can follow it, as in the NATS driver.
+    if (importClient !== undefined) module = await importClient('undici');
+    else module = await import('undici' as string);
+  } catch (cause) {
+    const why = causeText(cause);
+    throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@7 (${why})`, { cause });
+  }
+  if (isUndici(module)) return module;
+  throw new GraftError('DRIVER_FAILED', 'the installed undici has no Pool and buildConnector: npm install undici@7');
+}
+
+function isUndici(module: unknown): module is UndiciLike {
+  if (typeof module !== 'object' || module === null) return false;
+  return ['Pool', 'buildConnector'].every((name) => typeof Reflect.get(module, name) === 'function');
 }

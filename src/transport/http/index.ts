@@ -7,4 +7,4 @@ export { HttpRpcDriver, type HttpTransportCounts } from './http-rpc-driver.js';
 export type { HttpDriverOptions, HttpListenOptions } from './options.js';
 export type { PeerCounts } from './peer-link.js';
 export type { Rejection } from './protocol.js';
-export type { HttpHandler } from './request-handler.js';
+export type { HttpHandler } from './server.js';

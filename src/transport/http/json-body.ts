@@ -1,38 +1,37 @@
 import { GraftError } from '../../base/errors.js';
-import type { Message, MessageKind, Presence, Term } from '../../base/messages.js';
+import type { Message, MessageKind, Term } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import { MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
 import { readId, readInteger, readPriority, readTerm, refuse } from '../../wire/fields.js';
+import { isRecord, type JsonObject } from '../json.js';
 
-/**
- * The longest JSON body that is read, in bytes. It has room for the longest protobuf body with its position in base64.
- */
+/** Enough for the longest protobuf body with its position in base64. */
 export const MAX_JSON_BYTES = 98_304;
 
 /**
- * Encodes `message` in a form that people can read. `node_id` is the sender, or `leader_id` if it is the leader. Fields
- * with their default value are written too, so that somebody who looks at the traffic sees everything.
+ * Encodes `message` readably. `node_id` is the sender, or `leader_id` if it is the leader. Default values are written
+ * too, so that the traffic shows everything.
  */
 export function encodeJson(message: Message): string {
   return JSON.stringify(toFields(message));
 }
 
-function toFields(message: Message): Record<string, unknown> {
+function toFields(message: Message): JsonObject {
   const { term } = message;
+  if (message.kind === 'timeoutNow') return { term, leader_id: message.leader };
+  const { incarnation } = message;
+  if (message.kind === 'presence') {
+    const { voter, heard, host, pid } = message;
+    return { presence: true, term, node_id: voter, incarnation, heard, host, pid };
+  }
+  const { round } = message;
   switch (message.kind) {
     case 'voteRequest':
-    case 'preVoteRequest':
-      return {
-        term,
-        node_id: message.candidate,
-        position: message.position && Buffer.from(message.position).toString('base64'),
-        ...(message.kind === 'voteRequest' && {
-          transfer_term: message.transferTerm,
-          stand_by: message.standBy,
-        }),
-        round: message.round,
-        incarnation: message.incarnation,
-      };
+    case 'preVoteRequest': {
+      const position = message.position && Buffer.from(message.position).toString('base64');
+      const vote = message.kind === 'voteRequest' && { transfer_term: message.transferTerm, stand_by: message.standBy };
+      return { term, node_id: message.candidate, position, ...vote, round, incarnation };
+    }
     case 'voteResponse':
       return {
         term,
@@ -40,41 +39,17 @@ function toFields(message: Message): Record<string, unknown> {
         granted: message.granted,
         stands_by: message.standsBy,
         pre_vote: message.preVote,
-        round: message.round,
-        incarnation: message.incarnation,
+        round,
+        incarnation,
         retry_after_ms: message.retryAfterMs,
         least_term: message.leastTerm,
       };
-    case 'presence':
-      return {
-        presence: true,
-        term,
-        node_id: message.voter,
-        incarnation: message.incarnation,
-        heard: message.heard,
-        host: message.host,
-        pid: message.pid,
-      };
     case 'heartbeat':
-      return {
-        term,
-        leader_id: message.leader,
-        heir_id: message.heir,
-        round: message.round,
-        incarnation: message.incarnation,
-      };
-    case 'heartbeatResponse':
-      return {
-        term,
-        node_id: message.voter,
-        round: message.round,
-        incarnation: message.incarnation,
-        priority: message.priority,
-        new_log: message.newLog,
-        storage_id: message.storageId,
-      };
-    case 'timeoutNow':
-      return { term, leader_id: message.leader };
+      return { term, leader_id: message.leader, heir_id: message.heir, round, incarnation };
+    case 'heartbeatResponse': {
+      const { voter, priority, newLog, storageId } = message;
+      return { term, node_id: voter, round, incarnation, priority, new_log: newLog, storage_id: storageId };
+    }
   }
 }
 
@@ -84,149 +59,114 @@ function toFields(message: Message): Record<string, unknown> {
  * @throws GraftError `MALFORMED_MESSAGE`, and nothing else, by the rules of the protobuf codec.
  */
 export function decodeJson(kind: MessageKind, text: string): Message {
-  const fields = new Fields(kind, parse(kind, text));
+  const fields = new Fields(kind, text);
+  if (kind === 'timeoutNow') return { kind, term: fields.term(), leader: fields.id('leader_id') };
+  const incarnation = fields.integer('incarnation');
+  if (kind === 'presence' || (kind === 'voteResponse' && fields.flag('presence'))) {
+    return {
+      kind: 'presence',
+      term: fields.integer('term'),
+      voter: fields.id('node_id'),
+      incarnation,
+      heard: fields.integer('heard'),
+      host: fields.text('host') || undefined,
+      pid: fields.integer('pid') || undefined,
+    };
+  }
+  const round = fields.integer('round');
   switch (kind) {
     case 'voteRequest':
-      return {
-        kind,
-        term: fields.term(),
-        candidate: fields.id('node_id'),
-        position: fields.position(),
-        transferTerm: fields.integer('transfer_term'),
-        standBy: fields.flag('stand_by'),
-        incarnation: fields.integer('incarnation'),
-        round: fields.integer('round'),
-      };
-    case 'preVoteRequest':
-      return {
-        kind,
-        term: fields.term(),
-        candidate: fields.id('node_id'),
-        position: fields.position(),
-        incarnation: fields.integer('incarnation'),
-        round: fields.integer('round'),
-      };
-    case 'presence':
-      return readPresence(fields);
+    case 'preVoteRequest': {
+      const [term, candidate, position] = [fields.term(), fields.id('node_id'), fields.position()];
+      if (kind === 'preVoteRequest') return { kind, term, candidate, position, incarnation, round };
+      const [transferTerm, standBy] = [fields.integer('transfer_term'), fields.flag('stand_by')];
+      return { kind, term, candidate, position, transferTerm, standBy, incarnation, round };
+    }
     case 'voteResponse': {
-      if (fields.flag('presence')) return readPresence(fields);
       const granted = fields.flag('granted');
       return {
         kind,
         preVote: fields.flag('pre_vote'),
-        // The term is 0 in a refusal of a new node. A grant has a term of at least 1.
+        // A new node rejects in term 0. A grant has a term of at least 1.
         term: granted ? fields.term() : fields.integer('term'),
         granted,
         standsBy: fields.flag('stands_by'),
         voter: fields.id('node_id'),
-        incarnation: fields.integer('incarnation'),
-        round: fields.integer('round'),
+        incarnation,
+        round,
         retryAfterMs: fields.integer('retry_after_ms'),
         leastTerm: fields.integer('least_term'),
       };
     }
-    case 'heartbeat':
-      return {
-        kind,
-        term: fields.term(),
-        leader: fields.id('leader_id'),
-        round: fields.integer('round'),
-        heir: fields.optionalId('heir_id'),
-        incarnation: fields.integer('incarnation'),
-      };
+    case 'heartbeat': {
+      const [term, leader] = [fields.term(), fields.id('leader_id')];
+      return { kind, term, leader, round, heir: fields.optionalId('heir_id'), incarnation };
+    }
     case 'heartbeatResponse':
       return {
         kind,
         term: fields.integer('term'),
         voter: fields.id('node_id'),
-        round: fields.integer('round'),
-        incarnation: fields.integer('incarnation'),
+        round,
+        incarnation,
         priority: readPriority(kind, fields.integer('priority')),
         newLog: fields.flag('new_log'),
         ...(fields.integer('storage_id') !== 0 && { storageId: fields.integer('storage_id') }),
       };
-    case 'timeoutNow':
-      return {
-        kind,
-        term: fields.term(),
-        leader: fields.id('leader_id'),
-      };
   }
 }
 
-function readPresence(fields: Fields): Presence {
-  return {
-    kind: 'presence',
-    term: fields.integer('term'),
-    voter: fields.id('node_id'),
-    incarnation: fields.integer('incarnation'),
-    heard: fields.integer('heard'),
-    host: fields.text('host') || undefined,
-    pid: fields.integer('pid') || undefined,
-  };
-}
-
-function parse(kind: MessageKind, text: string): object {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (cause) {
-    throw new GraftError('MALFORMED_MESSAGE', `malformed ${kind}: its body is not JSON`, { cause });
-  }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
-  return refuse(kind, 'the body', value, 'a JSON object');
-}
-
-/** The fields of one body. Each method reads a field and checks its type. */
+/** Reads the fields of one body by the rules of the protobuf codec, whose errors name the field and its value. */
 class Fields {
   readonly #kind: MessageKind;
-  readonly #values: ReadonlyMap<string, unknown>;
+  readonly #values: JsonObject;
 
-  constructor(kind: MessageKind, object: object) {
+  constructor(kind: MessageKind, text: string) {
+    let value: unknown;
+    try {
+      value = JSON.parse(text);
+    } catch (cause) {
+      throw new GraftError('MALFORMED_MESSAGE', `malformed ${kind}: its body is not JSON`, { cause });
+    }
     this.#kind = kind;
-    // A map, so that no field is found in Object.prototype.
-    this.#values = new Map(Object.entries(object));
+    this.#values = isRecord(value) ? value : refuse(kind, 'the body', value, 'a JSON object');
   }
 
   term(): Term {
     return readTerm(this.#kind, this.integer('term'));
   }
 
-  /**
-   * Reads a safe integer from 0. Greater numbers are refused: JSON.parse rounds them, so they may stand for another
-   * number.
-   */
+  /** Rejects unsafe integers: JSON.parse rounds them, so they may stand for another number. */
   integer(name: string): number {
-    const value = this.#values.get(name) ?? 0;
+    const value = this.#values[name] ?? 0;
     const isNatural = typeof value === 'number' && value >= 0 && !Object.is(value, -0);
     if (!isNatural) return refuse(this.#kind, name, Object.is(value, -0) ? '-0' : value, 'a safe integer from 0');
     return readInteger(this.#kind, name, value);
   }
 
   flag(name: string): boolean {
-    const value = this.#values.get(name) ?? false;
+    const value = this.#values[name] ?? false;
     return typeof value === 'boolean' ? value : refuse(this.#kind, name, value, 'true or false');
   }
 
-  /** Reads a string. An absent one is empty. */
   text(name: string): string {
-    const value = this.#values.get(name) ?? '';
+    const value = this.#values[name] ?? '';
     return typeof value === 'string' ? value : refuse(this.#kind, name, value, 'a string');
   }
 
   id(name: string): NodeId {
-    const value = this.#values.get(name);
+    const value = this.#values[name];
     return typeof value === 'string' ? readId(this.#kind, name, value) : refuse(this.#kind, name, value, 'an id');
   }
 
   optionalId(name: string): NodeId | undefined {
-    const value = this.#values.get(name) ?? undefined;
+    const value = this.#values[name] ?? undefined;
     return value === undefined || value === '' ? undefined : this.id(name);
   }
 
-  /** Reads bytes in base64. No bytes count as absent, as in protobuf. */
+  /** Empty bytes count as absent, as in protobuf. */
   position(): Uint8Array | undefined {
-    const value = this.#values.get('position') ?? '';
+    const value = this.#values['position'] ?? '';
     if (typeof value !== 'string' || !/^[A-Za-z0-9+/]*={0,2}$/.test(value)) {
       return refuse(this.#kind, 'position', typeof value === 'string' ? describe(value) : value, 'base64');
     }

@@ -1,8 +1,15 @@
 import { GraftError } from '../../base/errors.js';
-import { MAX_TIMER_MS } from '../../base/instants.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import { isLoopback } from '../peers/addresses.js';
+import { describe, type NodeId } from '../../base/names.js';
+import {
+  checkOptions,
+  integerIn,
+  milliseconds,
+  type OptionGroup,
+  type OptionTable,
+  oneOf,
+  orNull,
+} from '../../base/options.js';
+import { isLoopback, PEERS_ADVICE, parsePeerAddresses } from '../peers/addresses.js';
 import {
   type CredentialOptions,
   checkCredentialOptions,
@@ -29,24 +36,19 @@ export interface HttpDriverOptions extends CredentialOptions {
   readonly peers: Readonly<Record<string, string>>;
   /** The path below which the routes are, the same on every node. Default `/cluster`. */
   readonly prefix?: string;
-  /**
-   * The address of the driver's own server. With `'mounted'` it opens none, and you mount `handler` into a server of
-   * yours.
-   */
+  /** Where the driver's own server listens. With `'mounted'` it opens none, and you mount `handler` into yours. */
   readonly listen?: HttpListenOptions | 'mounted';
-  /** True if `POST /stepdown` is served. Default false. */
+  /** Whether `POST /stepdown` is served. Default false. */
   readonly allowStepDown?: boolean;
   /** The format that this node writes. It reads both. Default `'protobuf'`. */
   readonly body?: 'protobuf' | 'json';
   /**
-   * Milliseconds for which a request may hold up the next one to the same peer. 1 or more, and below the heartbeat
-   * interval, so that the next heartbeat can be sent on time, on a second connection. A request is given up after
-   * twelve times as long. Default: four fifths of the heartbeat interval.
+   * Milliseconds for which a request may delay the next one to the same peer. At least 1, and below the heartbeat
+   * interval, so that the next heartbeat can go out on time on a second connection. A request is aborted after twelve
+   * times as long. Default: four fifths of the heartbeat interval.
    */
   readonly requestTimeoutMs?: number;
-  /**
-   * The undici module, if it cannot be imported by its name, as in some bundles. Default: the one that is installed.
-   */
+  /** The undici module, for bundles in which it cannot be imported by name. Default: the installed one. */
   readonly undici?: UndiciLike;
   /** Milliseconds that a connection to a peer may take to open, roughly. 1 to 2^31 - 1, default 2000. */
   readonly connectTimeoutMs?: number;
@@ -54,30 +56,41 @@ export interface HttpDriverOptions extends CredentialOptions {
   readonly bodyTimeoutMs?: number;
 }
 
-const OPTIONS: OptionNames<HttpDriverOptions> = {
-  peers: true,
-  prefix: true,
-  listen: true,
-  secret: true,
-  secretFile: true,
-  tls: true,
-  allowStepDown: true,
-  body: true,
-  requestTimeoutMs: true,
-  undici: true,
-  connectTimeoutMs: true,
-  bodyTimeoutMs: true,
+const GROUP: OptionGroup = {
+  prefix: '',
+  names: {
+    peers: true,
+    prefix: { accepts: (prefix) => /^(?:\/[\w.~-]+)+$/.test(String(prefix)), advice: "give a path such as '/cluster'" },
+    listen: {
+      accepts: (listen) => listen === 'mounted' || (typeof listen === 'object' && listen !== null),
+      advice: "give { host, port } or 'mounted'",
+    },
+    ...{ secret: true, secretFile: true, tls: true },
+    allowStepDown: oneOf(true, false),
+    body: oneOf('protobuf', 'json'),
+    requestTimeoutMs: milliseconds(1),
+    undici: true,
+    connectTimeoutMs: orNull(milliseconds(1)),
+    bodyTimeoutMs: orNull(milliseconds(1)),
+  } satisfies OptionTable<HttpDriverOptions>,
 };
-const GROUP: OptionGroup = { prefix: '', names: OPTIONS };
-const LISTEN_NAMES: OptionNames<HttpListenOptions> = { host: true, port: true };
-const LISTEN_GROUP: OptionGroup = { prefix: 'listen.', names: LISTEN_NAMES };
 
-/** The options, checked, with every default filled in. */
+const LISTEN_GROUP: OptionGroup = {
+  prefix: 'listen.',
+  names: {
+    host: {
+      accepts: (host) => typeof host === 'string' && host !== '',
+      advice: 'give a name or an address of this machine',
+    },
+    port: integerIn(1, 65_535, 'give an integer from 1 to 65535'),
+  } satisfies OptionTable<HttpListenOptions>,
+};
+
+/** The validated options, with defaults. */
 export interface HttpSettings {
   readonly peers: ReadonlyMap<NodeId, URL>;
   readonly prefix: string;
   readonly listen: HttpListenOptions | 'mounted';
-  /** True if requests must show a secret. */
   readonly hasSecret: boolean;
   readonly tls: HttpTlsOptions | undefined;
   readonly allowStepDown: boolean;
@@ -88,124 +101,58 @@ export interface HttpSettings {
   readonly bodyTimeoutMs: number;
 }
 
-/**
- * Checks the options and fills in the defaults.
- * @throws GraftError `INVALID_OPTION` or `INVALID_ID` with the value and what to do.
- */
+/** @throws GraftError `INVALID_OPTION` or `INVALID_ID`, with the value and advice. */
 export function parseHttpOptions(options: HttpDriverOptions): HttpSettings {
-  if (typeof options !== 'object' || options === null) throw invalid(`the options are ${describe(options)}`, EXAMPLE);
+  if (typeof options !== 'object' || options === null) {
+    throw new GraftError('INVALID_OPTION', `the options are ${describe(options)}: ${PEERS_ADVICE}`);
+  }
   checkOptions(options, GROUP, [LISTEN_GROUP, TLS_GROUP]);
-  const {
-    tls,
-    secret,
-    secretFile,
-    listen = {},
-    prefix = '/cluster',
-    allowStepDown = false,
-    body = 'protobuf',
-  } = options;
-  if (!/^(?:\/[\w.~-]+)+$/.test(prefix))
-    throw invalid(`prefix is ${describe(prefix)}`, "give a path such as '/cluster'");
-  checkCredentialOptions({ secret, secretFile, tls });
-  if (typeof allowStepDown !== 'boolean')
-    throw invalid(`allowStepDown is ${describe(allowStepDown)}`, 'give true or false');
-  if (body !== 'protobuf' && body !== 'json') throw invalid(`body is ${describe(body)}`, "give 'protobuf' or 'json'");
+  checkCredentialOptions(options);
+  const { listen = {} } = options;
+  if (listen !== 'mounted') checkOptions(listen, LISTEN_GROUP);
   const settings: HttpSettings = {
-    peers: parsePeers(options.peers),
-    prefix,
-    listen: checkListen(listen),
-    hasSecret: (secret ?? secretFile) !== undefined,
-    tls,
-    allowStepDown,
-    body,
+    peers: parsePeerAddresses(options.peers),
+    prefix: options.prefix ?? '/cluster',
+    listen,
+    hasSecret: (options.secret ?? options.secretFile) !== undefined,
+    tls: options.tls,
+    allowStepDown: options.allowStepDown ?? false,
+    body: options.body ?? 'protobuf',
     undici: options.undici,
-    requestTimeoutMs:
-      options.requestTimeoutMs === undefined ? undefined : checkMs('requestTimeoutMs', options.requestTimeoutMs),
-    connectTimeoutMs: checkMs('connectTimeoutMs', options.connectTimeoutMs ?? 2_000),
-    bodyTimeoutMs: checkMs('bodyTimeoutMs', options.bodyTimeoutMs ?? 2_000),
+    requestTimeoutMs: options.requestTimeoutMs,
+    connectTimeoutMs: options.connectTimeoutMs ?? 2_000,
+    bodyTimeoutMs: options.bodyTimeoutMs ?? 2_000,
   };
   checkSecurity(settings);
   return settings;
 }
 
-const EXAMPLE = "give { peers: { a: 'https://a:7400', b: 'https://b:7400', c: 'https://c:7400' }, ... }";
-
-function invalid(what: string, advice: string): GraftError {
-  return new GraftError('INVALID_OPTION', `${what}: ${advice}`);
-}
-
-function parsePeers(peers: HttpDriverOptions['peers']): ReadonlyMap<NodeId, URL> {
-  if (typeof peers !== 'object' || peers === null || Array.isArray(peers) || peers instanceof Map) {
-    throw invalid(`peers is ${describe(peers)}`, EXAMPLE);
-  }
-  const parsed = new Map<NodeId, URL>();
-  const owners = new Map<string, string>();
-  for (const [key, address] of Object.entries(peers)) {
-    const id = parseNodeId(key, 'an id among peers');
-    const url = parseAddress(id, address);
-    const owner = owners.get(url.href);
-    if (owner !== undefined)
-      throw invalid(`peers.${owner} and peers.${id} are both ${url.href}`, 'one address is one node');
-    owners.set(url.href, id);
-    parsed.set(id, url);
-  }
-  if (parsed.size === 0) throw invalid('peers is empty', EXAMPLE);
-  return parsed;
-}
-
-function parseAddress(id: NodeId, address: unknown): URL {
-  const url = typeof address === 'string' && URL.canParse(address) ? new URL(address) : undefined;
-  const isPlain = url !== undefined && `${url.username}${url.password}${url.search}${url.hash}` === '';
-  if (isPlain && (url.protocol === 'http:' || url.protocol === 'https:')) return url;
-  // The URL is not shown whole, since a user and password in it must not get into a log.
-  throw invalid(
-    `peers.${id} is ${url === undefined ? describe(address) : describe(`${url.protocol}//${url.host}…`)}`,
-    "give an http: or https: address without user, query and fragment, such as 'https://a:7400'",
-  );
-}
-
-function checkListen(listen: HttpListenOptions | 'mounted'): HttpListenOptions | 'mounted' {
-  if (listen === 'mounted') return listen;
-  if (typeof listen !== 'object' || listen === null) {
-    throw invalid(`listen is ${describe(listen)}`, "give { host, port } or 'mounted'");
-  }
-  checkOptions(listen, LISTEN_GROUP);
-  const { host, port } = listen;
-  if (host !== undefined && (typeof host !== 'string' || host === '')) {
-    throw invalid(`listen.host is ${describe(host)}`, 'give a name or an address of this machine');
-  }
-  if (port !== undefined && !(Number.isInteger(port) && port >= 1 && port <= 65_535)) {
-    throw invalid(`listen.port is ${describe(port)}`, 'give an integer from 1 to 65535');
-  }
-  return listen;
-}
-
-/**
- * Refuses addresses that other machines can reach without credentials. Anybody who can send messages to a node can
- * depose its leader.
- */
+/** Without credentials, only loopback addresses are allowed: anyone who can reach a node can depose its leader. */
 function checkSecurity({ peers, hasSecret, tls, listen }: HttpSettings): void {
+  const requireLoopback = (host: string, what: string): void => {
+    if (tls !== undefined || hasSecret || isLoopback(host)) return;
+    throw new GraftError(
+      'INVALID_OPTION',
+      `${what}: without secret or tls only loopback addresses (127.0.0.1, ::1, localhost) are served, since whoever ` +
+        'reaches a node could vote; give all nodes a secret, or tls',
+    );
+  };
   for (const [id, url] of peers) {
     if (tls !== undefined && url.protocol !== 'https:') {
-      throw invalid(`peers.${id} is ${url.href} and tls is given`, 'give https: addresses');
+      throw new GraftError('INVALID_OPTION', `peers.${id} is ${url.href} and tls is given: give https: addresses`);
     }
-    if (tls === undefined && !hasSecret && !isLoopback(url.hostname))
-      throw withoutCredentials(`peers.${id} is ${url.href}`);
+    requireLoopback(url.hostname, `peers.${id} is ${url.href}`);
   }
-  if (tls !== undefined || hasSecret || listen === 'mounted') return;
-  if (listen.host !== undefined && !isLoopback(listen.host)) throw withoutCredentials(`listen.host is ${listen.host}`);
+  if (listen !== 'mounted' && listen.host !== undefined) requireLoopback(listen.host, `listen.host is ${listen.host}`);
 }
 
-function withoutCredentials(what: string): GraftError {
-  return invalid(
-    what,
-    'without secret or tls only loopback addresses (127.0.0.1, ::1, localhost) are served, since whoever reaches a node ' +
-      'could vote; give all nodes a secret, or tls',
+/** @param intervalMs the heartbeat interval; `undefined` if the driver serves no node. */
+export function requestTimeoutFor({ requestTimeoutMs }: HttpSettings, intervalMs: number | undefined): number {
+  if (requestTimeoutMs === undefined) return 0.8 * (intervalMs ?? 100);
+  if (intervalMs === undefined || requestTimeoutMs < intervalMs) return requestTimeoutMs;
+  throw new GraftError(
+    'CONTRADICTING_TIMINGS',
+    `requestTimeoutMs (${requestTimeoutMs}) is not below heartbeatIntervalMs (${intervalMs}), so a request would ` +
+      'delay the next heartbeat: give less, or leave it out',
   );
-}
-
-function checkMs(name: 'requestTimeoutMs' | 'connectTimeoutMs' | 'bodyTimeoutMs', value: number): number {
-  // Timers take no longer delay. A longer one would end at once.
-  if (Number.isFinite(value) && value >= 1 && value <= MAX_TIMER_MS) return value;
-  throw invalid(`${name} is ${describe(value)}`, 'give milliseconds from 1 to 2^31 - 1');
 }

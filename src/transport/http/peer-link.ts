@@ -1,272 +1,182 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Message, MessageKind } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
+import type { MessageKind } from '../../base/messages.js';
+import { describe } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import { encodeMessage } from '../../wire/election/codec.js';
-import { isRefusedConnection, PeerHealth } from '../peers/peer-health.js';
-import type { HttpPoolLike, HttpRequestLike } from './import-undici.js';
-import { encodeJson } from './json-body.js';
-import { exchange, type PeerReply } from './peer-connections.js';
-import { ID_PATH, JSON_TYPE, PROTOBUF_TYPE, pathOf, REJECTION_STATUS } from './protocol.js';
+import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
+import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.js';
+import { ID_PATH, pathOf, REJECTION_STATUS } from './protocol.js';
 
-/** One connection for messages, and a second one for when a request on the first is overdue. */
+/** One connection for messages, and a second for when a request on the first is overdue. */
 export const CONNECTIONS = 2;
-
 /**
- * A request is given up after this many times `requestTimeoutMs`. Giving it up drops its connection. If that happened
- * after a single limit, a peer that is slow for a moment would be made slower by new handshakes, and might never catch
- * up. Until then, messages go on the second connection. If that one is held up too, nothing more is sent until one of
- * the two requests ends: both messages are with the peer's machine already, and more would make a slow peer slower.
+ * A request is aborted after this many times `requestTimeoutMs`. Aborting drops its connection, so doing it after a
+ * single timeout would burden a briefly slow peer with new handshakes, and it might never catch up. Until then, messages
+ * use the second connection. If that stalls too, nothing more is sent until one of the two requests ends: both messages
+ * have reached the peer's machine, and more would only slow it further.
  */
-export const LIMITS_UNTIL_GIVEN_UP = 12;
-
-/** A message may wait for its turn for this many times `requestTimeoutMs`. */
-const LIMITS_UNTIL_STALE = 2;
-
-/** A connection that was idle for this many milliseconds gets a question, so that it stays open. */
+export const TIMEOUTS_UNTIL_ABORT = 12;
+/** A queued message is dropped after this many times `requestTimeoutMs`: a late message is worse than a lost one. */
+const TIMEOUTS_UNTIL_STALE = 2;
+/** A connection that has been idle this long is probed, to keep it open. */
 const IDLE_MS = 1_000;
+/** The queue of a responsive peer is short, since nodes send it one thing at a time. */
+const MAX_QUEUED = 32;
 
-export interface PeerLinkStart {
-  readonly id: NodeId;
-  /** The peer's address with the prefix, below which its routes are. */
-  readonly base: URL;
-  readonly pool: HttpPoolLike;
-  /** Makes the headers of a request. The secret among them may be renewed. */
-  readonly headers: () => Readonly<Record<string, string>>;
-  /** Milliseconds for which a request may hold up the next one. */
-  readonly requestTimeoutMs: number;
-  readonly report: (error: GraftError) => void;
-  /** Called for every response of the peer, whatever its status. */
-  readonly answered: () => void;
-  /** Hears that nothing listens at the peer's address: its process is gone. */
-  readonly gone: () => void;
+/** Encoded once for all peers. */
+export interface EncodedMessage {
+  readonly kind: MessageKind;
+  readonly type: string;
+  readonly body: Uint8Array | string;
+  /** By `performance.now()`. */
+  readonly sentAtMs: number;
 }
 
 /** The counts of one peer, for `GET /status`. */
 export interface PeerCounts {
-  /** True if its last request was answered, whatever the answer said. */
+  /** Whether its last request got a response, whatever the status. */
   readonly isAnswering: boolean;
-  /** The number of messages that the peer accepted. */
+  /** Messages that the peer accepted. */
   readonly taken: number;
-  /** The number of messages that the peer refused, or did not answer in time. */
+  /** Messages that the peer rejected, or that timed out. */
   readonly failed: number;
-  /** The number of messages that were replaced by newer ones, or were too old when their turn came. */
+  /** Messages that were replaced by newer ones, or were stale when their turn came. */
   readonly dropped: number;
   readonly queued: number;
 }
 
 /**
- * Sends messages to one peer, one request at a time on a connection that is kept open, so that they arrive in order.
+ * Sends election messages to one peer, one request at a time on a keep-alive connection, so that they arrive in order.
  * Each peer has its own link, so none waits for another.
  */
 export class PeerLink {
-  readonly #start: PeerLinkStart;
-  readonly #queue: SendQueue;
+  readonly #connections: PeerConnections;
+  readonly #timeoutMs: number;
+  readonly #observer: PeerObserver;
   readonly #health: PeerHealth;
-  readonly #open = new Set<Promise<void>>();
-  #isWorking = false;
+  readonly #queue: EncodedMessage[] = [];
+  readonly #inFlight = new Set<Promise<unknown>>();
+  readonly #counts = { taken: 0, failed: 0, dropped: 0 };
+  #isSending = false;
   #isClosing = false;
-  /** True if a connection has ended since the last request was sent. */
+  /** Whether a connection has ended since the last request was sent. */
   #hasLostConnection = false;
-  #whenIdle: (() => void) | undefined;
-  #taken = 0;
-  #failed = 0;
-  #lastAskedMs = Number.NEGATIVE_INFINITY;
-  #lastAskedIfGoneMs = Number.NEGATIVE_INFINITY;
+  #onIdle: (() => void) | undefined;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
+  #lastDisconnectProbeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(start: PeerLinkStart) {
-    this.#start = start;
-    this.#queue = new SendQueue(start.requestTimeoutMs * LIMITS_UNTIL_STALE);
-    this.#health = new PeerHealth({ id: start.id, address: start.base.href, report: start.report });
-    start.pool.on('disconnect', () => {
+  /** @param requestTimeoutMs how long a request may delay the next one. */
+  constructor(connections: PeerConnections, requestTimeoutMs: number, observer: PeerObserver) {
+    this.#connections = connections;
+    this.#timeoutMs = requestTimeoutMs;
+    this.#observer = observer;
+    this.#health = new PeerHealth(connections.peer.id, connections.base, observer);
+    connections.pool.on('disconnect', () => {
       this.#hasLostConnection = true;
-      this.#askIfGone();
+      this.#probeAfterDisconnect();
     });
   }
 
   get counts(): PeerCounts {
-    return {
-      isAnswering: this.#health.isAnswering,
-      taken: this.#taken,
-      failed: this.#failed,
-      dropped: this.#queue.dropped,
-      queued: this.#queue.length,
-    };
+    return { isAnswering: this.#health.isResponding, ...this.#counts, queued: this.#queue.length };
   }
 
   send(message: EncodedMessage): void {
     if (this.#isClosing) return;
+    // A heartbeat supersedes the previous one.
+    const outdated = message.kind === 'heartbeat' ? this.#queue.findIndex(({ kind }) => kind === 'heartbeat') : -1;
+    if (outdated !== -1) this.#drop(outdated, 1);
+    if (this.#queue.length === MAX_QUEUED) this.#drop(0, 1);
     this.#queue.push(message);
-    if (!this.#isWorking) void this.#work();
+    if (!this.#isSending) void this.#drain({ probe: false });
   }
 
   /**
-   * Opens the connection, or keeps it open, if it was idle for a while. Followers send each other nothing until their
-   * leader dies, and the election after that must not wait for a handshake.
+   * Opens the connection, or keeps an idle one open. Followers send each other nothing until their leader dies, and the
+   * election after that must not wait for a handshake.
    */
   keepConnected(): void {
-    if (this.#isClosing || this.#isWorking || performance.now() - this.#lastAskedMs < IDLE_MS) return;
-    void this.#work(this.#question());
+    if (this.#isClosing || this.#isSending || performance.now() - this.#lastRequestMs < IDLE_MS) return;
+    void this.#drain({ probe: true });
+  }
+
+  /** Waits until the queued messages have been delivered or have failed, then ends the connections. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    if (this.#isSending) await new Promise<void>((resolve) => (this.#onIdle = resolve));
+    await this.#connections.pool.destroy();
   }
 
   /**
-   * Asks the peer something after its connection has ended. That may be the first sign of a dead process, long before
-   * the next message is due, and its address then refuses at once. A peer that keeps ending connections is asked at
-   * most once every `requestTimeoutMs`.
+   * A disconnect may be the first sign of a dead process, long before the next message is due, and a probe is then
+   * refused at once. A peer that keeps disconnecting is probed at most once per `requestTimeoutMs`.
    */
-  #askIfGone(): void {
+  #probeAfterDisconnect(): void {
     const nowMs = performance.now();
-    if (this.#isClosing || this.#isWorking || nowMs - this.#lastAskedIfGoneMs < this.#start.requestTimeoutMs) return;
-    this.#lastAskedIfGoneMs = nowMs;
-    void this.#work(this.#question());
+    if (this.#isClosing || this.#isSending || nowMs - this.#lastDisconnectProbeMs < this.#timeoutMs) return;
+    this.#lastDisconnectProbeMs = nowMs;
+    void this.#drain({ probe: true });
   }
 
-  /** Waits until the peer has taken what was sent, or has failed to, then ends the connections. */
-  async close(): Promise<void> {
-    this.#isClosing = true;
-    if (this.#isWorking) await new Promise<void>((resolve) => (this.#whenIdle = resolve));
-    await this.#start.pool.destroy();
+  #drop(start: number, count: number): void {
+    this.#counts.dropped += this.#queue.splice(start, count).length;
   }
 
-  async #work(first?: HttpRequestLike): Promise<void> {
-    this.#isWorking = true;
-    if (first !== undefined) await this.#untilNextMayGo(this.#ask(first).then(() => undefined));
-    const next = (): EncodedMessage | undefined => this.#queue.take(performance.now());
-    for (let message = next(); message !== undefined; message = next()) await this.#untilNextMayGo(this.#post(message));
-    this.#isWorking = false;
-    this.#whenIdle?.();
-    // A connection ended while this was at work. The failed request does not show whether the process is gone, so it is
-    // asked.
-    if (this.#hasLostConnection) this.#askIfGone();
+  async #drain({ probe }: { readonly probe: boolean }): Promise<void> {
+    this.#isSending = true;
+    if (probe) await this.#untilNextMayGo(this.#request({ path: ID_PATH }));
+    for (let message = this.#queue.shift(); message !== undefined; message = this.#queue.shift()) {
+      if (performance.now() - message.sentAtMs > this.#timeoutMs * TIMEOUTS_UNTIL_STALE) this.#counts.dropped += 1;
+      else await this.#untilNextMayGo(this.#post(message));
+    }
+    this.#isSending = false;
+    this.#onIdle?.();
+    // A request that failed with its connection does not show whether the process is gone.
+    if (this.#hasLostConnection) this.#probeAfterDisconnect();
   }
 
-  /** Resolves when the next request may be sent: `request` has ended, or its time is up and a connection is free. */
-  async #untilNextMayGo(request: Promise<void>): Promise<void> {
-    this.#open.add(request);
-    const ended = request.then(() => void this.#open.delete(request));
+  /** Resolves when `request` has ended, or when it is overdue and a connection is free. */
+  async #untilNextMayGo(request: Promise<unknown>): Promise<void> {
+    this.#inFlight.add(request);
     await new Promise<void>((resolve) => {
-      const limit = new TimeLimit(this.#start.requestTimeoutMs, resolve);
-      void ended.then(() => {
-        limit.end();
+      const timer = new TimeLimit(this.#timeoutMs, resolve);
+      void request.then(() => {
+        this.#inFlight.delete(request);
+        timer.end();
         resolve();
       });
     });
-    while (this.#open.size >= CONNECTIONS) await Promise.race(this.#open);
+    while (this.#inFlight.size >= CONNECTIONS) await Promise.race(this.#inFlight);
   }
 
-  async #post({ kind, contentType, body }: EncodedMessage): Promise<void> {
-    const headers = { ...this.#start.headers(), 'content-type': contentType };
-    const isTaken = await this.#ask({ method: 'POST', path: this.#pathTo(pathOf(kind)), headers, body });
-    if (isTaken) this.#taken += 1;
-    else this.#failed += 1;
+  async #post(message: EncodedMessage): Promise<void> {
+    const isAccepted = await this.#request({ path: pathOf(message.kind), content: message });
+    this.#counts[isAccepted ? 'taken' : 'failed'] += 1;
   }
 
-  /** A request that every node answers, and that changes nothing. */
-  #question(): HttpRequestLike {
-    return { method: 'GET', path: this.#pathTo(ID_PATH), headers: this.#start.headers() };
-  }
-
-  #pathTo(route: string): string {
-    return `${this.#start.base.pathname}${route}`;
-  }
-
-  /**
-   * Sends a request. Never rejects.
-   * @returns whether the peer answered with success.
-   */
-  async #ask(request: HttpRequestLike): Promise<boolean> {
+  /** Resolves with whether the peer responded with success. Never rejects. */
+  async #request(request: PeerRequest): Promise<boolean> {
     const wasClosing = this.#isClosing;
-    const { pool, requestTimeoutMs, gone } = this.#start;
     this.#hasLostConnection = false;
     try {
-      return this.#judge(await exchange(pool, request, requestTimeoutMs * LIMITS_UNTIL_GIVEN_UP));
+      return this.#onResponse(await this.#connections.request(request, this.#timeoutMs * TIMEOUTS_UNTIL_ABORT));
     } catch (cause) {
-      if (isRefusedConnection(cause)) gone();
+      if (isRefusedConnection(cause)) this.#observer.peerGone(this.#connections.peer.id);
       this.#health.failed(cause, performance.now());
-      // While closing, a silent peer gets one more attempt, and not one for each message: that would take too long.
-      if (wasClosing) this.#queue.clear();
+      // While closing, a silent peer gets one more attempt in all. One for each message would take too long.
+      if (wasClosing) this.#drop(0, MAX_QUEUED);
       return false;
     } finally {
-      this.#lastAskedMs = performance.now();
+      this.#lastRequestMs = performance.now();
     }
   }
 
-  #judge({ statusCode, text }: PeerReply): boolean {
-    this.#start.answered();
-    const isWell = statusCode >= 200 && statusCode < 300;
-    if (isWell) this.#health.answered();
-    // The process runs, but its node does not: not yet, or not any more.
-    else if (statusCode === REJECTION_STATUS.notServing)
-      this.#health.failed(new Error(`status ${statusCode}`), performance.now());
-    else this.#health.refused(statusCode, describe(text.trim()));
-    return isWell;
+  #onResponse({ statusCode, text }: PeerResponse): boolean {
+    this.#connections.peer.backoff.reset();
+    const isSuccess = statusCode >= 200 && statusCode < 300;
+    // The process runs, but its node has not started or has closed.
+    const isNotServing = statusCode === REJECTION_STATUS.notServing;
+    if (isSuccess) this.#health.succeeded();
+    else if (isNotServing) this.#health.failed(new Error(`status ${statusCode}`), performance.now());
+    else this.#health.rejected(statusCode, describe(text.trim()));
+    return isSuccess;
   }
-}
-
-/** The longest queue. A peer that takes messages has few waiting, since nodes send it one thing at a time. */
-const MAX_QUEUED = 32;
-
-/**
- * The messages that wait for one peer. Their number is limited. Of several heartbeats only the newest is kept, since it
- * contains all that the older ones say. A message that has waited for too long is dropped: late is worse than lost.
- */
-export class SendQueue {
-  readonly #maxAgeMs: number;
-  readonly #messages: EncodedMessage[] = [];
-  #dropped = 0;
-
-  constructor(maxAgeMs: number) {
-    this.#maxAgeMs = maxAgeMs;
-  }
-
-  get length(): number {
-    return this.#messages.length;
-  }
-
-  /** The number of messages that were never sent. */
-  get dropped(): number {
-    return this.#dropped;
-  }
-
-  push(message: EncodedMessage): void {
-    const outdated = message.kind === 'heartbeat' ? this.#messages.findIndex(({ kind }) => kind === 'heartbeat') : -1;
-    if (outdated !== -1) this.#drop(outdated);
-    if (this.#messages.length === MAX_QUEUED) this.#drop(0);
-    this.#messages.push(message);
-  }
-
-  /** Takes the oldest message that is not too old. */
-  take(nowMs: number): EncodedMessage | undefined {
-    for (let message = this.#messages.shift(); message !== undefined; message = this.#messages.shift()) {
-      if (nowMs - message.sentAtMs <= this.#maxAgeMs) return message;
-      this.#dropped += 1;
-    }
-    return undefined;
-  }
-
-  clear(): void {
-    this.#dropped += this.#messages.length;
-    this.#messages.length = 0;
-  }
-
-  #drop(index: number): void {
-    this.#messages.splice(index, 1);
-    this.#dropped += 1;
-  }
-}
-
-/** A message that is ready to be posted. It is encoded once for all peers. */
-export interface EncodedMessage {
-  readonly kind: MessageKind;
-  readonly contentType: string;
-  readonly body: Uint8Array | string;
-  /** The time of sending, in milliseconds of `performance.now()`. */
-  readonly sentAtMs: number;
-}
-
-export function encodeForPost(message: Message, body: 'protobuf' | 'json'): EncodedMessage {
-  const { kind } = message;
-  const sentAtMs = performance.now();
-  if (body === 'json') return { kind, contentType: JSON_TYPE, body: encodeJson(message), sentAtMs };
-  return { kind, contentType: PROTOBUF_TYPE, body: encodeMessage(message), sentAtMs };
 }

@@ -1,10 +1,19 @@
+// What both ends of the HTTP driver agree on: headers, routes, rejections, and the framing of replica messages.
 import type { Message, MessageKind } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 
-/**
- * The route for each kind of message, below the prefix. The first two have the names of RAFT's own calls. A presence
- * travels as a vote response does, and the codec tells the two apart.
- */
+/** The target cluster. Nodes of other clusters reject the request, since a vote would count in the wrong one. */
+export const CLUSTER_HEADER = 'graft-cluster';
+export const FROM_HEADER = 'graft-from';
+/** The target node. A different node at that address rejects the request. */
+export const TO_HEADER = 'graft-to';
+/** Our own requests need less. Node's default of 16 KiB would let any client use twice the memory. */
+export const MAX_HEADER_BYTES = 8_192;
+
+export const PROTOBUF_TYPE = 'application/x-protobuf';
+export const JSON_TYPE = 'application/json';
+
+/** The first two are named after Raft's RPCs. The codec tells a presence from a vote response. */
 const MESSAGE_ROUTES = {
   voteRequest: 'requestvote',
   heartbeat: 'appendentries',
@@ -15,41 +24,31 @@ const MESSAGE_ROUTES = {
   presence: 'voteresponse',
 } as const satisfies Record<MessageKind, string>;
 
-/** The questions that people may ask a node. */
-export type PublicQuestion = 'id' | 'status' | 'stepdown';
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  readonly use: MessageKind | 'replica' | 'id' | 'status' | 'stepDown';
+}
 
-/** The purpose of a route, and its method. */
-export type Route =
-  | { readonly method: 'POST'; readonly kind: MessageKind }
-  | { readonly method: 'POST'; readonly isChannel: true }
-  | { readonly method: 'GET' | 'POST'; readonly inquiry: PublicQuestion };
-
-const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
+/** By the part of the path that follows the prefix. */
+export const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ...(Object.keys(MESSAGE_ROUTES) as MessageKind[])
     .filter((kind) => kind !== 'presence')
-    .map((kind) => [MESSAGE_ROUTES[kind], { method: 'POST', kind }] as const),
-  ['replica', { method: 'POST', isChannel: true }],
-  ['id', { method: 'GET', inquiry: 'id' }],
-  ['status', { method: 'GET', inquiry: 'status' }],
-  ['stepdown', { method: 'POST', inquiry: 'stepdown' }],
+    .map((kind) => [MESSAGE_ROUTES[kind], { method: 'POST', use: kind }] as const),
+  ['replica', { method: 'POST', use: 'replica' }],
+  ['id', { method: 'GET', use: 'id' }],
+  ['status', { method: 'GET', use: 'status' }],
+  ['stepdown', { method: 'POST', use: 'stepDown' }],
 ]);
 
-/** Returns the path for messages of `kind`, below a peer's address and prefix. */
+/** Every node serves this, and it changes nothing, so it is used as a probe. */
+export const ID_PATH = '/id';
+export const CHANNEL_PATH = '/replica';
+
 export function pathOf(kind: MessageKind): string {
   return `/${MESSAGE_ROUTES[kind]}`;
 }
 
-/** The path that tells which node answers there. */
-export const ID_PATH = '/id';
-
-/** The path for the messages between replicas. */
-export const CHANNEL_PATH = '/replica';
-
-export function routeOf(name: string): Route | undefined {
-  return ROUTES.get(name);
-}
-
-/** Returns the node in whose name a message is sent. Only plain graft sends anonymous votes, which have none. */
+/** The node that a message claims to be from. Only Go graft's votes have none. */
 export function senderOf(message: Message): NodeId | undefined {
   switch (message.kind) {
     case 'voteRequest':
@@ -65,25 +64,13 @@ export function senderOf(message: Message): NodeId | undefined {
   }
 }
 
-/**
- * The cluster that a request is for. Nodes of other clusters refuse it, since a vote would count in the wrong cluster.
- */
-export const CLUSTER_HEADER = 'graft-cluster';
-/** The id of the node that sends the request. */
-export const FROM_HEADER = 'graft-from';
-/** The id of the node that the request is for. A different node at that address refuses it. */
-export const TO_HEADER = 'graft-to';
-
-export const PROTOBUF_TYPE = 'application/x-protobuf';
-export const JSON_TYPE = 'application/json';
-
-/** The reasons to refuse a request, and the HTTP status for each. */
+/** The reasons to reject a request, and the HTTP status for each. */
 export const REJECTION_STATUS = {
   /** The node has not started, or has closed. */
   notServing: 503,
   /** The node has neither secret nor tls, and the request is not from this machine. */
   notLoopback: 403,
-  /** A web page of another site asks the node to step down. Without secret and tls: any request of a web page. */
+  /** A step-down request from a page of another site. Without secret and tls: any request from a web page. */
   webPage: 403,
   wrongSecret: 401,
   noCertificate: 401,
@@ -96,7 +83,7 @@ export const REJECTION_STATUS = {
   stepDownOff: 403,
   notLeader: 409,
   noHeir: 409,
-  /** The node gave up leadership, and heard of no new leader. */
+  /** The node stepped down, and has seen no new leader. */
   noSuccessor: 504,
   failed: 500,
   unknownType: 415,
@@ -117,13 +104,9 @@ export const REJECTION_STATUS = {
 
 export type RequestRejection = keyof typeof REJECTION_STATUS;
 
-/**
- * The reasons that are counted. A TLS handshake without a valid certificate fails before there is a request, so it has
- * no status.
- */
+/** A TLS handshake without a valid certificate fails before there is a request, so it has no status. */
 export type Rejection = RequestRejection | 'badHandshake';
 
-/** Counts refusals by reason. The reasons are fixed, so this cannot grow. */
 export class RejectionCounts {
   readonly #counts = new Map<Rejection, number>();
 
@@ -136,15 +119,14 @@ export class RejectionCounts {
   }
 }
 
-/** The most bytes of one message between replicas. It is the default of a NATS server, so the same commands fit. */
-export const LONGEST_CHANNEL_PAYLOAD = 1_048_576;
+/** The default limit of a NATS server, so that the same commands fit on both transports. */
+export const MAX_CHANNEL_PAYLOAD = 1_048_576;
 const LENGTH_BYTES = 4;
-/** The most bytes of one request: the longest message, or several shorter ones. */
-export const LONGEST_CHANNEL_BODY = LENGTH_BYTES + LONGEST_CHANNEL_PAYLOAD;
-/** The most messages in one request. The receiver handles them in one turn, during which no heartbeat is heard. */
-export const MOST_CHANNEL_FRAMES = 1_024;
+export const MAX_CHANNEL_BODY = LENGTH_BYTES + MAX_CHANNEL_PAYLOAD;
+/** The receiver handles a request's messages in one turn of the event loop, which delays heartbeats. */
+export const MAX_CHANNEL_FRAMES = 1_024;
 
-/** Copies a message, and puts its length before it. */
+/** Copies a message, and prefixes it with its length. */
 export function channelFrame(payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(LENGTH_BYTES + payload.length);
   frame.writeUInt32BE(payload.length);
@@ -152,12 +134,12 @@ export function channelFrame(payload: Uint8Array): Buffer {
   return frame;
 }
 
-/** Returns the messages of a request; undefined if one is cut off, or if there are too many. */
+/** Splits a request's body; `undefined` if a message is truncated, or if there are too many. */
 export function channelPayloads(body: Buffer): readonly Uint8Array[] | undefined {
   const payloads: Uint8Array[] = [];
   for (let at = 0; at < body.length; ) {
     const start = at + LENGTH_BYTES;
-    if (start > body.length || payloads.length === MOST_CHANNEL_FRAMES) return undefined;
+    if (start > body.length || payloads.length === MAX_CHANNEL_FRAMES) return undefined;
     at = start + body.readUInt32BE(at);
     if (at > body.length) return undefined;
     payloads.push(body.subarray(start, at));

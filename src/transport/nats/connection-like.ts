@@ -1,23 +1,23 @@
 /**
- * The methods of a NATS connection that the driver uses. Connections of `nats` 2.x and of `@nats-io/transport-node` 3.x
- * both have them. So neither package, nor its types, is needed to compile or use this driver.
+ * The methods of a NATS connection that the driver uses. Connections of `nats` 2.x and `@nats-io/transport-node` 3.x
+ * both have them, so neither package nor its types are needed to compile or use this driver.
  */
 export interface NatsConnectionLike {
   publish(subject: string, payload?: Uint8Array, options?: NatsPublishOptions): void;
   subscribe(subject: string, options: NatsSubscribeOptions): NatsSubscriptionLike;
   flush(): Promise<void>;
   status(): AsyncIterable<NatsStatusLike>;
-  /** Resolves when the connection is closed for good, with the error if there was one. */
+  /** Resolves when the connection is closed permanently, with the error if there was one. */
   closed(): Promise<unknown>;
   isClosed(): boolean;
   getServer(): string;
   close(): Promise<void>;
-  /** The things that the present server has said about itself. */
+  /** The INFO message of the current server. */
   readonly info?: NatsServerInfoLike | undefined;
 }
 
 export interface NatsServerInfoLike {
-  /** The most bytes that a message can have. */
+  /** In bytes. */
   readonly max_payload?: number;
 }
 
@@ -34,7 +34,6 @@ export interface NatsSubscribeOptions {
 export interface NatsMessageLike {
   readonly subject: string;
   readonly data: Uint8Array;
-  /** The subject to which the sender wants its answer. */
   readonly reply?: string;
 }
 
@@ -42,10 +41,7 @@ export interface NatsSubscriptionLike {
   unsubscribe(): void;
 }
 
-/**
- * An event in the life of a connection. The two client packages agree on the values of `type` that are used here, and
- * on little else.
- */
+/** A connection event. The two client packages agree on the values of `type` that are used here, and on little else. */
 export interface NatsStatusLike {
   readonly type: string;
   /** The code of an error, in `nats` 2.x. */
@@ -66,16 +62,16 @@ export interface NatsPermissionLike {
 }
 
 /**
- * The options with which the driver opens a connection of its own. They are those of the installed client's `connect`,
- * with the client's meaning, units and ranges. The defaults are `RECOMMENDED_CONNECT_OPTIONS`. Such a connection never
- * gives up, so the options about reconnecting have no effect, except `reconnectTimeWait`: the shortest pause between
- * two tries. They are listed one by one, so that the clients' own option types fit as well as literals do.
+ * The options for the driver's own connection. They are those of the installed client's `connect`, with the same
+ * meaning, units and ranges. The defaults are `RECOMMENDED_CONNECT_OPTIONS`. Such a connection reconnects forever, so
+ * the reconnect options have no effect, except `reconnectTimeWait`, the minimum backoff. They are listed one by one, so
+ * that the clients' own option types are assignable too.
  */
 export interface NatsConnectOptions {
   /**
-   * The servers: `host:port`, `nats://user:password@host:port`, `nats://token@host:port`, or `tls://host:port` for
-   * servers to which nothing may be sent without TLS. Several are a list, or have commas between them. In a user,
-   * password or token, `%` is written `%25` and `,` is written `%2C`.
+   * `host:port`, `nats://user:password@host:port`, `nats://token@host:port`, or `tls://host:port` to require TLS. Give
+   * several as a list, or separated by commas. In a user, password or token, `%` is written `%25` and `,` is written
+   * `%2C`.
    */
   readonly servers?: string | readonly string[];
   readonly port?: number;
@@ -85,14 +81,11 @@ export interface NatsConnectOptions {
   readonly token?: string;
   readonly authenticator?: unknown;
   /**
-   * A credentials file as `nsc` writes it, in place of `authenticator`. An addition of this driver. The file is read
-   * for every connection, so renewed credentials count from the next one on.
+   * A credentials file as `nsc` writes it, instead of `authenticator`. Not an option of the clients. It is read for
+   * every connection, so renewed credentials apply from the next one.
    */
   readonly credentialsFile?: string;
-  /**
-   * A file with a user's nkey seed, in place of `authenticator`. An addition of this driver. Read for every connection
-   * too.
-   */
+  /** A file with a user's nkey seed, instead of `authenticator`. Handled like `credentialsFile`. */
   readonly nkeyFile?: string;
   readonly tls?: unknown;
   readonly inboxPrefix?: string;
@@ -118,17 +111,22 @@ export interface NatsConnectOptions {
   readonly debug?: boolean;
 }
 
+/** The options to connect with, or a function that returns them. It is called before every round of dials. */
+export type NatsConnectSource = NatsConnectOptions | (() => NatsConnectOptions | Promise<NatsConnectOptions>);
+
+/** An open connection, which still belongs to the caller, or the options to open one. */
+export type NatsSource = NatsConnectionLike | NatsConnectSource;
+
 const METHODS = ['publish', 'subscribe', 'flush', 'status', 'closed', 'isClosed', 'getServer', 'close'] as const;
 
-/** Tells whether `value` has every method of a {@link NatsConnectionLike}. */
 export function isNatsConnection(value: object): value is NatsConnectionLike {
   return METHODS.every((name) => name in value && typeof Reflect.get(value, name) === 'function');
 }
 
 /**
- * Options for the clients' `connect` that suit an election; the times are milliseconds. The driver's own connections
- * have them. Spread them into `connect` for a connection of yours. docs/reference/nats.md says for each what would happen
- * with the client's default.
+ * Options for the clients' `connect` that suit an election; times are in milliseconds. The driver's own connections use
+ * them. Spread them into `connect` for yours. docs/reference/nats.md explains what each default of the client would do
+ * instead.
  */
 export const RECOMMENDED_CONNECT_OPTIONS = {
   maxReconnectAttempts: -1,

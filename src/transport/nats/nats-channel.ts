@@ -1,488 +1,301 @@
+// Everything that uses NATS (nodes, pools, replicas, buckets and the inquirer) does so through a NatsChannel:
+//
+//   NatsChannel  ->  NatsLink  ->  the caller's connection, or an OwnConnection
+//   one per user     shared
 import { GraftError } from '../../base/errors.js';
 import { Attempt, TimeLimit } from '../../runtime/timeouts.js';
 import type { Channel, ChannelContext } from '../channel-driver.js';
-import type { DriverContext } from '../rpc-driver.js';
 import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.js';
-import type { ConnectionEnd, ConnectionMonitor } from './connection-monitor.js';
-import { OutageReports, readClientFailure } from './connection-monitor.js';
-import { NatsLink } from './nats-link.js';
-import type { NatsSource } from './options.js';
+import { OutageReporter, readClientFailure } from './connection-monitor.js';
+import type { LinkedConnection, NatsLink } from './nats-link.js';
 
-/** A subject to listen to. */
+/** The delay before a denied subscription is retried. */
+const RESUBSCRIBE_MS = 2_000;
+/** About 100 KB. */
+const MAX_RECENT_SUBJECTS = 1_000;
+
+export interface ChannelTimeouts {
+  readonly openTimeoutMs: number;
+  readonly closeTimeoutMs: number;
+}
+
 export interface SubjectListener {
   readonly subject: string;
-  /** Takes a message. If it throws, the error is reported. */
-  readonly hear: (message: NatsMessageLike) => void;
-  /**
-   * Describes what is missing if the server refuses this subject, for an owner that can do without it. If absent, a
-   * refusal makes the channel fail.
-   */
-  readonly withoutIt?: string;
+  /** If it throws, the error is reported. */
+  readonly receive: (message: NatsMessageLike) => void;
+  /** Makes the subscription optional, and describes what is lost if the server denies it. */
+  readonly ifDenied?: string;
 }
 
-/** Details of a message to publish. */
-export interface Publication {
-  /** Names the payload in errors: `a heartbeat`. */
-  readonly what: string;
-  readonly reply?: string;
-  readonly headers?: EncodedHeaders;
-}
-
-/** The arguments of {@link NatsChannel.open}. */
-export interface NatsChannelStart extends Pick<DriverContext, 'report' | 'ended'> {
-  readonly connection: NatsConnectionLike;
-  /** Follows that connection, for all its users. */
-  readonly monitor: ConnectionMonitor;
-  readonly attempt: Attempt;
-  readonly subjects: readonly SubjectListener[];
+export interface NatsChannelOptions extends ChannelTimeouts, Pick<ChannelContext, 'report' | 'permissions'> {
+  /** Default: `report`. */
+  readonly ended?: ChannelContext['ended'] | undefined;
+  readonly listeners: readonly SubjectListener[];
   /**
-   * Returns the kind of message that this channel publishes to `subject`; there are few kinds. Returns `undefined` for
-   * a subject that it does not publish to: on a shared connection, somebody else may.
+   * Returns the kind of message that this channel publishes to `subject`, or `undefined` if the subject belongs to
+   * another user of the connection. A denied publish is reported once per kind, since subjects contain unbounded ids.
    */
   readonly kindOf: (subject: string) => string | undefined;
-  /** Tells where the necessary permissions are documented. */
-  readonly permissions: string;
+  /** Never wait for an absent server: dial each server once, and flush neither on opening nor on closing. */
+  readonly failFast?: boolean;
 }
 
-/**
- * Listens to some subjects and publishes to others, over a connection that it never closes. Reports every problem that
- * the server or the client has with it.
- */
+/** Work that must succeed, within the same timeout, before a channel counts as open. */
+export interface ChannelSetup {
+  /** Rejects with the reason of `attempt` if that is aborted. */
+  run(attempt: Attempt): Promise<void>;
+  /** Why the setup has not finished yet; empty if that is unknown. */
+  readonly obstacle: string;
+}
+
+export interface PublishOptions {
+  /** Names the payload in errors: `a heartbeat`. Without it, a failure is not reported. */
+  readonly what?: string;
+  readonly reply?: string | undefined;
+  /** Neither names nor values may contain a line break. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** One user's subscriptions and publishing on a link. Reports the problems that concern this user. Opens only once. */
 export class NatsChannel {
-  readonly #start: Omit<NatsChannelStart, 'attempt'>;
-  /** Undefined once the channel is open: it is of no more use, and takes a kilobyte. */
+  readonly #link: NatsLink;
+  readonly #options: NatsChannelOptions;
+  readonly #subscriptions: RetryingSubscription[] = [];
+  #phase: 'new' | 'subscribing' | 'open' | 'closed' = 'new';
+  /** Defined until `open` settles, setup included. */
   #attempt: Attempt | undefined;
-  readonly #outages: OutageReports;
-  readonly #stopListening: () => void;
-  readonly #subscriptions: LastingSubscription[] = [];
-  #refusedKinds: Set<string> | undefined;
-  #phase: 'starting' | 'open' | 'closed' = 'starting';
+  #linked: LinkedConnection | undefined;
+  #stopListening: (() => void) | undefined;
+  #deniedKinds: Set<string> | undefined;
   #lastSendError: string | undefined;
+  #opening: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
 
-  private constructor({ attempt, ...start }: NatsChannelStart) {
-    this.#start = start;
-    this.#attempt = attempt;
-    const report = (error: GraftError): void => this.#report(error);
-    this.#outages = new OutageReports({ report, ended: start.ended ?? report });
-    this.#stopListening = start.monitor.listen({
-      // While the channel starts, it waits for the connection to come back and reports nothing.
-      lost: (reason) => this.#phase === 'open' && this.#outages.lost(start.connection.getServer(), reason),
-      refused: (reason) => this.#phase === 'open' && this.#outages.refused(reason),
-      gone: (end) => this.#gone(end),
-      publishRefused: (subject) => this.#publishRefused(subject),
-      complained: (complaint) => this.#complained(complaint),
-    });
-  }
-
-  /**
-   * Subscribes, and resolves when the server has every subscription.
-   * @throws GraftError `DRIVER_FAILED`; the reason with which `attempt` was broken off. No subscription is left then.
-   */
-  static async open(start: NatsChannelStart): Promise<NatsChannel> {
-    const channel = new NatsChannel(start);
-    try {
-      await channel.#listen(start.attempt);
-      return channel;
-    } catch (error) {
-      channel.#end();
-      throw error;
-    }
+  constructor(link: NatsLink, options: NatsChannelOptions) {
+    this.#link = link;
+    this.#options = options;
   }
 
   get isOpen(): boolean {
     return this.#phase === 'open';
   }
 
-  /** {@inheritDoc Channel.longestPayload} */
-  get longestPayload(): number | undefined {
-    return this.#start.connection.info?.max_payload;
+  /** Undefined until the link is connected. */
+  get linked(): LinkedConnection | undefined {
+    return this.#linked;
   }
 
-  /** Publishes `payload`, or reports that this failed. */
-  publish(subject: string, payload: Uint8Array, { what, reply = '', headers }: Publication): void {
+  /**
+   * Connects, subscribes, and resolves when the server has every subscription and `setup` is done.
+   * @throws GraftError `DRIVER_FAILED`; the error of `setup`; the reason of `signal`. The channel is closed then.
+   */
+  open(signal?: AbortSignal, setup?: ChannelSetup): Promise<void> {
+    this.#opening = this.#open(signal, setup);
+    return this.#opening;
+  }
+
+  async #open(signal: AbortSignal | undefined, setup: ChannelSetup | undefined): Promise<void> {
+    if (signal?.aborted) throw signal.reason;
+    const { openTimeoutMs: limitMs, report, failFast = false } = this.#options;
+    const expired = () =>
+      setup?.obstacle ? new GraftError('DRIVER_FAILED', setup.obstacle) : this.#link.timeoutError(limitMs);
+    const attempt = new Attempt({ limitMs, expired, signal });
+    this.#attempt = attempt;
+    this.#phase = 'subscribing';
     try {
-      this.#send(subject, payload, headers === undefined ? { reply } : { reply, headers });
-      this.#lastSendError = undefined;
+      const linked = await this.#link.acquire(attempt, failFast ? undefined : report);
+      attempt.check();
+      this.#linked = linked;
+      this.#watch(linked);
+      if (!failFast) await this.#subscribe(linked, attempt);
+      attempt.check();
+      this.#phase = 'open';
+      await setup?.run(attempt);
+      attempt.check();
+    } catch (error) {
+      this.#closing ??= this.#close();
+      await this.#closing;
+      throw error;
+    } finally {
+      attempt.end();
+      this.#attempt = undefined;
+    }
+  }
+
+  /** Drops the message while the connection is down. The client would buffer it and deliver it seconds later. */
+  publish(subject: string, payload: Uint8Array, { what, reply = '', headers }: PublishOptions = {}): void {
+    try {
+      if (this.#phase === 'open' && this.#linked?.monitor.isUp) {
+        const options = headers === undefined ? { reply } : { reply, headers: toClientHeaders(headers) };
+        this.#linked.connection.publish(subject, payload, options);
+      }
+      if (what !== undefined) this.#lastSendError = undefined;
     } catch (cause) {
-      // Reported once. A draining connection refuses every heartbeat, ten times a second.
+      if (what === undefined) return;
+      // Report it once: a draining connection rejects every heartbeat.
       const text = `${what} could not be sent on ${subject}: ${readClientFailure(cause).text}`;
-      if (text !== this.#lastSendError) this.#report(new GraftError('DRIVER_FAILED', text, { cause }));
+      if (text !== this.#lastSendError) this.#fail(text, cause);
       this.#lastSendError = text;
     }
   }
 
-  /** Publishes an answer to a question. A failure is not reported: the asker then counts this process as missing. */
-  answer(subject: string, payload: Uint8Array): void {
-    try {
-      this.#send(subject, payload, {});
-    } catch {
-      // The connection is draining, or the answer is too long for the server.
-    }
-  }
-
-  /** Ends the subscriptions, then waits until everything that was sent has left. Never rejects. */
-  async close(attempt: Attempt): Promise<void> {
-    const hasSent = this.#start.monitor.isUp;
-    this.#end();
-    if (!hasSent) return;
-    try {
-      await attempt.settle(this.#start.connection.flush());
-    } catch {
-      // The server is silent or gone. Messages that are still under way are lost, as any message may be.
-    }
-  }
-
-  async #listen(attempt: Attempt): Promise<void> {
-    const { connection, subjects } = this.#start;
-    attempt.check();
-    if (connection.isClosed()) {
-      throw new GraftError('DRIVER_FAILED', 'the NATS connection is closed: hand the driver an open one');
-    }
-    try {
-      for (const each of subjects) this.#subscribe(each);
-    } catch (cause) {
-      throw new GraftError(
-        'DRIVER_FAILED',
-        `the NATS connection refuses subscriptions: ${readClientFailure(cause).text}`,
-        { cause },
-      );
-    }
-    await attempt.settle(this.#roundTrip());
-    // A complaint of the server can come in the same packet as its answer to the flush, and takes a few promises longer
-    // to get here.
-    await attempt.settle(new Promise((resolve) => setImmediate(resolve)));
-    this.#phase = 'open';
-    this.#attempt = undefined;
-  }
-
-  #subscribe(heard: SubjectListener): void {
-    const { connection, permissions } = this.#start;
-    const { subject, withoutIt } = heard;
-    const refused = (cause: Error): void => {
-      const text = `the server does not let this user subscribe to ${subject}`;
-      if (withoutIt === undefined) this.#fail(`${text}; ${permissions}`, cause);
-      else this.#report(new GraftError('DRIVER_FAILED', `${text}: ${withoutIt}; ${permissions}`, { cause }));
-    };
-    const hear = (message: NatsMessageLike): void => this.#hear(heard, message);
-    this.#subscriptions.push(new LastingSubscription({ connection, subject, hear, refused }));
-  }
-
   /**
-   * Waits until the server has accepted or refused every subscription. It works in order, so its answer to a flush
-   * tells.
+   * Aborts a pending `open`, unsubscribes, flushes, and releases the link. Takes at most `closeTimeoutMs`, even if the
+   * server is silent. Idempotent; never rejects.
    */
-  async #roundTrip(): Promise<void> {
+  async close(): Promise<void> {
+    this.#closing ??= this.#close();
+    await this.#closing;
+    // The caller of an aborted `open` sees its rejection before this resolves.
+    await this.#opening?.catch(() => undefined);
+  }
+
+  async #close(): Promise<void> {
+    const phase = this.#phase;
+    this.#phase = 'closed';
+    if (phase === 'new') return;
+    this.#attempt?.abort(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
+    this.#stopListening?.();
+    for (const subscription of this.#subscriptions.splice(0)) subscription.end();
+    const { closeTimeoutMs: limitMs, failFast } = this.#options;
+    const attempt = new Attempt({ limitMs, expired: () => this.#link.timeoutError(limitMs) });
+    try {
+      if (phase === 'open' && !failFast && this.#linked?.monitor.isUp) {
+        await attempt.settle(this.#linked.connection.flush());
+      }
+    } catch {
+      // The server is silent or gone. Messages in flight are lost, as any message may be.
+    }
+    await attempt.settle(this.#link.release()).catch(() => undefined);
+    attempt.end();
+  }
+
+  #watch({ connection, monitor }: LinkedConnection): void {
+    const report = (error: GraftError): void => this.#report(error);
+    const outages = new OutageReporter(report, this.#options.ended ?? report);
+    this.#stopListening = monitor.listen({
+      // A channel that is still opening waits for the reconnect and reports nothing.
+      disconnected: (reason) => this.isOpen && outages.disconnected(connection.getServer(), reason),
+      reconnectRejected: (reason) => this.isOpen && outages.reconnectRejected(reason),
+      closed: (end) => (this.isOpen ? outages.closed(end) : this.#fail(CONNECTION_CLOSED, end.reason)),
+      publishDenied: (subject) => this.#onPublishDenied(subject),
+      // Once the channel is open, a server error that matters ends the connection, and that is reported.
+      serverError: (text) => this.isOpen || this.#fail(`the NATS server rejected the subscriptions: ${text}`),
+    });
+  }
+
+  async #subscribe({ connection, monitor }: LinkedConnection, attempt: Attempt): Promise<void> {
+    if (connection.isClosed()) throw new GraftError('DRIVER_FAILED', CONNECTION_CLOSED);
+    try {
+      for (const listener of this.#options.listeners) {
+        const receive = (message: NatsMessageLike): void => this.#deliver(listener, message);
+        const denied = (cause: Error): void => this.#onSubscribeDenied(listener, cause);
+        this.#subscriptions.push(new RetryingSubscription(connection, listener.subject, receive, denied));
+      }
+    } catch (cause) {
+      const text = `the NATS connection rejects subscriptions: ${readClientFailure(cause).text}`;
+      throw new GraftError('DRIVER_FAILED', text, { cause });
+    }
     for (;;) {
-      const reconnected = this.#start.monitor.nextReconnect();
+      const reconnected = monitor.nextReconnect();
       try {
-        return await this.#start.connection.flush();
+        return await attempt.settle(confirmSubscriptions(connection));
       } catch {
-        // The client has lost the connection. When it is back, it sends the subscriptions again, so the flush is
-        // repeated too.
-        await reconnected;
+        // The client resends its subscriptions after a reconnect, so repeat the flush then.
+        attempt.check();
+        await attempt.settle(reconnected);
       }
     }
   }
 
   /** Runs inside the client's read loop. An error that escaped from here would end all reading on the connection. */
-  #hear({ subject, hear }: SubjectListener, message: NatsMessageLike): void {
+  #deliver({ subject, receive }: SubjectListener, message: NatsMessageLike): void {
     if (this.#phase === 'closed') return;
     try {
-      hear(message);
+      receive(message);
     } catch (cause) {
       const text = `a message on ${subject} could not be handled`;
       this.#report(cause instanceof GraftError ? cause : new GraftError('INTERNAL', text, { cause }));
     }
   }
 
-  /**
-   * Sends nothing while the connection is down. The client would buffer it, and deliver it seconds later as if it were
-   * new.
-   */
-  #send(subject: string, payload: Uint8Array, options: Omit<Publication, 'what'>): void {
-    if (this.#phase === 'open' && this.#start.monitor.isUp) this.#start.connection.publish(subject, payload, options);
+  #onSubscribeDenied({ subject, ifDenied }: SubjectListener, cause: Error): void {
+    const { permissions } = this.#options;
+    const text = `the server does not let this user subscribe to ${subject}`;
+    if (ifDenied === undefined) this.#fail(`${text}; ${permissions}`, cause);
+    else this.#report(new GraftError('DRIVER_FAILED', `${text}: ${ifDenied}; ${permissions}`, { cause }));
   }
 
-  #publishRefused(subject: string): void {
-    const kind = this.#start.kindOf(subject);
-    // Reported once for each kind, not for each subject: subjects contain ids, of which there is no end.
-    if (kind === undefined || this.#refusedKinds?.has(kind)) return;
-    this.#refusedKinds ??= new Set();
-    this.#refusedKinds.add(kind);
-    this.#fail(`the server does not let this user publish to ${subject}; ${this.#start.permissions}`);
+  #onPublishDenied(subject: string): void {
+    const kind = this.#options.kindOf(subject);
+    if (kind === undefined || this.#deniedKinds?.has(kind)) return;
+    this.#deniedKinds ??= new Set();
+    this.#deniedKinds.add(kind);
+    this.#fail(`the server does not let this user publish to ${subject}; ${this.#options.permissions}`);
   }
 
-  #complained(complaint: string): void {
-    // Once the channel is open, a complaint that matters ends the connection, and that is reported.
-    if (this.#phase === 'starting') this.#fail(`the NATS server refused the subscriptions: ${complaint}`);
-  }
-
-  #gone(end: ConnectionEnd): void {
-    if (this.#phase === 'open') this.#outages.gone(end);
-    else this.#fail('the NATS connection is closed: hand the driver an open one', end.reason);
-  }
-
-  /** Handles an error that makes the channel useless. It ends a start that is under way. Later it is reported. */
-  #fail(text: string, cause?: Error): void {
+  /** Aborts a pending `open`, which would otherwise wait for its timeout. Later failures are reported. */
+  #fail(text: string, cause?: unknown): void {
     const error = new GraftError('DRIVER_FAILED', text, { cause });
-    if (this.#phase === 'starting') this.#attempt?.abort(error);
-    else this.#report(error);
+    if (this.#attempt === undefined) this.#report(error);
+    else this.#attempt.abort(error);
   }
 
   #report(error: GraftError): void {
     if (this.#phase === 'closed') return;
     try {
-      this.#start.report(error);
+      this.#options.report(error);
     } catch {
-      // `report` promised not to throw. This may be the client's read loop: an error here would make every user of the
-      // connection deaf.
-    }
-  }
-
-  #end(): void {
-    this.#phase = 'closed';
-    this.#stopListening();
-    for (const subscription of this.#subscriptions) subscription.end();
-    this.#subscriptions.length = 0;
-  }
-}
-
-/** Milliseconds from a refusal to the next try. */
-const RETRY_MS = 2_000;
-
-export interface LastingSubscriptionStart {
-  readonly connection: NatsConnectionLike;
-  readonly subject: string;
-  /** Takes a message. Runs inside the client's read loop, so it must not throw. */
-  readonly hear: (message: NatsMessageLike) => void;
-  /**
-   * Hears that the server does not let this user subscribe. Called once, and again only after a try has succeeded. Must
-   * not throw.
-   */
-  readonly refused: (error: Error) => void;
-}
-
-/**
- * A subscription that is tried again after the server has refused it. When a permission is taken away, the subscription
- * ends, and neither the server nor the client restores it when the permission is given back.
- */
-export class LastingSubscription {
-  readonly #start: LastingSubscriptionStart;
-  #subscription: NatsSubscriptionLike | undefined;
-  #retry: TimeLimit | undefined;
-  #isRefused = false;
-  #hasEnded = false;
-
-  constructor(start: LastingSubscriptionStart) {
-    this.#start = start;
-    this.#subscribe();
-  }
-
-  end(): void {
-    this.#hasEnded = true;
-    this.#retry?.end();
-    this.#subscription?.unsubscribe();
-  }
-
-  #subscribe(): void {
-    const { connection, subject, hear } = this.#start;
-    const callback = (error: Error | null, message: NatsMessageLike): void => {
-      if (error === null) hear(message);
-      else this.#onRefused(error);
-    };
-    this.#subscription = connection.subscribe(subject, { callback });
-  }
-
-  #onRefused(error: Error): void {
-    if (this.#hasEnded) return;
-    if (!this.#isRefused) this.#start.refused(error);
-    this.#isRefused = true;
-    this.#retry?.end();
-    this.#retry = new TimeLimit(RETRY_MS, () => void this.#tryAgain());
-  }
-
-  async #tryAgain(): Promise<void> {
-    const retry = this.#retry;
-    try {
-      this.#subscription?.unsubscribe();
-      this.#subscribe();
-      // The server works in order: it would refuse the subscription before it answers this flush. The refusal then
-      // needs a few more promises to get here.
-      await this.#start.connection.flush();
-      await new Promise((resolve) => setImmediate(resolve));
-      if (this.#retry === retry) this.#isRefused = false;
-    } catch {
-      // The connection is away, closed or draining. Its owner hears of that elsewhere, and of a refusal when it is
-      // back.
+      // `report` must not throw. If it does, the error must not reach the client's read loop.
     }
   }
 }
 
-/**
- * Headers of a message, as the connections of both client packages take them. They ask for the bytes only, so no
- * package is needed to make headers.
- */
-export class EncodedHeaders {
-  readonly #headers: Readonly<Record<string, string>>;
+const CONNECTION_CLOSED = 'the NATS connection is closed: give the driver an open one';
 
-  /** @param headers the names with their values. Neither may contain a line break. */
-  constructor(headers: Readonly<Record<string, string>>) {
-    this.#headers = headers;
-  }
-
-  encode(): Uint8Array {
-    const lines = Object.entries(this.#headers).map(([name, value]) => `${name}: ${value}\r\n`);
-    return new TextEncoder().encode(`NATS/1.0\r\n${lines.join('')}\r\n`);
-  }
-}
-
-/** The time limits of opening and closing, in milliseconds. */
-export interface NatsChannelsLimits {
-  readonly openTimeoutMs: number;
-  readonly closeTimeoutMs: number;
-}
-
-/** The arguments of a channel; the connection is that of the link. */
-export type SharedChannelStart = Omit<NatsChannelStart, 'connection' | 'monitor' | 'attempt'>;
-
-/** Work that has to be done on a new channel before it is of use. */
-export interface ChannelPreparation {
-  /** Rejects with the reason of `attempt` if that is broken off. */
-  readonly run: (channel: NatsChannel, attempt: Attempt) => Promise<void>;
-  /** The reason why it takes so long, in words; empty if there is none. */
-  readonly obstacle: string;
-}
-
-/** An open channel on a shared connection. */
-export interface SharedChannel {
-  readonly channel: NatsChannel;
-  /** Closes the channel, and the connection if nobody else uses it; see `Channel.close`. */
-  readonly close: () => Promise<void>;
-}
-
-/** Opens channels that share one connection, that of a {@link NatsLink}. */
-export class NatsChannels {
-  readonly #link: NatsLink;
-  readonly #limits: NatsChannelsLimits;
-
-  constructor(source: NatsSource | NatsLink, limits: NatsChannelsLimits) {
-    this.#link = source instanceof NatsLink ? source : new NatsLink(source);
-    this.#limits = limits;
-  }
-
-  /** {@inheritDoc ChannelDriver.openChannel} */
-  async open(context: ChannelContext, signal: AbortSignal | undefined): Promise<Channel> {
-    const published = new RecentSubjects();
-    const { channel, close } = await this.openNatsChannel(startOf(context, published), signal);
-    return {
-      get longestPayload() {
-        return channel.longestPayload;
-      },
-      // The clients hand messages to iterators that read them later, so they cannot use their memory again.
-      payloadsMayBeKept: true,
-      publish: (subject, payload) => {
-        published.note(subject);
-        channel.publish(subject, payload, { what: `${payload.length} bytes` });
-      },
-      close,
-    };
-  }
-
-  /**
-   * Opens a channel that can do more than those of other transports: publish with headers, and with a reply subject.
-   */
-  async openNatsChannel(
-    start: SharedChannelStart,
-    signal: AbortSignal | undefined,
-    preparation?: ChannelPreparation,
-  ): Promise<SharedChannel> {
-    const attempt = this.#attempt(this.#limits.openTimeoutMs, signal, preparation);
-    let isPrepared = false;
-    const report = (error: GraftError): void => {
-      // A missing permission. The preparation would wait for its answers in vain.
-      if (!isPrepared && error.code === 'DRIVER_FAILED') attempt.abort(error);
-      else start.report(error);
-    };
-    try {
-      const linked = await this.#link.use({ report: start.report, attempt });
-      let channel: NatsChannel | undefined;
-      try {
-        channel = await NatsChannel.open({ ...start, ...linked, report, attempt });
-        await preparation?.run(channel, attempt);
-        isPrepared = true;
-        return this.#share(channel);
-      } catch (error) {
-        await this.#release(channel);
-        throw error;
-      }
-    } finally {
-      attempt.end();
-    }
-  }
-
-  #share(channel: NatsChannel): SharedChannel {
-    let closed: Promise<void> | undefined;
-    const close = (): Promise<void> => {
-      closed ??= this.#release(channel);
-      return closed;
-    };
-    return { channel, close };
-  }
-
-  /**
-   * Closes `channel`, and then the connection if no other channel uses it. Does not wait for a silent server longer
-   * than `closeTimeoutMs`.
-   */
-  async #release(channel?: NatsChannel): Promise<void> {
-    const closing = this.#attempt(this.#limits.closeTimeoutMs);
-    await channel?.close(closing);
-    await closing.settle(this.#link.release()).catch(() => undefined);
-    closing.end();
-  }
-
-  #attempt(limitMs: number, signal?: AbortSignal, preparation?: ChannelPreparation): Attempt {
-    const expired = (): GraftError => {
-      const obstacle = preparation?.obstacle ?? '';
-      return obstacle === '' ? this.#link.expired(limitMs) : new GraftError('DRIVER_FAILED', obstacle);
-    };
-    return new Attempt({ limitMs, expired, signal });
-  }
-}
-
-function startOf(
+/** Implements `ChannelDriver.openChannel`. */
+export async function openByteChannel(
+  link: NatsLink,
+  timeouts: ChannelTimeouts,
   { subjects, receive, report, ended, permissions }: ChannelContext,
-  published: Pick<RecentSubjects, 'has'>,
-): SharedChannelStart {
-  return {
-    report,
-    ended,
-    subjects: subjects.map((subject) => ({ subject, hear: (message) => receive(message.subject, message.data) })),
-    // The kind is the first two tokens. There are few of those, and a refused permission is reported once for each
-    // kind.
+  signal: AbortSignal | undefined,
+): Promise<Channel> {
+  const published = new RecentSubjects();
+  const channel = new NatsChannel(link, {
+    ...{ ...timeouts, report, ended, permissions },
+    listeners: subjects.map((subject) => ({ subject, receive: (message) => receive(message.subject, message.data) })),
     kindOf: (subject) => (published.has(subject) ? subject.split('.', 2).join('.') : undefined),
-    permissions,
+  });
+  await channel.open(signal);
+  return {
+    get longestPayload() {
+      return channel.linked?.connection.info?.max_payload;
+    },
+    // The clients pass messages to iterators that read them later, so they cannot reuse that memory.
+    payloadsMayBeKept: true,
+    publish: (subject, payload) => {
+      published.add(subject);
+      channel.publish(subject, payload, { what: `${payload.length} bytes` });
+    },
+    close: () => channel.close(),
   };
 }
 
-/** The number of subjects that are kept: some 100 KB. */
-const MOST = 1_000;
-
 /**
- * The subjects to which a channel published last. They tell which refusals of the server are meant for this channel:
- * others may publish over the same connection. A refusal comes one round trip after the message, so old subjects can be
- * forgotten.
+ * The subjects that a channel published to most recently, to tell its own permission errors from those of other users
+ * of the connection. Such an error arrives one round trip after the message, so old subjects can be evicted.
  */
-export class RecentSubjects {
-  /** In the order of their last use. */
+class RecentSubjects {
+  /** Least recently used first. */
   readonly #subjects = new Set<string>();
   #newest: string | undefined;
 
-  note(subject: string): void {
+  add(subject: string): void {
     if (subject === this.#newest) return;
     this.#newest = subject;
     this.#subjects.delete(subject);
     this.#subjects.add(subject);
-    if (this.#subjects.size <= MOST) return;
+    if (this.#subjects.size <= MAX_RECENT_SUBJECTS) return;
     const [oldest] = this.#subjects;
     if (oldest !== undefined) this.#subjects.delete(oldest);
   }
@@ -490,4 +303,71 @@ export class RecentSubjects {
   has(subject: string): boolean {
     return this.#subjects.has(subject);
   }
+}
+
+/**
+ * A subscription that is retried after the server has denied it. Revoking a permission ends the subscription, and
+ * neither the server nor the client restores it when the permission is granted again.
+ */
+class RetryingSubscription {
+  readonly #connection: NatsConnectionLike;
+  readonly #subject: string;
+  readonly #callback: (error: Error | null, message: NatsMessageLike) => void;
+  #subscription: NatsSubscriptionLike;
+  #retry: TimeLimit | undefined;
+  #isDenied = false;
+  #hasEnded = false;
+
+  /** @param denied called once, and again only after a retry has succeeded. Neither callback may throw. */
+  constructor(
+    connection: NatsConnectionLike,
+    subject: string,
+    receive: (message: NatsMessageLike) => void,
+    denied: (error: Error) => void,
+  ) {
+    this.#connection = connection;
+    this.#subject = subject;
+    this.#callback = (error, message) => {
+      if (error === null) return receive(message);
+      if (this.#hasEnded) return;
+      if (!this.#isDenied) denied(error);
+      this.#isDenied = true;
+      this.#retry?.end();
+      this.#retry = new TimeLimit(RESUBSCRIBE_MS, () => void this.#resubscribe());
+    };
+    this.#subscription = connection.subscribe(subject, { callback: this.#callback });
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#retry?.end();
+    this.#subscription.unsubscribe();
+  }
+
+  async #resubscribe(): Promise<void> {
+    const retry = this.#retry;
+    try {
+      this.#subscription.unsubscribe();
+      this.#subscription = this.#connection.subscribe(this.#subject, { callback: this.#callback });
+      await confirmSubscriptions(this.#connection);
+      if (this.#retry === retry) this.#isDenied = false;
+    } catch {
+      // The connection is down, closed or draining, which is reported elsewhere. A denial recurs after the reconnect.
+    }
+  }
+}
+
+/**
+ * Resolves when the server has accepted or denied every subscription so far. It works in order, so a denial precedes
+ * the reply to a flush. If both share a packet, the denial takes a few more microtasks to arrive.
+ */
+async function confirmSubscriptions(connection: NatsConnectionLike): Promise<void> {
+  await connection.flush();
+  await new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Both clients call only `encode()` on headers, so neither package is needed to make them. */
+function toClientHeaders(headers: Readonly<Record<string, string>>): { encode(): Uint8Array } {
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  return { encode: () => new TextEncoder().encode(`NATS/1.0\r\n${lines.join('')}\r\n`) };
 }

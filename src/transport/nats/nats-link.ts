@@ -1,25 +1,14 @@
 import { GraftError } from '../../base/errors.js';
-import { MAX_TIMER_MS } from '../../base/instants.js';
 import { SharedParts } from '../../runtime/host.js';
-import { Attempt } from '../../runtime/timeouts.js';
-import { isNatsConnection, type NatsConnectionLike } from './connection-like.js';
+import type { Attempt } from '../../runtime/timeouts.js';
+import { isNatsConnection, type NatsConnectionLike, type NatsSource } from './connection-like.js';
 import { ConnectionMonitor } from './connection-monitor.js';
-import { checkSource, type NatsSource } from './options.js';
-import type { NatsConnectSource } from './own-connection/dialer.js';
+import { checkSource } from './options.js';
 import { OwnConnection } from './own-connection/own-connection.js';
 
-/** An open connection, and what follows its state. */
 export interface LinkedConnection {
   readonly connection: NatsConnectionLike;
   readonly monitor: ConnectionMonitor;
-}
-
-/** A user of a link that waits for the connection. */
-export interface LinkWaiter {
-  /** Hears why there is no connection yet. Must not throw. */
-  readonly report: (error: GraftError) => void;
-  /** Ends the waiting when it is broken off. */
-  readonly attempt: Attempt;
 }
 
 /**
@@ -31,23 +20,26 @@ export interface LinkWaiter {
  * const bills = await Node.start({ rpc: new NatsRpcDriver(link), ...others });
  * ```
  *
- * A node on a link costs less memory than one that was handed the connection itself, since the state of the connection
- * is followed once for all of them, and a node needs two subscriptions in place of eight.
+ * A node on a link uses less memory than one that is given the connection itself: the connection is monitored once for
+ * all nodes, and each needs two subscriptions instead of eight.
  *
- * A connection that is handed over still belongs to the caller. If the link opens one itself, it does so for its first
- * user, and closes it with the last.
+ * A connection that is passed in still belongs to the caller. If the link opens its own, it does so for its first user,
+ * and closes it with the last.
  */
 export class NatsLink {
   /** @internal */
   readonly shared = new SharedParts();
   readonly #source: NatsSource;
-  readonly #absent = new AbsentServer();
+  /** The `report` functions of the users that wait for the first connection. */
+  readonly #waiting = new Set<(error: GraftError) => void>();
+  /** Why the last round of dials failed. Undefined once a server has accepted. */
+  #dialFailure: string | undefined;
   #opening: Promise<LinkedConnection> | undefined;
-  #dial: Attempt | undefined;
+  #dialing: AbortController | undefined;
   #users = 0;
 
   /**
-   * @param source an open connection, or the options to open one; as for a {@link NatsRpcDriver}.
+   * @param source an open connection, or the options to open one, as for a {@link NatsRpcDriver}.
    * @throws GraftError `INVALID_OPTION` when `source` is neither.
    */
   constructor(source: NatsSource) {
@@ -55,24 +47,19 @@ export class NatsLink {
   }
 
   /**
-   * Resolves with the open connection. Call {@link release} once for each call that has resolved.
-   * @throws GraftError `DRIVER_FAILED`; the reason with which `attempt` was broken off.
+   * Resolves with the open connection. Call {@link release} once for each call, even if it rejects.
+   * @param report told once of each reason why no server accepts. Without it, only one round of dials is made.
+   * @throws GraftError `DRIVER_FAILED`; the reason of `attempt`.
    * @internal
    */
-  async use({ report, attempt }: LinkWaiter): Promise<LinkedConnection> {
-    attempt.check();
+  async acquire(attempt: Attempt, report?: (error: GraftError) => void): Promise<LinkedConnection> {
     this.#users += 1;
-    this.#opening ??= this.#open(this.#source);
-    const stopTelling = this.#absent.tell(report);
-    try {
-      return await attempt.settle(this.#opening);
-    } catch (error) {
-      // Not awaited: the server may be silent.
-      this.release().catch(() => undefined);
-      throw error;
-    } finally {
-      stopTelling();
-    }
+    this.#opening ??= this.#open({ retry: report !== undefined });
+    if (report === undefined) return await attempt.settle(this.#opening);
+    const connected = attempt.settle(this.#opening);
+    this.#waiting.add(report);
+    if (this.#dialFailure !== undefined) report(retrying(this.#dialFailure));
+    return await connected.finally(() => this.#waiting.delete(report));
   }
 
   /**
@@ -84,79 +71,37 @@ export class NatsLink {
     if (this.#users > 0 || isNatsConnection(this.#source)) return;
     const opening = this.#opening;
     this.#opening = undefined;
-    this.#dial?.abort(new GraftError('DRIVER_FAILED', 'nobody waits for the connection any more'));
-    await opening?.then(
-      ({ connection }) => connection.close(),
-      () => undefined,
+    this.#dialing?.abort(new GraftError('DRIVER_FAILED', 'the connection has no users left'));
+    const linked = await opening?.catch(() => undefined);
+    await linked?.connection.close();
+  }
+
+  /** @internal */
+  timeoutError(timeoutMs: number): GraftError {
+    return new GraftError(
+      'DRIVER_FAILED',
+      this.#dialFailure ?? `the NATS server did not answer within ${timeoutMs} ms`,
     );
   }
 
-  /**
-   * Makes the error for a user that has waited for `limitMs` milliseconds.
-   * @internal
-   */
-  expired(limitMs: number): GraftError {
-    return this.#absent.expired(limitMs);
-  }
-
-  async #open(source: NatsSource): Promise<LinkedConnection> {
-    const connection = isNatsConnection(source) ? source : await this.#connect(source);
+  /** Dials for as long as the link has users. Each of them has its own timeout. */
+  async #open({ retry }: { readonly retry: boolean }): Promise<LinkedConnection> {
+    const source = this.#source;
+    if (isNatsConnection(source)) return { connection: source, monitor: new ConnectionMonitor(source) };
+    this.#dialing = new AbortController();
+    const failed = retry ? (error: GraftError) => this.#onDialFailed(error) : undefined;
+    const connection = await OwnConnection.open({ source, signal: this.#dialing.signal, failed });
+    this.#dialFailure = undefined;
     return { connection, monitor: new ConnectionMonitor(connection) };
   }
 
-  /** Connects for as long as anybody waits. Each user has its own limit. */
-  async #connect(source: NatsConnectSource): Promise<NatsConnectionLike> {
-    const dial = new Attempt({ limitMs: MAX_TIMER_MS, expired: () => this.expired(MAX_TIMER_MS) });
-    this.#dial = dial;
-    try {
-      const connection = await OwnConnection.open({ source, attempt: dial, failed: this.#absent.failed });
-      this.#absent.found();
-      return connection;
-    } finally {
-      dial.end();
-    }
+  #onDialFailed({ message }: GraftError): void {
+    if (message === this.#dialFailure) return;
+    this.#dialFailure = message;
+    for (const report of this.#waiting) report(retrying(message));
   }
 }
 
-/** Hears of an error. Must not throw. */
-type Report = (error: GraftError) => void;
-
-/**
- * Tells callers that wait for a first connection why there is none yet. Each reason is told once, however often a dial
- * fails.
- */
-export class AbsentServer {
-  readonly #waiting = new Set<Report>();
-  #why: string | undefined;
-
-  /**
-   * Calls `report` with the present reason, and whenever the reason changes.
-   * @returns a function that ends this.
-   */
-  tell(report: Report): () => void {
-    this.#waiting.add(report);
-    if (this.#why !== undefined) report(disconnected(this.#why));
-    return () => this.#waiting.delete(report);
-  }
-
-  /** Takes the reason for which a round of dials found no server. Others are tried after it. */
-  readonly failed = ({ message }: GraftError): void => {
-    if (message === this.#why) return;
-    this.#why = message;
-    for (const report of this.#waiting) report(disconnected(message));
-  };
-
-  /** Forgets the reason, since a server has accepted. A delay from now on has another cause. */
-  found(): void {
-    this.#why = undefined;
-  }
-
-  /** Makes the error for callers that have waited for `limitMs` milliseconds. */
-  expired(limitMs: number): GraftError {
-    return new GraftError('DRIVER_FAILED', this.#why ?? `the NATS server did not answer within ${limitMs} ms`);
-  }
-}
-
-function disconnected(why: string): GraftError {
-  return new GraftError('DRIVER_DISCONNECTED', `${why}; it is tried again`);
+function retrying(reason: string): GraftError {
+  return new GraftError('DRIVER_DISCONNECTED', `${reason}; it is tried again`);
 }

@@ -1,110 +1,92 @@
 import { GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
+import { checkOptions, milliseconds, type OptionGroup, type OptionTable, oneOf } from '../../base/options.js';
 import type { SharedParts } from '../../runtime/host.js';
-import { Attempt } from '../../runtime/timeouts.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';
-import {
-  type AskedNode,
-  answerStatus,
-  answerStepDown,
-  type ControlAnswer,
-  decodeQuestion,
-  type QuestionKind,
-  refuseQuestion,
-} from '../control/protocol.js';
+import { type QuestionKind, respond } from '../control/protocol.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
-import type { NatsMessageLike } from './connection-like.js';
-import { NatsChannel, NatsChannels, type SubjectListener } from './nats-channel.js';
-import { type LinkedConnection, NatsLink } from './nats-link.js';
-import { checkLimit, type NatsSource, tolerantSource } from './options.js';
+import type { NatsMessageLike, NatsSource } from './connection-like.js';
+import { type ChannelTimeouts, NatsChannel, openByteChannel, type SubjectListener } from './nats-channel.js';
+import { NatsLink } from './nats-link.js';
+import { tolerantSource } from './options.js';
 import { ClusterSubjects, isBroadcast, isDirect } from './subjects.js';
 
-/**
- * The options of the driver itself. It has its own time limits, since the clients wait for a silent server far longer
- * than an election lasts.
- */
+/** Further control requests are dropped, so that polling cannot slow down an election. */
+const MAX_REQUESTS_PER_SECOND = 100;
+
+/** The driver has its own timeouts, since the clients wait for a silent server far longer than an election lasts. */
 export interface NatsDriverOptions {
   /**
-   * True if anybody who may publish on the cluster's subjects can make the node step down (docs/reference/formats.md). Default
-   * false.
+   * Whether anyone who may publish on the cluster's subjects can make the node step down (docs/reference/formats.md).
+   * Default false.
    */
   readonly allowStepDown?: boolean;
-  /** Milliseconds that `init` may take, including the dial of a connection of its own. 1 to 2^31 - 1, default 5000. */
+  /** Milliseconds that `init` may take, including the dial of the driver's own connection. 1 to 2^31 - 1, default 5000. */
   readonly initTimeoutMs?: number;
-  /** Milliseconds that `close` waits for sent messages to leave. 1 to 2^31 - 1, default 1000. */
+  /** Milliseconds that `close` waits for sent messages to be flushed. 1 to 2^31 - 1, default 1000. */
   readonly closeTimeoutMs?: number;
 }
 
 const GROUP: OptionGroup = {
   prefix: '',
-  names: { allowStepDown: true, initTimeoutMs: true, closeTimeoutMs: true } satisfies OptionNames<NatsDriverOptions>,
+  names: {
+    allowStepDown: oneOf(true, false),
+    initTimeoutMs: milliseconds(1),
+    closeTimeoutMs: milliseconds(1),
+  } satisfies OptionTable<NatsDriverOptions>,
 };
+
+interface Settings extends ChannelTimeouts {
+  readonly allowStepDown: boolean;
+  /** Whether the user has passed a link, which many nodes may share. */
+  readonly isShared: boolean;
+}
 
 /**
  * Carries a node's messages over NATS (docs/reference/nats.md; the subjects are in docs/reference/formats.md).
  *
  * It takes a connection of `nats` 2.x or `@nats-io/transport-node` 3.x, which still belongs to the caller: several
- * nodes may share it, and the driver never closes, drains or reconfigures it. Or it takes the options to open one of
- * its own. A process with many nodes gives the driver of each the same {@link NatsLink}.
+ * nodes may share it, and the driver never closes, drains or reconfigures it. Or it takes the options to open its own.
+ * A process with many nodes gives the driver of each the same {@link NatsLink}.
  */
 export class NatsRpcDriver implements RpcDriver, ChannelDriver {
   readonly #link: NatsLink;
-  readonly #isShared: boolean;
-  readonly #initTimeoutMs: number;
-  readonly #closeTimeoutMs: number;
-  readonly #allowStepDown: boolean;
-  #channels: NatsChannels | undefined;
-  #attempt: Attempt | undefined;
-  #opening: Promise<NatsSession> | undefined;
-  #session: NatsSession | undefined;
+  readonly #settings: Settings;
+  #session: NodeSession | undefined;
   #closing: Promise<void> | undefined;
 
   /**
-   * @throws GraftError `INVALID_OPTION` when `source` is neither a connection, nor options, nor a link, or when an option
-   *   is unknown or out of range.
+   * @throws GraftError `INVALID_OPTION` when `source` is not a connection, options or a link, or when an option is
+   *   unknown or out of range.
    */
   constructor(source: NatsSource | NatsLink, options: NatsDriverOptions = {}) {
     checkOptions(options, GROUP);
     const { initTimeoutMs = 5_000, closeTimeoutMs = 1_000, allowStepDown = false } = options;
-    this.#isShared = source instanceof NatsLink;
-    this.#link = source instanceof NatsLink ? source : new NatsLink(tolerantSource(source));
-    this.#initTimeoutMs = checkLimit('initTimeoutMs', initTimeoutMs);
-    this.#closeTimeoutMs = checkLimit('closeTimeoutMs', closeTimeoutMs);
-    if (typeof allowStepDown !== 'boolean') {
-      throw new GraftError('INVALID_OPTION', `allowStepDown is ${describe(allowStepDown)}: give true or false`);
-    }
-    this.#allowStepDown = allowStepDown;
+    const isShared = source instanceof NatsLink;
+    this.#link = isShared ? source : new NatsLink(tolerantSource(source));
+    this.#settings = { openTimeoutMs: initTimeoutMs, closeTimeoutMs, allowStepDown, isShared };
   }
 
   /**
-   * Subscribes, and resolves when the server has the node's subscriptions. If the connection is down, it waits within
-   * `initTimeoutMs` for it to come back. After a rejection it may be called again.
+   * Subscribes, and resolves when the server has the node's subscriptions. If the connection is down, it waits up to
+   * `initTimeoutMs` for a reconnect. After a rejection it may be called again.
    * @throws GraftError `DRIVER_FAILED` with advice: no client is installed, no server accepts, a permission is missing
-   *   (the error names the subject), no answer came in time. `DRIVER_IN_USE` when the driver serves or served a node.
-   *   The reason of `signal`.
+   *   (the error names the subject), or it timed out. `DRIVER_IN_USE` when the driver serves or served a node. The
+   *   reason of `signal`.
    */
   async init(context: DriverContext, signal?: AbortSignal): Promise<void> {
-    if (this.#opening !== undefined || this.#closing !== undefined) {
-      throw new GraftError(
-        'DRIVER_IN_USE',
-        'this NatsRpcDriver serves or served a node: give each node its own driver',
-      );
+    if (this.#session !== undefined || this.#closing !== undefined) {
+      const text = 'this NatsRpcDriver serves or served a node: give each node its own driver';
+      throw new GraftError('DRIVER_IN_USE', text);
     }
-    const limitMs = this.#initTimeoutMs;
-    const attempt = new Attempt({ limitMs, expired: () => this.#link.expired(limitMs), signal });
-    this.#attempt = attempt;
-    this.#opening = this.#open(context, attempt);
+    this.#session = new NodeSession(this.#link, this.#settings, context);
     try {
-      this.#session = await this.#opening;
+      await this.#session.channel.open(signal);
     } catch (error) {
-      this.#opening = undefined;
+      this.#session = undefined;
       throw error;
-    } finally {
-      attempt.end();
-      this.#attempt = undefined;
     }
   }
 
@@ -131,107 +113,47 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
   }
 
   /**
-   * {@inheritDoc ChannelDriver.openChannel} All channels of a driver share its connection. If it is the driver's own,
-   * it is closed with the last of them.
+   * {@inheritDoc ChannelDriver.openChannel} All channels of a driver share its connection. The driver's own connection
+   * is closed with the last of them.
    * @throws GraftError `DRIVER_FAILED` with advice, as {@link init}.
    */
   openChannel(context: ChannelContext, signal?: AbortSignal): Promise<Channel> {
-    this.#channels ??= new NatsChannels(this.#link, {
-      openTimeoutMs: this.#initTimeoutMs,
-      closeTimeoutMs: this.#closeTimeoutMs,
-    });
-    return this.#channels.open(context, signal);
+    return openByteChannel(this.#link, this.#settings, context, signal);
   }
 
   /**
-   * Ends the subscriptions, and the connection if it is the driver's own. Takes at most `closeTimeoutMs`, even if the
-   * server is silent. Breaks off an `init` that is under way. Never rejects.
+   * Unsubscribes, and closes the connection if it is the driver's own. Takes at most `closeTimeoutMs`, even if the
+   * server is silent. Aborts a pending `init`. Never rejects.
    */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#session?.channel.close() ?? Promise.resolve();
+    this.#session = undefined;
     return this.#closing;
   }
-
-  async #open(context: DriverContext, attempt: Attempt): Promise<NatsSession> {
-    const linked = await this.#link.use({ report: context.report, attempt });
-    try {
-      const allowStepDown = this.#allowStepDown;
-      return await NatsSession.open({ ...linked, isShared: this.#isShared, context, attempt, allowStepDown });
-    } catch (error) {
-      await this.#withinCloseTimeout((closing) => closing.settle(this.#link.release()));
-      throw error;
-    }
-  }
-
-  async #close(): Promise<void> {
-    this.#attempt?.abort(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
-    const session = await this.#opening?.catch(() => undefined);
-    this.#session = undefined;
-    if (session === undefined) return;
-    await this.#withinCloseTimeout(async (closing) => {
-      await session.close(closing);
-      await closing.settle(this.#link.release());
-    });
-  }
-
-  /** Runs `work`, but does not wait for a silent server longer than `closeTimeoutMs`. */
-  async #withinCloseTimeout(work: (closing: Attempt) => Promise<void>): Promise<void> {
-    const limitMs = this.#closeTimeoutMs;
-    const closing = new Attempt({
-      limitMs,
-      expired: () => new GraftError('DRIVER_FAILED', `the NATS server did not answer within ${limitMs} ms`),
-    });
-    await work(closing).catch(() => undefined);
-    closing.end();
-  }
 }
 
-export interface NatsSessionStart extends LinkedConnection {
-  /** True if the connection is that of many nodes. Then this one makes do with two subscriptions. */
-  readonly isShared: boolean;
-  readonly context: DriverContext;
-  readonly attempt: Attempt;
-  readonly allowStepDown: boolean;
-}
-
-/** Connects one node to its cluster's subjects on one connection. It never closes the connection. */
-export class NatsSession {
+/** Maps one node's messages to its cluster's subjects and back, and serves its control requests. */
+class NodeSession {
+  readonly channel: NatsChannel;
   readonly #context: DriverContext;
   readonly #subjects: ClusterSubjects;
   readonly #allowStepDown: boolean;
-  #channel: NatsChannel | undefined;
-  /** Undefined until somebody asks. */
-  #questions: QuestionListener | undefined;
-  /** The newest heartbeat of this node, until the server has sent it back. */
+  /** This node's latest heartbeat, until the server has echoed it. */
   #ownHeartbeat: Uint8Array | undefined;
+  #windowStartMs = Number.NEGATIVE_INFINITY;
+  #requestsInWindow = 0;
 
-  private constructor({ context, allowStepDown }: NatsSessionStart) {
+  constructor(link: NatsLink, { isShared, allowStepDown, ...timeouts }: Settings, context: DriverContext) {
+    const { cluster, interop, report, ended } = context;
     this.#context = context;
     this.#allowStepDown = allowStepDown;
-    this.#subjects = new ClusterSubjects(context.cluster, { interop: context.interop });
-  }
-
-  /**
-   * Subscribes, and resolves when the server has every subscription.
-   * @throws GraftError `DRIVER_FAILED`; the reason with which `attempt` was broken off. No subscription is left then.
-   */
-  static async open(start: NatsSessionStart): Promise<NatsSession> {
-    const session = new NatsSession(start);
-    const { connection, monitor, isShared, attempt, context } = start;
-    const isMerged = isShared && !context.interop;
-    session.#channel = await NatsChannel.open({
-      connection,
-      monitor,
-      attempt,
-      report: context.report,
-      ...(context.ended && { ended: context.ended }),
-      subjects: isMerged ? session.#merged() : [...session.#heard(), ...session.#inquiries()],
-      kindOf: (subject) => {
-        return session.#subjects.covers(subject) ? subject.slice(subject.lastIndexOf('.') + 1) : undefined;
-      },
+    this.#subjects = new ClusterSubjects(cluster, { interop });
+    this.channel = new NatsChannel(link, {
+      ...{ ...timeouts, report, ended },
+      listeners: isShared && !interop ? this.#wildcardListeners() : this.#exactListeners(),
+      kindOf: (subject) => (this.#subjects.covers(subject) ? subject.slice(subject.lastIndexOf('.') + 1) : undefined),
       permissions: 'what a node needs is in docs/reference/nats.md, permissions',
     });
-    return session;
   }
 
   broadcast(message: Message): void {
@@ -244,134 +166,73 @@ export class NatsSession {
   }
 
   send(to: NodeId, message: Message): void {
-    if (isDirect(message)) {
-      this.#publish(this.#subjects.toNode(to, message.kind), message, undefined);
-    } else {
-      this.#context.report(new GraftError('INTERNAL', `a ${message.kind} is for all nodes, and was sent to ${to}`));
-    }
+    if (isDirect(message)) this.#publish(this.#subjects.toNode(to, message.kind), message, undefined);
+    else this.#context.report(new GraftError('INTERNAL', `a ${message.kind} is for all nodes, and was sent to ${to}`));
   }
 
-  /** Ends the subscriptions, then waits until everything that was sent has left. Never rejects. */
-  async close(attempt: Attempt): Promise<void> {
-    await this.#channel?.close(attempt);
+  #publish(subject: string, message: Message, reply: string | undefined): void {
+    const payload = encodeMessage(message);
+    if (message.kind === 'heartbeat') this.#ownHeartbeat = payload;
+    this.channel.publish(subject, payload, { what: `a ${message.kind}`, reply });
   }
 
-  #heard(): readonly SubjectListener[] {
-    const { id, receive } = this.#context;
-    return this.#subjects.heardBy(id).map(({ subject, kind }) => {
-      return { subject, hear: ({ data }) => receive(decodeMessage(kind, data)) };
+  #exactListeners(): readonly SubjectListener[] {
+    const { id, receive, node } = this.#context;
+    const messages = this.#subjects.messageSubjects(id).map(({ subject, kind }): SubjectListener => {
+      return { subject, receive: ({ data }) => receive(decodeMessage(kind, data)) };
     });
-  }
-
-  /** The subjects on which people ask. Without permission to listen there, the node still takes part in elections. */
-  #inquiries(): readonly SubjectListener[] {
-    if (this.#context.node === undefined) return [];
-    return this.#subjects.askedAt(this.#context.id).map(({ subject, inquiry }) => ({
-      subject,
-      hear: (message) => this.#hearQuestion(inquiry, message),
-      withoutIt: 'this node elects, and does not answer there',
-    }));
+    if (node === undefined) return messages;
+    const ifDenied = 'this node takes part in elections, but serves no requests there';
+    const control = this.#subjects.controlSubjects(id).map(({ subject, inquiry }): SubjectListener => {
+      return { subject, receive: (message) => this.#serve(inquiry, message), ifDenied };
+    });
+    return [...messages, ...control];
   }
 
   /**
-   * All subjects of this node, by two subscriptions with wildcards. A client needs a kilobyte for each, and a process may
-   * have a thousand nodes. The price: a server that denies a single one of these subjects says nothing.
+   * Covers all subjects of this node with two subscriptions. A client needs a kilobyte for each, and a process may have
+   * a thousand nodes. The cost is that a server that denies just one of these subjects reports nothing.
    */
-  #merged(): readonly SubjectListener[] {
-    const hear = (message: NatsMessageLike): void => {
+  #wildcardListeners(): readonly SubjectListener[] {
+    const receive = (message: NatsMessageLike): void => {
       const use = this.#subjects.useOf(message.subject);
       if (use === undefined) return;
-      if ('inquiry' in use) this.#hearQuestion(use.inquiry, message);
+      if ('inquiry' in use) this.#serve(use.inquiry, message);
       else if (use.kind === 'heartbeat' && this.#isOwnHeartbeat(message.data)) this.#ownHeartbeat = undefined;
       else this.#context.receive(decodeMessage(use.kind, message.data));
     };
-    return this.#subjects.wildcardsFor(this.#context.id).map((subject) => ({ subject, hear }));
+    return this.#subjects.wildcardsFor(this.#context.id).map((subject) => ({ subject, receive }));
   }
 
   /**
-   * Recognises the echo of a heartbeat, which is a fifth of all that idle nodes hear. A second process with the same id
-   * has another incarnation, and so other bytes.
+   * The echo of a heartbeat is a fifth of what idle nodes receive, so it is skipped before decoding. A second process
+   * with the same id has another incarnation, and therefore other bytes.
    */
   #isOwnHeartbeat(payload: Uint8Array): boolean {
     return this.#ownHeartbeat !== undefined && Buffer.compare(this.#ownHeartbeat, payload) === 0;
   }
 
-  #hearQuestion(inquiry: QuestionKind, message: NatsMessageLike): void {
+  #serve(inquiry: QuestionKind, { data, reply }: NatsMessageLike): void {
     const { id, cluster, node, report } = this.#context;
-    if (node === undefined || !this.#channel?.isOpen) return;
-    this.#questions ??= new QuestionListener({
-      asked: { id, cluster, node },
-      subjects: this.#subjects,
-      allowStepDown: this.#allowStepDown,
-      publish: (subject, payload) => this.#channel?.answer(subject, payload),
-      report,
-    });
-    this.#questions.hear(inquiry, message);
-  }
-
-  #publish(subject: string, message: Message, reply: string | undefined): void {
-    const what = `a ${message.kind}`;
-    const payload = encodeMessage(message);
-    if (message.kind === 'heartbeat') this.#ownHeartbeat = payload;
-    this.#channel?.publish(subject, payload, reply === undefined ? { what } : { what, reply });
-  }
-}
-
-/**
- * The number of questions that are answered within {@link WINDOW_MS}. The rest is dropped, so that polling cannot slow
- * an election.
- */
-const ANSWERS_IN_WINDOW = 100;
-const WINDOW_MS = 1_000;
-
-export interface QuestionListenerStart {
-  readonly asked: AskedNode;
-  readonly subjects: ClusterSubjects;
-  readonly allowStepDown: boolean;
-  /** Publishes an answer. Must not throw. */
-  readonly publish: (subject: string, payload: Uint8Array) => void;
-  readonly report: (error: GraftError) => void;
-}
-
-/** Answers the questions of people, in the name of a node. */
-export class QuestionListener {
-  readonly #start: QuestionListenerStart;
-  #windowStartMs = Number.NEGATIVE_INFINITY;
-  #answersInWindow = 0;
-
-  constructor(start: QuestionListenerStart) {
-    this.#start = start;
-  }
-
-  /** Takes a question. Runs inside the client's read loop, so it never throws. */
-  hear(inquiry: QuestionKind, { data, reply }: NatsMessageLike): void {
-    // Without a reply subject there is nobody to answer.
-    if (reply === undefined || reply === '' || !this.#hasTime()) return;
-    if (!this.#start.subjects.mayAnswerTo(reply)) {
-      const text = `somebody who asks for ${inquiry} wants the answer at ${describe(reply)}: answers go to inboxes only`;
-      this.#start.report(new GraftError('MALFORMED_MESSAGE', text));
+    if (node === undefined || !this.channel.isOpen || !reply || !this.#isWithinRateLimit()) return;
+    if (!this.#subjects.mayRespondTo(reply)) {
+      const text = `a ${inquiry} request has the reply subject ${describe(reply)}: responses go to inboxes only`;
+      report(new GraftError('MALFORMED_MESSAGE', text));
       return;
     }
-    void this.#answer(inquiry, data).then((answer) => {
-      this.#start.publish(reply, new TextEncoder().encode(JSON.stringify(answer)));
+    // A response that cannot be sent is not reported: the client then counts this node as missing.
+    void respond({ id, cluster, node, allowStepDown: this.#allowStepDown }, inquiry, data).then((response) => {
+      this.channel.publish(reply, new TextEncoder().encode(JSON.stringify(response)));
     });
   }
 
-  async #answer(inquiry: QuestionKind, data: Uint8Array): Promise<ControlAnswer> {
-    const { asked, allowStepDown } = this.#start;
-    const question = decodeQuestion(data);
-    if ('error' in question) return refuseQuestion(asked, question);
-    if (inquiry === 'status') return answerStatus(asked);
-    return await answerStepDown(asked, { allowStepDown, to: question.to });
-  }
-
-  #hasTime(): boolean {
+  #isWithinRateLimit(): boolean {
     const nowMs = performance.now();
-    if (nowMs - this.#windowStartMs >= WINDOW_MS) {
+    if (nowMs - this.#windowStartMs >= 1_000) {
       this.#windowStartMs = nowMs;
-      this.#answersInWindow = 0;
+      this.#requestsInWindow = 0;
     }
-    this.#answersInWindow += 1;
-    return this.#answersInWindow <= ANSWERS_IN_WINDOW;
+    this.#requestsInWindow += 1;
+    return this.#requestsInWindow <= MAX_REQUESTS_PER_SECOND;
   }
 }

@@ -12,7 +12,7 @@ const MIN_RETRY_MS = 50;
 const MAX_DOUBLINGS = 3;
 
 /** Starts a TLS connection, and returns its socket; `undefined` if it could not be started. Must not throw. */
-export type Dial = () => Socket | undefined;
+type Dial = () => Socket | undefined;
 
 /**
  * Paces the TLS connections to one peer: one handshake at a time, and exponential backoff with full jitter after a failure.
@@ -33,7 +33,7 @@ export class HandshakeBackoff {
   #resets = 0;
   #failures = 0;
   #windowMs = 0;
-  /** True if a request of the peer has already cut one delay short since the failures began. */
+  /** Whether a request of the peer has already cut one delay short since the failures began. */
   #wasWoken = false;
   #isClosed = false;
 
@@ -52,7 +52,7 @@ export class HandshakeBackoff {
     this.#advance();
   }
 
-  /** Ends the backoff: the peer has answered a request. */
+  /** Ends the backoff: the peer has responded to a request. */
   reset(): void {
     this.#resets += 1;
     this.#failures = 0;
@@ -70,7 +70,7 @@ export class HandshakeBackoff {
     this.#skipDelay();
   }
 
-  /** Stops pacing for good, so that the last messages can leave and no timer keeps the process alive. */
+  /** Stops pacing, so that the last messages can leave and no timer keeps the process alive. */
   close(): void {
     this.#isClosed = true;
     this.#delay?.end();

@@ -179,7 +179,7 @@ test('a replica of graft kv gets no entries, then no heartbeats either, and reco
   await vi.waitFor(async () => expect((await fetch(key, { method: 'PUT', body: 'v' })).ok).toBe(true), LIMIT);
   await exitsWith(4, asking, `! ${victim} is behind the leader and makes no progress`);
   dropped.set(victim, /./);
-  await exitsWith(4, asking, `! ${victim} does not hear the leader`);
+  await exitsWith(4, asking, `! ${victim} gets no heartbeats from the leader`);
   dropped.clear();
   await exitsWith(0, asking);
 });

@@ -60,5 +60,5 @@ test('a node that misses one leader after another for a moment is no trouble; on
   const troubles = (term: number, nowMs: number) =>
     watch.take(statusOf(0, leading('a', term), { id: 'b' }), nowMs).troubles;
   expect([troubles(1, 0), troubles(2, STALL_MS)]).toEqual([[], []]);
-  expect(troubles(2, 2 * STALL_MS)).toEqual([expect.stringMatching(/^b does not hear the leader a/)]);
+  expect(troubles(2, 2 * STALL_MS)).toEqual([expect.stringMatching(/^b gets no heartbeats from the leader a/)]);
 });

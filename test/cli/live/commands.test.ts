@@ -230,7 +230,7 @@ describe.concurrent('graft step-down', () => {
     using _work = { [Symbol.dispose]: () => endWork() };
     void leader?.lead(() => new Promise<void>((resolve) => (endWork = resolve)));
     const { code, stdout, stderr } = await graftHere(ask('works', 'step-down', '--timeout', '2s', '--json'));
-    const message = `${leader?.id} was asked to step down, and no answer came within 2000 ms: it may be ending its work still`;
+    const message = `${leader?.id} was asked to step down, and no answer came within 2000 ms: its work may still be stopping`;
     expect([code, stdout, JSON.parse(stderr)]).toEqual([
       ...[10, '', { error: 'NO_ANSWER', message: `${message}; see status()` }],
     ]);
@@ -276,7 +276,7 @@ describe.concurrent('graft watch', () => {
     ]);
     await watch.says(/nobody leads/);
     await own.kill();
-    await watch.says(/is down; nobody can be asked/);
+    await watch.says(/is down; no request can be sent/);
     await own.restart();
     expect(await watch.end()).toBe(0);
   });

@@ -23,5 +23,5 @@ test('a node whose work had failed stands for election again', () => {
 });
 
 test('any other warning is quoted, without its advice', () => {
-  expect(endings({ id: 'x' })).toEqual(['the warning "x takes part and is no voter" has ended']);
+  expect(endings({ id: 'x' })).toEqual(['the warning "x takes part but is not a voter" has ended']);
 });

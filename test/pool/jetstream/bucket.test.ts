@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { BucketReply, OpenBucket } from '../../../src/transport/bucket-driver.js';
+import type { NatsSource } from '../../../src/transport/nats/connection-like.js';
 import { JetstreamBucketDriver } from '../../../src/transport/nats/jetstream/jetstream-bucket-driver.js';
-import type { NatsSource } from '../../../src/transport/nats/options.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { CLIENTS } from '../../transport/nats/clients.js';
 
@@ -40,7 +40,7 @@ async function open(source: NatsSource, bucket = 'pools', scope = 'orders'): Pro
     ended: (error) => errors.push(error),
   });
   onTestFinished(() => opened.close());
-  return { ...opened, replies, heard, errors };
+  return Object.assign(opened, { replies, heard, errors });
 }
 
 describe.each(CLIENTS)('over a connection of $name', ({ connect }) => {

@@ -105,7 +105,7 @@ describe('options', () => {
     [{ jetstreamApiPrefix: 'JS.>' }, /^jetstreamApiPrefix is "JS\.>": give a subject/],
     [{ jetstreamApiPrefix: 7 }, /^jetstreamApiPrefix is 7: give a subject/],
     [{ jetstreamDomain: 'hub', jetstreamApiPrefix: 'JS.hub' }, /are both given/],
-    [{ initTimeoutMs: 0 }, /^initTimeoutMs is 0: give milliseconds/],
+    [{ initTimeoutMs: 0 }, /^initTimeoutMs is 0: milliseconds, from 1/],
   ])('%j is refused', async (options, words) => {
     await expect(Pool.join({ ...optionsFor('options'), ...options })).rejects.toMatchObject({
       code: 'INVALID_OPTION',

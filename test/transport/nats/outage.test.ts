@@ -194,7 +194,7 @@ describe.each(CLIENTS)('NatsRpcDriver in an outage, over $name', ({ connect, aut
     );
     expect(kept.errors.map(({ message }) => message)).toEqual([
       expect.stringContaining('is lost'),
-      expect.stringMatching(/does not let this node in again: authorization violation/i),
+      expect.stringMatching(/does not let this node reconnect: authorization violation/i),
     ]);
     await Promise.all([keeping.close(), losing.close()]);
   });

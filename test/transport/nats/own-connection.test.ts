@@ -227,7 +227,7 @@ describe('OwnConnection.open', () => {
   });
   afterEach(() => attempt.end());
   const open = (source: object, importClient: (name: string) => Promise<unknown>) =>
-    OwnConnection.open({ source, attempt, importClient });
+    OwnConnection.open({ source, signal: attempt.signal, importClient });
 
   it('gives the client the recommended options and those of the user, for one server after the other', async () => {
     const given: unknown[] = [];
@@ -261,7 +261,7 @@ describe('OwnConnection.open', () => {
       "does not load: Cannot find package 'nkeys.js'",
     ],
     ['has no connect', () => Promise.resolve({}), 'has no connect()'],
-    ['connects to something else', () => Promise.resolve({ connect: async () => ({}) }), 'gave no connection'],
+    ['connects to something else', () => Promise.resolve({ connect: async () => ({}) }), 'returned no connection'],
   ])('distinguishes a client that %s from a missing one', async (_, importClient, complaint) => {
     await expect(open({}, importClient)).rejects.toMatchObject({
       code: 'DRIVER_FAILED',

@@ -25,7 +25,7 @@ export async function openWith(
     return import(name);
   };
   try {
-    return await OwnConnection.open({ source, attempt, failed, importClient });
+    return await OwnConnection.open({ source, signal: attempt.signal, failed, importClient });
   } finally {
     attempt.end();
   }

@@ -54,7 +54,9 @@ describe.each(CLIENT_PACKAGES)('A node with %s is heard again', (client) => {
     await member.untilHeard();
     expect(member.complaints).toEqual([
       expect.stringMatching(/^DRIVER_DISCONNECTED: the connection to NATS at 127\.0\.0\.1:\d+ is lost/),
-      expect.stringMatching(/^DRIVER_DISCONNECTED: .*: Authorization Violation; it keeps trying; see that the server/i),
+      expect.stringMatching(
+        /^DRIVER_DISCONNECTED: .*: Authorization Violation; it keeps trying; check that the server/i,
+      ),
     ]);
   });
 

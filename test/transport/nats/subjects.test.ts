@@ -31,9 +31,9 @@ const directUse = fc.record({ cluster, id, kind: fc.constantFrom(...DIRECT) }).m
 const inquiryUses = fc.record({ cluster, id }).chain(({ cluster, id }) => {
   const subjects = new ClusterSubjects(cluster, { interop: false });
   return fc.constantFrom(
-    { use: `status of ${cluster}`, subject: subjects.inquiryOfAll('status') },
-    { use: `step-down of ${id} of ${cluster}`, subject: subjects.inquiryOf(id, 'stepDown') },
-    { use: `answer to ${id} of ${cluster}`, subject: subjects.answerTo(id) },
+    { use: `status of ${cluster}`, subject: subjects.status() },
+    { use: `step-down of ${id} of ${cluster}`, subject: subjects.stepDown(id) },
+    { use: `answer to ${id} of ${cluster}`, subject: subjects.responseTo(id) },
   );
 });
 const plainAnswer = fc.record({ cluster, id }).map(({ cluster, id }) => ({
@@ -55,7 +55,8 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
   it('keeps cluster a.b apart from node b of cluster a, even if the node is called heartbeat', () => {
     const inner = new ClusterSubjects(parseClusterName('a.heartbeat'), { interop: false });
     const outer = new ClusterSubjects(parseClusterName('a'), { interop: false });
-    const heard = (subjects: ClusterSubjects, id: string) => subjects.heardBy(parseNodeId(id)).map((it) => it.subject);
+    const heard = (subjects: ClusterSubjects, id: string) =>
+      subjects.messageSubjects(parseNodeId(id)).map((it) => it.subject);
     const all = [...heard(inner, 'x'), ...heard(outer, 'heartbeat')];
     expect(new Set(all).size).toBe(all.length);
   });
@@ -77,7 +78,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
   it('keeps every subject below graft.<cluster>, so that one permission covers a cluster', () => {
     fc.assert(
       fc.property(cluster, id, (cluster, id) => {
-        const heard = new ClusterSubjects(cluster, { interop: false }).heardBy(id);
+        const heard = new ClusterSubjects(cluster, { interop: false }).messageSubjects(id);
         expect(heard.every(({ subject }) => subject.startsWith(`graft.${cluster}.`))).toBe(true);
         expect(heard).toHaveLength(6);
       }),
@@ -89,8 +90,8 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
       fc.property(cluster, id, anyUse, (cluster, id, other) => {
         const subjects = new ClusterSubjects(cluster, { interop: false });
         const own = new Map<string, unknown>([
-          ...subjects.heardBy(id).map(({ subject, kind }) => [subject, { kind }] as const),
-          ...subjects.askedAt(id).map(({ subject, inquiry }) => [subject, { inquiry }] as const),
+          ...subjects.messageSubjects(id).map(({ subject, kind }) => [subject, { kind }] as const),
+          ...subjects.controlSubjects(id).map(({ subject, inquiry }) => [subject, { inquiry }] as const),
         ]);
         const matches = (subject: string) =>
           subjects.wildcardsFor(id).some((wildcard) => {
@@ -107,7 +108,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
   it('listens only to the three subjects of nats-io/graft in interop mode, and asks for answers as it does', () => {
     const subjects = new ClusterSubjects(parseClusterName('orders'), { interop: true });
     const a = parseNodeId('a');
-    expect(subjects.heardBy(a)).toEqual([
+    expect(subjects.messageSubjects(a)).toEqual([
       { subject: 'graft.orders.heartbeat', kind: 'heartbeat' },
       { subject: 'graft.orders.vote_request', kind: 'voteRequest' },
       { subject: 'graft.a.vote_response', kind: 'voteResponse' },
@@ -117,7 +118,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
   });
 
   it('hears heartbeats and vote requests of plain graft without interop mode too, so that they can be reported', () => {
-    const heard = new ClusterSubjects(parseClusterName('orders'), { interop: false }).heardBy(parseNodeId('a'));
+    const heard = new ClusterSubjects(parseClusterName('orders'), { interop: false }).messageSubjects(parseNodeId('a'));
     expect(heard).toEqual([
       { subject: 'graft.orders.heartbeat', kind: 'heartbeat' },
       { subject: 'graft.orders.vote_request', kind: 'voteRequest' },
@@ -130,7 +131,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
 
   it('answers people only in inboxes and below their own token, so that nobody can choose another subject for this node', () => {
     const subjects = new ClusterSubjects(parseClusterName('orders'), { interop: false });
-    const may = (reply: string) => subjects.mayAnswerTo(reply);
+    const may = (reply: string) => subjects.mayRespondTo(reply);
     const good = ['_INBOX.abc', '_INBOX.abc.1', 'graft.orders.x-1.answer'];
     // Written by nats-server 2.9 and 2.15 for service imports, the second with latency measurement.
     good.push('_R_.XioQ2w.oajubK', '_R_.qepUfr.ko9zCw.yqx5iVYv.T');

@@ -7,7 +7,7 @@ import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { encodeQuestion } from '../../../src/transport/control/protocol.js';
 import { senderOf } from '../../../src/transport/http/protocol.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { ClusterSubjects, type HeardSubject, type QuestionSubject } from '../../../src/transport/nats/subjects.js';
+import { ClusterSubjects, type ControlSubject, type MessageSubject } from '../../../src/transport/nats/subjects.js';
 import { decodeMessage } from '../../../src/wire/election/codec.js';
 import { isMachineDelay } from '../../support/machine-delays.js';
 import { payloads } from './corpus.js';
@@ -32,12 +32,12 @@ export const subjectsTarget: Target = {
   open: (surroundings) => OpenCluster.start(surroundings),
 };
 
-interface Address extends HeardSubject {
+interface Address extends MessageSubject {
   readonly hearers: readonly string[];
 }
 
 /** Where people ask, and whom. */
-interface Desk extends QuestionSubject {
+interface Desk extends ControlSubject {
   readonly hearers: readonly string[];
 }
 
@@ -75,7 +75,7 @@ class OpenCluster implements OpenTarget {
     this.#addresses = addressesOf(parts.subjects);
     this.#desks = desksOf(parts.subjects);
     this.#replies = [
-      ...['_INBOX.fuzz.1', `_INBOX.${'x'.repeat(200)}.1`, parts.subjects.answerTo(parseNodeId('fuzz'))],
+      ...['_INBOX.fuzz.1', `_INBOX.${'x'.repeat(200)}.1`, parts.subjects.responseTo(parseNodeId('fuzz'))],
       ...[...this.#addresses, ...this.#desks].map(({ subject }) => subject),
       ...['_INBOX', '_INBOX.>', 'fuzz', '$JS.API.INFO', '>'],
     ];
@@ -162,7 +162,7 @@ class OpenCluster implements OpenTarget {
     const reply = source.chance(0.1) ? undefined : source.pick(this.#replies);
     this.#stranger.publish(subject, payload, reply === undefined ? {} : { reply });
     if (reply === undefined) return 'asked: no answer wanted';
-    if (this.#subjects.mayAnswerTo(reply)) return `asked: ${inquiry}`;
+    if (this.#subjects.mayRespondTo(reply)) return `asked: ${inquiry}`;
     for (const id of hearers) this.#mayOwe.set(id, (this.#mayOwe.get(id) ?? 0) + 1);
     return 'asked: the answer to go astray';
   }
@@ -192,13 +192,13 @@ class OpenCluster implements OpenTarget {
   /** Asked as people do, all three answer. */
   async #askHonestly(): Promise<void> {
     const answered = new Set<string>();
-    const reply = this.#subjects.answerTo(parseNodeId('honest'));
+    const reply = this.#subjects.responseTo(parseNodeId('honest'));
     const subscription = this.#stranger.subscribe(reply, {
       callback: (_, message) => answered.add(message.json<{ readonly id: string }>().id),
     });
     // Who was asked too much just now answers nobody for a while.
     await until('every node answers a question', () => {
-      this.#stranger.publish(this.#subjects.inquiryOfAll('status'), encodeQuestion({ to: undefined }), { reply });
+      this.#stranger.publish(this.#subjects.status(), encodeQuestion({ to: undefined }), { reply });
       return answered.size === VOTERS.length;
     });
     subscription.unsubscribe();
@@ -212,12 +212,12 @@ class OpenCluster implements OpenTarget {
 
 /** Every subject on which nodes of the cluster hear messages, and who does. */
 function addressesOf(subjects: ClusterSubjects): readonly Address[] {
-  return withHearers((id) => subjects.heardBy(id));
+  return withHearers((id) => subjects.messageSubjects(id));
 }
 
 /** Every subject on which they are asked, likewise. */
 function desksOf(subjects: ClusterSubjects): readonly Desk[] {
-  return withHearers((id) => subjects.askedAt(id));
+  return withHearers((id) => subjects.controlSubjects(id));
 }
 
 function withHearers<Heard extends { readonly subject: string }>(

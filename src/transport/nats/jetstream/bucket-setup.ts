@@ -1,14 +1,14 @@
 import { GraftError } from '../../../base/errors.js';
 import { type Attempt, onAbort, pause } from '../../../runtime/timeouts.js';
 import type { BucketContext } from '../../bucket-driver.js';
-import type { ChannelPreparation, NatsChannel } from '../nats-channel.js';
+import { isRecord, type JsonObject } from '../../json.js';
+import type { ChannelSetup } from '../nats-channel.js';
 import {
   apiPrefixFlag,
   describeNoJetstream,
-  isRecord,
   isWithoutJetstream,
   JETSTREAM_ERROR,
-  type JetstreamAnswer,
+  type JetstreamResponse,
 } from './jetstream-api.js';
 import type { JetstreamBucket } from './jetstream-bucket.js';
 import {
@@ -20,24 +20,25 @@ import {
   isInCluster,
 } from './stream-settings.js';
 
-/** The pause between two tries, in milliseconds. */
-export const RETRY_MS = 250;
+const RETRY_MS = 250;
+/** How often the settings of a working bucket are checked. */
+const INSPECT_INTERVAL_MS = 5_000;
 /** A revision that no key ever has. */
 const IMPOSSIBLE_REVISION = Number.MAX_SAFE_INTEGER;
 
 /** The problems with the settings of a bucket, each with its remedy. */
-export interface BucketFindings {
+interface BucketFindings {
   /** A setting with which two members could lead, or none. */
   readonly misfit: string | undefined;
-  /** A setting with which the bucket grows without end. It refuses a join, but does not stop a running member. */
+  /** A setting with which the bucket grows without bound. It fails a join, but does not stop a running member. */
   readonly growth: string | undefined;
 }
 
 /**
- * Creates a bucket if it does not exist, and checks that two members can never lead because of its settings. Tries
- * until the bucket can be used, since the servers may need some seconds to choose who leads its stream.
+ * Creates a bucket if it does not exist, and checks that its settings cannot produce two leaders. Retries until the
+ * bucket is usable, since the servers may need some seconds to elect the leader of its stream.
  */
-export class BucketSetup implements ChannelPreparation {
+export class BucketSetup implements ChannelSetup {
   readonly #bucket: JetstreamBucket;
   readonly #context: BucketContext;
   /** Defined while the bucket is known to be missing. */
@@ -56,26 +57,52 @@ export class BucketSetup implements ChannelPreparation {
   }
 
   /** @throws GraftError `BUCKET_UNFIT`; the reason of `attempt`. */
-  async run(channel: NatsChannel, attempt: Attempt): Promise<void> {
-    this.#bucket.use(channel);
+  async run(attempt: Attempt): Promise<void> {
     try {
       while (!(await attempt.settle(this.#tryOnce()))) await pause(RETRY_MS, attempt.signal);
       this.#isOpen = true;
     } catch (error) {
-      // The user lacks the permission to create the bucket. Somebody else may have it.
+      // This user may not create the bucket, but an operator can.
       if (!(error instanceof GraftError) || !error.message.includes(this.#bucket.subjects.create)) throw error;
       throw new GraftError(error.code, `${error.message}${this.#remedy()}`, { cause: error });
     }
   }
 
   /**
+   * Inspects the open bucket until `signal` aborts: periodically, and soon after a failed request. Recreates the bucket
+   * if it is gone, and suspends all requests while its settings are unsafe. Never rejects.
+   */
+  async watch(signal: AbortSignal): Promise<void> {
+    let wakeUp = new AbortController();
+    let reported: string | undefined;
+    this.#bucket.onFailure = () => wakeUp.abort();
+    const stopListening = onAbort(signal, () => wakeUp.abort());
+    while (!signal.aborted) {
+      await pause(INSPECT_INTERVAL_MS, wakeUp.signal);
+      if (signal.aborted) break;
+      wakeUp = new AbortController();
+      const found = await this.#inspect();
+      if (signal.aborted) break;
+      if (found !== undefined) {
+        const problem = found.misfit ?? found.growth;
+        this.#bucket.misfit = found.misfit;
+        if (problem !== undefined && problem !== reported)
+          this.#context.report(new GraftError('BUCKET_UNFIT', problem));
+        reported = problem;
+      }
+      await pause(RETRY_MS, signal);
+    }
+    stopListening();
+  }
+
+  /**
    * Checks the settings of the bucket, after creating it if it is missing. Never rejects.
    * @returns `undefined` if the bucket cannot be inspected now.
    */
-  async inspect(): Promise<BucketFindings | undefined> {
-    const info = await this.#bucket.ask(this.#bucket.subjects.info, {});
+  async #inspect(): Promise<BucketFindings | undefined> {
+    const info = await this.#bucket.request(this.#bucket.subjects.info, {});
     if (info?.kind === 'ok') return this.#check(info.body);
-    // A new bucket has to be checked like any other: somebody else may have been faster.
+    // Check a new bucket too: another client may have created it first.
     if (info?.code === JETSTREAM_ERROR.noSuchStream) return (await this.#create()) ? await this.#recheck() : undefined;
     // Once the bucket is open, its user reports outages.
     if (!this.#isOpen) this.#noteObstacle('cannot be used', info);
@@ -83,12 +110,12 @@ export class BucketSetup implements ChannelPreparation {
   }
 
   async #recheck(): Promise<BucketFindings | undefined> {
-    const info = await this.#bucket.ask(this.#bucket.subjects.info, {});
+    const info = await this.#bucket.request(this.#bucket.subjects.info, {});
     return info?.kind === 'ok' ? this.#check(info.body) : undefined;
   }
 
   async #tryOnce(): Promise<boolean> {
-    const found = await this.inspect();
+    const found = await this.#inspect();
     if (found === undefined) return false;
     const problem = found.misfit ?? found.growth;
     if (problem !== undefined) throw new GraftError('BUCKET_UNFIT', problem);
@@ -100,7 +127,7 @@ export class BucketSetup implements ChannelPreparation {
     this.#creation ??= new BucketCreation();
     const creation = this.#creation;
     const settings = bucketSettings(this.#context.bucket, creation.replicas, creation.maxBytes);
-    const created = await this.#bucket.ask(this.#bucket.subjects.create, settings);
+    const created = await this.#bucket.request(this.#bucket.subjects.create, settings);
     if (created?.kind === 'ok' || created?.code === JETSTREAM_ERROR.nameInUse) return true;
     if (created !== undefined && creation.adapt(created.code)) return await this.#create();
     this.#noteObstacle('cannot be created', created, this.#remedy());
@@ -113,10 +140,10 @@ export class BucketSetup implements ChannelPreparation {
     return `. To create the bucket by hand, run \`${command}\``;
   }
 
-  #noteObstacle(what: string, answer: JetstreamAnswer | undefined, remedy = ''): void {
-    if (this.#bucket.isStopped) return;
-    const why = answer?.kind === 'error' ? answer.text : 'JetStream does not answer';
-    const obstacle = isWithoutJetstream(answer)
+  #noteObstacle(what: string, response: JetstreamResponse | undefined, remedy = ''): void {
+    if (!this.#bucket.channel.isOpen) return;
+    const why = response?.kind === 'error' ? response.text : 'JetStream does not answer';
+    const obstacle = isWithoutJetstream(response)
       ? describeNoJetstream(this.#bucket.apiPrefix)
       : `bucket ${this.#context.bucket} ${what}: ${why}${remedy}`;
     if (obstacle !== this.#obstacle) {
@@ -125,7 +152,7 @@ export class BucketSetup implements ChannelPreparation {
     this.#obstacle = obstacle;
   }
 
-  #check(info: Readonly<Record<string, unknown>>): BucketFindings {
+  #check(info: JsonObject): BucketFindings {
     const { config, domain } = info;
     const settings = isRecord(config) ? config : {};
     const { bucket, scope, id: member } = this.#context;
@@ -159,19 +186,19 @@ export class BucketSetup implements ChannelPreparation {
   }
 
   /**
-   * Finds out whether the bucket refuses a write that expects another revision. A client that did not send the headers
-   * of a message would make every write count, and every member lead.
+   * Checks that the bucket rejects a write that expects another revision. With a client that dropped headers, every
+   * write would succeed and every member would lead.
    */
   async #comparesRevisions(): Promise<boolean> {
     const { bucket, scope } = this.#context;
     const probe = { key: `${scope}.probe`, expected: IMPOSSIBLE_REVISION, value: new Uint8Array(), keepSeconds: 60 };
-    const answer = await this.#bucket.tryToWrite(probe);
-    if (answer?.kind === 'ok') {
+    const response = await this.#bucket.tryToWrite(probe);
+    if (response?.kind === 'ok') {
       const text = `bucket ${bucket} takes writes that expect another revision: use nats 2.29 or @nats-io/transport-node 3`;
       throw new GraftError('BUCKET_UNFIT', text);
     }
-    if (answer?.code === JETSTREAM_ERROR.wrongRevision) return true;
-    this.#noteObstacle('takes no writes', answer);
+    if (response?.code === JETSTREAM_ERROR.wrongRevision) return true;
+    this.#noteObstacle('takes no writes', response);
     return false;
   }
 }
@@ -179,19 +206,16 @@ export class BucketSetup implements ChannelPreparation {
 /** The sizes that are tried, in order, on an account that requires one. */
 const SIZE = 16 * 2 ** 20;
 const SMALL_SIZE = 2 ** 20;
-/** The number of refusals of three replicas before two are tried. A cluster that is starting lacks peers for a moment. */
-const REFUSALS_OF_THREE = 6;
+/** How often three replicas may be rejected before two are tried. A starting cluster briefly lacks peers. */
+const MAX_TRIES_WITH_THREE = 6;
 
-/** Chooses the replicas and the size of a new bucket from the refusals of the servers. Every choice is safe. */
+/** Adapts the replica count and size of a new bucket to the servers' errors. Every choice is safe. */
 export class BucketCreation {
   replicas = 3;
   maxBytes: number | undefined;
-  #refusals = 0;
+  #rejections = 0;
 
-  /**
-   * Takes in the code with which the servers have refused the current choice.
-   * @returns true if there is another choice to try.
-   */
+  /** @returns whether there is another choice to try after the error `code`. */
   adapt(code: number): boolean {
     const { replicas, maxBytes } = this;
     switch (code) {
@@ -208,47 +232,10 @@ export class BucketCreation {
         break;
       case JETSTREAM_ERROR.noSuitablePeers:
       case JETSTREAM_ERROR.insufficientResources:
-        this.#refusals += 1;
-        if (this.#refusals >= REFUSALS_OF_THREE) this.replicas = Math.min(replicas, 2);
+        this.#rejections += 1;
+        if (this.#rejections >= MAX_TRIES_WITH_THREE) this.replicas = Math.min(replicas, 2);
         break;
     }
     return replicas !== this.replicas || maxBytes !== this.maxBytes;
   }
-}
-
-/** The interval at which the settings of a working bucket are checked. */
-const INSPECT_EVERY_MS = 5_000;
-
-/** The arguments of {@link watchBucket}. */
-export interface BucketWatch {
-  readonly bucket: JetstreamBucket;
-  readonly setup: BucketSetup;
-  readonly report: (error: GraftError) => void;
-  readonly signal: AbortSignal;
-}
-
-/**
- * Inspects an open bucket until `signal` aborts: at intervals, and soon after a request has failed. Creates the bucket
- * again if it is gone, and suspends all requests while its settings are unsafe. Never rejects.
- */
-export async function watchBucket({ bucket, setup, report, signal }: BucketWatch): Promise<void> {
-  let wakeUp = new AbortController();
-  let reported: string | undefined;
-  bucket.onFailure = () => wakeUp.abort();
-  const stopListening = onAbort(signal, () => wakeUp.abort());
-  while (!signal.aborted) {
-    await pause(INSPECT_EVERY_MS, wakeUp.signal);
-    if (signal.aborted) break;
-    wakeUp = new AbortController();
-    const found = await setup.inspect();
-    if (signal.aborted) break;
-    if (found !== undefined) {
-      const problem = found.misfit ?? found.growth;
-      bucket.misfit = found.misfit;
-      if (problem !== undefined && problem !== reported) report(new GraftError('BUCKET_UNFIT', problem));
-      reported = problem;
-    }
-    await pause(RETRY_MS, signal);
-  }
-  stopListening();
 }

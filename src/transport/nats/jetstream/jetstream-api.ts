@@ -1,10 +1,11 @@
 import { causeText, GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
+import { isRecord, type JsonObject } from '../../json.js';
 
-/** The numbers of those errors of JetStream that are handled here. */
+/** The JetStream error codes that are handled here. */
 export const JETSTREAM_ERROR = {
-  /** No number of JetStream: nobody has answered. */
-  nobodyThere: 0,
+  /** Not a JetStream code: the request had no responders. */
+  noResponders: 0,
   notEnabledForAccount: 10_039,
   notEnabled: 10_076,
   noSuchMessage: 10_037,
@@ -14,19 +15,17 @@ export const JETSTREAM_ERROR = {
   noSuitablePeers: 10_005,
   insufficientResources: 10_023,
   insufficientStorage: 10_047,
-  /** Somebody else has just created the stream, with other settings. */
+  /** Another client has just created the stream, with other settings. */
   nameInUse: 10_058,
   maxBytesRequired: 10_113,
   /** The account has no limits for streams with this number of replicas. */
   noTier: 10_120,
   maxBytesTooLarge: 10_122,
-  /** Another write to the same key is under way. */
-  writeUnderWay: 10_164,
+  writeInFlight: 10_164,
 } as const;
 
-/** An answer of JetStream. */
-export type JetstreamAnswer =
-  | { readonly kind: 'ok'; readonly body: Readonly<Record<string, unknown>> }
+export type JetstreamResponse =
+  | { readonly kind: 'ok'; readonly body: JsonObject }
   | { readonly kind: 'error'; readonly code: number; readonly text: string };
 
 /** The subjects of a key-value bucket, and of the stream that keeps it. */
@@ -48,34 +47,29 @@ export class BucketSubjects {
   }
 }
 
-/** Reads an answer. An empty one comes from a server that knows nobody who would answer. */
-export function parseJetstreamAnswer(payload: Uint8Array): JetstreamAnswer {
+/** An empty payload is the server's "no responders" reply. */
+export function parseJetstreamResponse(payload: Uint8Array): JetstreamResponse {
   if (payload.length === 0) {
-    return { kind: 'error', code: JETSTREAM_ERROR.nobodyThere, text: 'JetStream is not enabled' };
+    return { kind: 'error', code: JETSTREAM_ERROR.noResponders, text: 'JetStream is not enabled' };
   }
   try {
     const body: unknown = JSON.parse(new TextDecoder().decode(payload));
-    if (!isRecord(body)) return { kind: 'error', code: Number.NaN, text: 'the answer is no object' };
+    if (!isRecord(body)) return { kind: 'error', code: Number.NaN, text: 'the response is not an object' };
     if (!isRecord(body['error'])) return { kind: 'ok', body };
     const { err_code: code, description } = body['error'];
     return { kind: 'error', code: typeof code === 'number' ? code : Number.NaN, text: String(description) };
   } catch (cause) {
-    return { kind: 'error', code: Number.NaN, text: `the answer is not JSON: ${causeText(cause)}` };
+    return { kind: 'error', code: Number.NaN, text: `the response is not JSON: ${causeText(cause)}` };
   }
 }
 
-/** Tells whether an answer means that there is no JetStream for this user. */
-export function isWithoutJetstream(answer: JetstreamAnswer | undefined): boolean {
-  const { nobodyThere, notEnabledForAccount, notEnabled } = JETSTREAM_ERROR;
-  const codes: readonly number[] = [nobodyThere, notEnabledForAccount, notEnabled];
-  return answer?.kind === 'error' && codes.includes(answer.code);
+export function isWithoutJetstream(response: JetstreamResponse | undefined): boolean {
+  const { noResponders, notEnabledForAccount, notEnabled } = JETSTREAM_ERROR;
+  const codes: readonly number[] = [noResponders, notEnabledForAccount, notEnabled];
+  return response?.kind === 'error' && codes.includes(response.code);
 }
 
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-/** The prefix of the JetStream API of the server that a client is connected to. */
+/** The JetStream API of the server that the client is connected to. */
 export const DEFAULT_API_PREFIX = '$JS.API';
 
 /** One token of a subject. It has no wildcard, and no quote that would break a printed command. */
@@ -83,7 +77,7 @@ const TOKEN = /^[^\s\p{Cc}.*>']+$/u;
 const MAX_LENGTH = 255;
 
 /** A value with the name under which the user gave it. */
-export interface NamedValue {
+interface NamedValue {
   readonly name: string;
   readonly value: unknown;
 }
@@ -112,7 +106,7 @@ export function apiPrefixFlag(apiPrefix: string): string {
   return apiPrefix === DEFAULT_API_PREFIX ? '' : ` --js-api-prefix='${apiPrefix}'`;
 }
 
-/** Explains a JetStream API that nobody answers. Enabling JetStream on a leaf node would create a second bucket. */
+/** Explains a JetStream API without responders. Enabling JetStream on a leaf node would create a second bucket. */
 export function describeNoJetstream(apiPrefix: string): string {
   if (apiPrefix !== DEFAULT_API_PREFIX) {
     return `no JetStream answers at ${apiPrefix}: check the domain or API prefix, and the link to its servers`;

@@ -1,83 +1,55 @@
-import { randomUUID } from 'node:crypto';
 import type { BucketContext, BucketDriver, OpenBucket } from '../../bucket-driver.js';
-import { NatsChannels, type NatsChannelsLimits, type SharedChannel } from '../nats-channel.js';
-import type { NatsSource } from '../options.js';
-import { BucketSetup, watchBucket } from './bucket-setup.js';
+import type { NatsSource } from '../connection-like.js';
+import type { ChannelTimeouts } from '../nats-channel.js';
+import { NatsLink } from '../nats-link.js';
+import { BucketSetup } from './bucket-setup.js';
 import { DEFAULT_API_PREFIX } from './jetstream-api.js';
 import { JetstreamBucket } from './jetstream-bucket.js';
 import { type BucketServers, readBucketServers } from './stream-settings.js';
 
-/** A bucket that is only asked about. */
+/** A read-only view of a bucket. */
 export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
-  /** Asks which servers keep the bucket. */
+  /** Queries which servers hold the bucket. */
   describe(): Promise<BucketServers>;
 }
 
-/**
- * Opens buckets of JetStream, all over one connection. One that is handed over stays its giver's, and is never closed.
- */
+/** Opens JetStream buckets, all over one connection. It never closes a connection that the caller passed in. */
 export class JetstreamBucketDriver implements BucketDriver {
-  readonly #channels: NatsChannels;
+  readonly #link: NatsLink;
+  readonly #timeouts: ChannelTimeouts;
   readonly #apiPrefix: string;
 
   /** @param apiPrefix the result of `parseApiPrefix`. */
-  constructor(source: NatsSource, limits: NatsChannelsLimits, apiPrefix = DEFAULT_API_PREFIX) {
+  constructor(source: NatsSource | NatsLink, timeouts: ChannelTimeouts, apiPrefix = DEFAULT_API_PREFIX) {
+    this.#link = source instanceof NatsLink ? source : new NatsLink(source);
+    this.#timeouts = timeouts;
     this.#apiPrefix = apiPrefix;
-    this.#channels = new NatsChannels(source, limits);
   }
 
   /**
    * {@inheritDoc BucketDriver.openBucket}
-   * @throws GraftError `BUCKET_UNFIT` if two members could lead by this bucket; `DRIVER_FAILED` with what to do.
+   * @throws GraftError `BUCKET_UNFIT` if its settings could produce two leaders; `DRIVER_FAILED` with advice.
    */
   async openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket> {
-    const bucket = new JetstreamBucket(context, randomUUID(), this.#apiPrefix);
+    const bucket = new JetstreamBucket(this.#link, this.#timeouts, context, this.#apiPrefix);
     const setup = new BucketSetup(bucket, context);
-    const { close } = await this.#open(bucket, context, setup, signal).catch((error: unknown) => {
-      bucket.stop();
+    await bucket.channel.open(signal, setup).catch(async (error: unknown) => {
+      await bucket.close();
       throw error;
     });
-    const closing = new AbortController();
-    void watchBucket({ bucket, setup, report: context.report, signal: closing.signal });
-    return {
-      get location() {
-        return bucket.location;
-      },
-      get misfit() {
-        return bucket.misfit;
-      },
-      read: (request, key) => bucket.read(request, key),
-      write: (request, write) => bucket.write(request, write),
-      tell: (ear, payload) => bucket.tell(ear, payload),
-      close: () => {
-        closing.abort();
-        bucket.stop();
-        return close();
-      },
-    };
+    void setup.watch(bucket.closed);
+    return bucket;
   }
 
-  /** Opens a bucket for somebody who only asks questions. Creates and writes nothing. */
+  /** Opens a bucket without creating it or writing to it. */
   async observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket> {
-    const bucket = new JetstreamBucket(context, randomUUID(), this.#apiPrefix);
-    const { close, channel } = await this.#open(bucket, context, undefined, signal);
-    bucket.use(channel);
+    const bucket = new JetstreamBucket(this.#link, this.#timeouts, context, this.#apiPrefix);
+    await bucket.channel.open(signal);
     return {
       tell: (ear, payload) => bucket.tell(ear, payload),
       describe: async () =>
-        readBucketServers(context.bucket, await bucket.ask(bucket.subjects.info, {}), this.#apiPrefix),
-      close,
+        readBucketServers(context.bucket, await bucket.request(bucket.subjects.info, {}), this.#apiPrefix),
+      close: () => bucket.close(),
     };
-  }
-
-  #open(
-    bucket: JetstreamBucket,
-    { report, ended }: BucketContext,
-    setup: BucketSetup | undefined,
-    signal: AbortSignal | undefined,
-  ): Promise<SharedChannel> {
-    const permissions = 'what pools on JetStream need is in docs/guide/pools.md, permissions';
-    const start = { report, ended, subjects: bucket.listeners, kindOf: bucket.kindOf, permissions };
-    return this.#channels.openNatsChannel(start, signal, setup);
   }
 }

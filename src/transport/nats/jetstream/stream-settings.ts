@@ -1,13 +1,8 @@
-import {
-  describeNoJetstream,
-  isRecord,
-  isWithoutJetstream,
-  JETSTREAM_ERROR,
-  type JetstreamAnswer,
-} from './jetstream-api.js';
+import { isRecord, type JsonObject } from '../../json.js';
+import { describeNoJetstream, isWithoutJetstream, JETSTREAM_ERROR, type JetstreamResponse } from './jetstream-api.js';
 
 /** The settings of a stream, by their names in JetStream's API. */
-type StreamSettings = Readonly<Record<string, unknown>>;
+type StreamSettings = JsonObject;
 
 /** The size of the longest write with its headers, in bytes, without the name of the member. */
 const MAX_WRITE_BYTES = 192;
@@ -42,24 +37,21 @@ export function creationCommand(bucket: string, replicas: number, maxBytes?: num
 }
 
 /**
- * Tells from the description of a stream whether other servers could hold replicas of it. A standalone server names no
- * cluster, unless it is a leaf node: then it gives its own name as that of the cluster.
+ * Whether other servers could hold replicas of the described stream. A standalone server names no cluster, unless it is
+ * a leaf node: then it gives its own name as that of the cluster.
  */
-export function isInCluster({ cluster }: Readonly<Record<string, unknown>>): boolean {
+export function isInCluster({ cluster }: JsonObject): boolean {
   if (!isRecord(cluster)) return false;
   return Array.isArray(cluster['replicas']) || (cluster['name'] !== undefined && cluster['name'] !== cluster['leader']);
 }
 
-/**
- * Tells whether single keys may have a time after which they are removed. Servers before 2.11 have no such setting.
- */
+/** Whether keys can have a TTL. Servers before 2.11 have no such setting. */
 export function allowsExpiry(settings: StreamSettings): boolean {
   return settings['allow_msg_ttl'] === true;
 }
 
-/** The circumstances in which settings are checked. */
-export interface BucketUse {
-  /** True if several servers keep the bucket. */
+interface BucketUse {
+  /** Whether the bucket is replicated. */
   readonly isClustered: boolean;
   /** The prefix of the subjects that the pool writes to, without the last dot. Default: subjects are not checked. */
   readonly keys?: string;
@@ -79,10 +71,10 @@ export interface BucketUse {
  * @returns the problem and the remedy, to follow the name of the bucket; `undefined` if there is none.
  */
 export function findMisfit(settings: StreamSettings, use: BucketUse): string | undefined {
-  return findLostVotes(settings, use) ?? findRefusedWrites(settings, use);
+  return findLostVotes(settings, use) ?? findRejectedWrites(settings, use);
 }
 
-/** Finds a setting with which the bucket is safe, but grows without end. Returns the same as {@link findMisfit}. */
+/** Finds a setting with which the bucket is safe, but grows without bound. The result is as for {@link findMisfit}. */
 export function findGrowth(settings: StreamSettings, use: BucketUse): string | undefined {
   if (isSet(settings['max_msgs_per_subject'])) return undefined;
   return `keeps all old values: ${edit(settings, use, '--max-msgs-per-subject=1')}`;
@@ -116,7 +108,7 @@ function findLostVotes(settings: StreamSettings, use: BucketUse): string | undef
   return undefined;
 }
 
-function findRefusedWrites(settings: StreamSettings, use: BucketUse): string | undefined {
+function findRejectedWrites(settings: StreamSettings, use: BucketUse): string | undefined {
   const run = (flag: string) => edit(settings, use, flag);
   const { subjects, max_msg_size: maxSize } = settings;
   if (isRecord(settings['mirror'])) return 'is a mirror, and takes no writes: name the bucket that it copies';
@@ -135,7 +127,7 @@ function findRefusedWrites(settings: StreamSettings, use: BucketUse): string | u
   return undefined;
 }
 
-/** Tells how many of the subjects below `keys` a subject with wildcards matches. */
+/** How many of the subjects below `keys` a wildcard pattern matches. */
 function matchKeys(pattern: string, keys: string | undefined): 'all' | 'some' | 'none' {
   if (keys === undefined) return 'all';
   const tokens = pattern.split('.');
@@ -155,35 +147,34 @@ function isSet(limit: unknown): boolean {
   return Number(limit ?? 0) > 0;
 }
 
-/** The servers that keep a bucket. */
 export interface BucketServers {
   /** Sorted by name. Empty if JetStream does not say. */
   readonly servers: readonly BucketServer[];
-  /** A problem that a person should solve, in words; `undefined` if there is none. */
+  /** A problem for an operator to solve. */
   readonly trouble: string | undefined;
-  /** True if JetStream has not answered at all. */
+  /** Whether the request to JetStream timed out. */
   readonly isSilent?: boolean;
 }
 
 export interface BucketServer {
   readonly server: string;
-  /** True for the server that takes the writes. */
+  /** Whether it is the stream's leader, which accepts the writes. */
   readonly leads: boolean;
   readonly answers: boolean;
 }
 
-/** Reads JetStream's description of a bucket's stream. */
+/** Reads the response to a stream info request. */
 export function readBucketServers(
   bucket: string,
-  answer: JetstreamAnswer | undefined,
+  response: JetstreamResponse | undefined,
   apiPrefix: string,
 ): BucketServers {
-  if (answer === undefined) {
+  if (response === undefined) {
     return { servers: [], trouble: `bucket ${bucket} does not answer: nobody can be elected`, isSilent: true };
   }
-  if (answer.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${obstacle(answer, apiPrefix)}` };
-  const { cluster } = answer.body;
-  // Servers before 2.10 do not name themselves if they stand alone.
+  if (response.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${describeError(response, apiPrefix)}` };
+  const { cluster } = response.body;
+  // Standalone servers before 2.10 do not report their name.
   if (!isRecord(cluster)) return { servers: [], trouble: undefined };
   const { leader, replicas } = cluster;
   const followers = (Array.isArray(replicas) ? replicas : []).filter(isRecord);
@@ -192,25 +183,25 @@ export function readBucketServers(
   });
   if (typeof leader === 'string') servers.push({ server: leader, leads: true, answers: true });
   servers.sort((one, other) => (one.server < other.server ? -1 : 1));
-  return { servers, trouble: findTrouble(bucket, servers, { isClustered: isInCluster(answer.body) }) };
+  return { servers, trouble: findAvailabilityProblem(bucket, servers, { isClustered: isInCluster(response.body) }) };
 }
 
-function obstacle(answer: Extract<JetstreamAnswer, { readonly kind: 'error' }>, apiPrefix: string): string {
-  if (answer.code === JETSTREAM_ERROR.noSuchStream) return 'does not exist yet';
-  if (isWithoutJetstream(answer)) return `cannot be used: ${describeNoJetstream(apiPrefix)}`;
-  return `cannot be used: ${answer.text}`;
+function describeError(response: Extract<JetstreamResponse, { readonly kind: 'error' }>, apiPrefix: string): string {
+  if (response.code === JETSTREAM_ERROR.noSuchStream) return 'does not exist yet';
+  if (isWithoutJetstream(response)) return `cannot be used: ${describeNoJetstream(apiPrefix)}`;
+  return `cannot be used: ${response.text}`;
 }
 
-function findTrouble(
+function findAvailabilityProblem(
   bucket: string,
   servers: readonly BucketServer[],
   { isClustered }: { readonly isClustered: boolean },
 ): string | undefined {
-  const answering = servers.filter(({ answers }) => answers).length;
+  const online = servers.filter(({ answers }) => answers).length;
   if (!servers.some(({ leads }) => leads)) return `no server takes writes to bucket ${bucket}: nobody can be elected`;
   if (servers.length === 1) {
     return isClustered ? `one server keeps bucket ${bucket}: while it is away, nobody leads` : undefined;
   }
-  if (answering * 2 > servers.length + 1) return undefined;
-  return `${answering} of ${servers.length} servers of bucket ${bucket} answer: one more loss, and nobody leads`;
+  if (online * 2 > servers.length + 1) return undefined;
+  return `${online} of ${servers.length} servers of bucket ${bucket} answer: one more loss, and nobody leads`;
 }

@@ -9,38 +9,40 @@ import {
   isNatsConnection,
   type NatsConnectionLike,
   type NatsConnectOptions,
+  type NatsConnectSource,
   type NatsStatusLike,
   RECOMMENDED_CONNECT_OPTIONS,
 } from '../connection-like.js';
-import { readClientFailure } from '../connection-monitor.js';
+import { isDisconnect, readClientFailure } from '../connection-monitor.js';
+import { checkAuthentication } from '../options.js';
 import type { NatsClient } from './import-client.js';
-import type { ServerAddress } from './server-address.js';
-import { ServerPool } from './server-address.js';
+import { type ServerAddress, ServerPool } from './server-address.js';
 
-/** The options to connect with, or a function that returns them. It is called before every round of dials. */
-export type NatsConnectSource = NatsConnectOptions | (() => NatsConnectOptions | Promise<NatsConnectOptions>);
+/** The timeout for one address, whatever DNS does and however many IP addresses the name has. */
+const DIAL_TIMEOUT_MS = 10_000;
+const MAX_BACKOFF_MS = 2_000;
 
-/** A round of dials in which no server accepted. */
-export interface FailedRound {
-  /** `DRIVER_FAILED`, with each server's reason, or `INVALID_OPTION`. */
-  readonly error: GraftError;
-  /** True if every server was away or silent. Then none has refused this user, and nothing has to be changed here. */
-  readonly isAbsence: boolean;
+/** A connection to one server. It does not reconnect. */
+export interface Dialed {
+  readonly connection: NatsConnectionLike;
+  readonly address: ServerAddress;
+  /** Destroying these ends the connection for certain, even while the client waits for its server. */
+  readonly sockets: OpenedSockets;
 }
 
-/** The limit for one address, whatever the name server does and however many IP addresses the name has. */
-const LONGEST_DIAL_MS = 10_000;
-/** The longest pause between two rounds. */
-const LONGEST_PAUSE_MS = 2_000;
+interface FailedRound {
+  /** `DRIVER_FAILED` with each server's reason, or `INVALID_OPTION`. */
+  readonly error: GraftError;
+  /** Whether every server was down or silent. Then none has rejected this user, and the configuration may be fine. */
+  readonly isUnreachable: boolean;
+}
 
-/**
- * Finds a server that accepts a connection. It tries round after round, each with the options and files of that moment.
- */
-export class Dialler {
+/** Finds a server that accepts a connection. Each round of dials reads the options and files again. */
+export class Dialer {
   readonly #source: NatsConnectSource;
   readonly #client: NatsClient;
   readonly #pool = new ServerPool();
-  #shortestPauseMs: number = RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
+  #minBackoffMs: number = RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
 
   constructor(source: NatsConnectSource, client: NatsClient) {
     this.#source = source;
@@ -48,12 +50,12 @@ export class Dialler {
   }
 
   /**
-   * Resolves with the first connection, or with `undefined` when `signal` aborts. The pause between two rounds is a
-   * quarter of the time that it has tried so far, at most two seconds.
-   * @param failed hears of every round without success. If it throws, the search ends with that error.
+   * Resolves with the first connection, or with `undefined` when `signal` aborts. The backoff between rounds is a
+   * quarter of the time spent so far.
+   * @param failed called after each failed round. If it throws, `connect` rejects with that error.
    */
-  async untilReached(signal: AbortSignal, failed: (round: FailedRound) => void): Promise<Dialled | undefined> {
-    const beganMs = performance.now();
+  async connect(signal: AbortSignal, failed: (round: FailedRound) => void): Promise<Dialed | undefined> {
+    const startMs = performance.now();
     while (!signal.aborted) {
       const outcome = await this.#round(signal);
       if ('connection' in outcome) {
@@ -62,54 +64,67 @@ export class Dialler {
       }
       if (signal.aborted) return undefined;
       failed(outcome);
-      const quarterMs = (performance.now() - beganMs) / 4;
-      await pause(Math.max(this.#shortestPauseMs, Math.min(quarterMs, LONGEST_PAUSE_MS)), signal);
+      const quarterMs = (performance.now() - startMs) / 4;
+      await pause(Math.max(this.#minBackoffMs, Math.min(quarterMs, MAX_BACKOFF_MS)), signal);
     }
     return undefined;
   }
 
-  /**
-   * Resolves when the connection is lost or closed.
-   * @param complained hears the errors that the server reports until then.
-   */
-  async untilLost(dialled: Dialled, complained: (status: NatsStatusLike) => void): Promise<void> {
-    // A connection that was lost before this call has no more events. Its `closed()` still tells.
-    const closed = dialled.connection.closed().then(() => new Promise((resolve) => setImmediate(resolve)));
-    await Promise.race([this.#follow(dialled, complained).catch(() => closed), closed]);
-    this.#pool.lose(dialled.address);
+  /** Resolves when the connection is lost or closed. Passes on the server's errors until then. */
+  async untilLost({ connection, address }: Dialed, onError: (status: NatsStatusLike) => void): Promise<void> {
+    const watch = async (): Promise<void> => {
+      for await (const status of connection.status()) {
+        if (status.type === 'update') this.#pool.learn(connection, address);
+        if (status.type === 'error') onError(status);
+        if (isDisconnect(status)) return;
+      }
+    };
+    // A connection that was lost before this call emits no more events, but `closed()` still resolves.
+    const closed = connection.closed().then(() => new Promise((resolve) => setImmediate(resolve)));
+    await Promise.race([watch().catch(() => closed), closed]);
+    this.#pool.lose(address);
   }
 
-  async #follow({ connection, address }: Dialled, complained: (status: NatsStatusLike) => void): Promise<void> {
-    for await (const status of connection.status()) {
-      if (status.type === 'update') this.#pool.learn(connection, address);
-      if (status.type === 'error') complained(status);
-      // A stale connection is lost too: its pings are not answered. The client itself would first wait until everything
-      // unsent has left.
-      if (status.type === 'staleConnection' || status.type === 'disconnect') return;
+  /** Tries each server once, in turn, until one accepts. */
+  async #round(signal: AbortSignal): Promise<Dialed | FailedRound> {
+    const failures: DialFailure[] = [];
+    try {
+      const options = await withDialTimeout(signal, (attempt) => attempt.settle(readOptions(this.#source)));
+      this.#minBackoffMs = options.reconnectTimeWait ?? RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
+      const { addresses, needsTls } = this.#pool.inOrder(options);
+      for (const address of addresses) {
+        try {
+          const given = { ...options, tls: tlsFor(address, options.tls, needsTls) };
+          return await withDialTimeout(signal, (attempt) => this.#dial(address, given, attempt));
+        } catch (cause) {
+          if (signal.aborted) break;
+          failures.push({ server: address.hostPort, cause });
+        }
+      }
+      return summarize(failures);
+    } catch (cause) {
+      if (cause instanceof GraftError) return { error: cause, isUnreachable: false };
+      const text = `the options for the NATS connection could not be read: ${readClientFailure(cause).text}`;
+      return { error: new GraftError('DRIVER_FAILED', text, { cause }), isUnreachable: false };
     }
   }
 
-  /** Tries every server once, in turn, until one accepts. */
-  async #round(signal: AbortSignal): Promise<Dialled | FailedRound> {
-    const refusals: Refusal[] = [];
+  /** @throws the error of the client or of a file; the reason of `attempt`. Nothing is left open then. */
+  async #dial(address: ServerAddress, options: NatsConnectOptions, attempt: Attempt): Promise<Dialed> {
+    const connect = connectFunction(this.#client);
+    const authenticator = await attempt.settle(loadAuthenticator(options, this.#client));
+    const sockets = new OpenedSockets();
+    const tls = await attempt.settle(loadTls(options.tls, sockets.signal));
+    const opening = sockets.during(() => connect(clientOptions(address, { ...options, authenticator, tls })));
     try {
-      const options = await within(signal, (attempt) => attempt.settle(readOptions(this.#source)));
-      this.#shortestPauseMs = options.reconnectTimeWait ?? RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
-      const { addresses, needsTls } = this.#pool.inOrder(options);
-      const client = this.#client;
-      for (const address of addresses) {
-        try {
-          return await within(signal, (attempt) => dial({ client, address, options, needsTls, attempt }));
-        } catch (cause) {
-          if (signal.aborted) break;
-          refusals.push({ server: address.hostPort, cause });
-        }
-      }
-      return failureOf(refusals);
-    } catch (cause) {
-      if (cause instanceof GraftError) return { error: cause, isAbsence: false };
-      const text = `the options for the NATS connection could not be read: ${readClientFailure(cause).text}`;
-      return { error: new GraftError('DRIVER_FAILED', text, { cause }), isAbsence: false };
+      const connection = await attempt.settle(opening);
+      sockets.destroyAllButLast();
+      return { connection, address, sockets };
+    } catch (error) {
+      sockets.destroy();
+      // A client's dial cannot be cancelled. If it still succeeds, the connection has no owner.
+      opening.then((connection) => connection.close()).catch(() => undefined);
+      throw error;
     }
   }
 }
@@ -118,111 +133,49 @@ async function readOptions(source: NatsConnectSource): Promise<NatsConnectOption
   return typeof source === 'function' ? await source() : source;
 }
 
-async function within<T>(signal: AbortSignal, work: (attempt: Attempt) => Promise<T>): Promise<T> {
-  const attempt = new Attempt({ limitMs: LONGEST_DIAL_MS, expired: () => new Error('timeout'), signal });
-  try {
-    return await work(attempt);
-  } finally {
-    attempt.end();
-  }
+async function withDialTimeout<T>(signal: AbortSignal, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+  const attempt = new Attempt({ limitMs: DIAL_TIMEOUT_MS, expired: () => new Error('timeout'), signal });
+  return await work(attempt).finally(() => attempt.end());
 }
 
-interface Refusal {
+interface DialFailure {
   readonly server: string;
   readonly cause: unknown;
 }
 
-/**
- * Makes one error of a round, such as `no connection to NATS at n1:4222, n2:4222: connection refused; n3:4222: no
- * answer in time`.
- */
-function failureOf(refusals: readonly Refusal[]): FailedRound {
+/** For example: `no connection to NATS at n1:4222, n2:4222: connection refused; n3:4222: no answer in time`. */
+function summarize(failures: readonly DialFailure[]): FailedRound {
+  const read = failures.map(({ server, cause }) => ({ server, ...readClientFailure(cause) }));
   const servers = new Map<string, string[]>();
-  const failures = refusals.map(({ server, cause }) => {
-    const failure = readClientFailure(cause);
-    servers.set(failure.text, [...(servers.get(failure.text) ?? []), server]);
-    return failure;
-  });
-  // Sorted, since servers are dialled in random order: the same trouble should always have the same text.
+  for (const { server, text } of read) servers.set(text, [...(servers.get(text) ?? []), server]);
+  // Servers are dialed in random order. Sorting gives the same failure the same message, so it is reported once.
   const parts = [...servers].map(([text, names]) => `${names.sort().join(', ')}: ${text}`).sort();
-  const cause = refusals.at(-1)?.cause;
+  const cause = failures.at(-1)?.cause;
   return {
     error: new GraftError('DRIVER_FAILED', `no connection to NATS at ${parts.join('; ')}`, { cause }),
-    isAbsence: failures.every(({ kind }) => kind === 'away'),
+    isUnreachable: read.every(({ kind }) => kind === 'unreachable'),
   };
 }
 
-export interface DialStart {
-  readonly client: NatsClient;
-  readonly address: ServerAddress;
-  readonly options: NatsConnectOptions;
-  /** True if nothing may be sent to a server without TLS. */
-  readonly needsTls: boolean;
-  readonly attempt: Attempt;
-}
-
-/** A connection to one server. It lasts until it is lost for the first time. */
-export interface Dialled {
-  readonly connection: NatsConnectionLike;
-  readonly address: ServerAddress;
-  /**
-   * The sockets beneath the connection. Destroying them ends it for certain, even while the client waits for its
-   * server.
-   */
-  readonly sockets: OpenedSockets;
-}
-
-/**
- * Makes the client connect to one server, once. It tries no other server and does not reconnect. Files are read anew.
- * @throws the error of the client or of a file; the reason with which `attempt` was broken off. Nothing is left open
- *   then.
- */
-export async function dial({ client, address, options, needsTls, attempt }: DialStart): Promise<Dialled> {
-  const connect = connectOf(client);
-  const authenticator = await attempt.settle(loadAuthenticator(options, client.module));
-  const tls = await attempt.settle(loadTlsFiles(tlsFor(address, options.tls, needsTls)));
-  const sockets = new OpenedSockets();
-  const given = clientOptions(address, { ...options, authenticator, tls: withSignal(tls, sockets.signal) });
-  const opening = sockets.during(() => connect(given));
-  try {
-    const connection = await attempt.settle(opening);
-    sockets.destroyAllButLast();
-    return { connection, address, sockets };
-  } catch (error) {
-    sockets.destroy();
-    // A client's dial cannot be cancelled. If it still succeeds, nobody owns the connection, so it is closed here.
-    opening.then(
-      (connection) => connection.close(),
-      () => undefined,
-    );
-    throw error;
-  }
-}
-
-type Connect = (options: object) => Promise<NatsConnectionLike>;
-
-function connectOf({ name, module }: NatsClient): Connect {
+function connectFunction({ name, module }: NatsClient): (options: object) => Promise<NatsConnectionLike> {
   const connect: unknown = Reflect.get(module, 'connect');
   if (typeof connect !== 'function') {
-    throw new GraftError(
-      'DRIVER_FAILED',
-      `the NATS client ${describe(name)} has no connect(): nats 2.29 or newer does`,
-    );
+    const text = `the NATS client ${describe(name)} has no connect(): nats 2.29 or newer does`;
+    throw new GraftError('DRIVER_FAILED', text);
   }
   return async (options) => {
     const connection: unknown = await connect(options);
     if (typeof connection === 'object' && connection !== null && isNatsConnection(connection)) return connection;
-    throw new GraftError('DRIVER_FAILED', `${describe(name)} gave no connection that this driver understands`);
+    throw new GraftError('DRIVER_FAILED', `${describe(name)} returned no connection that this driver understands`);
   };
 }
 
 function clientOptions(address: ServerAddress, options: NatsConnectOptions): object {
   const { servers, port, credentialsFile, nkeyFile, user, pass, token, ...rest } = options;
-  const given = Object.entries(rest).filter(([, value]) => value !== undefined);
   return {
     name: 'graft-election',
     ...RECOMMENDED_CONNECT_OPTIONS,
-    ...Object.fromEntries(given),
+    ...Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined)),
     ...(address.login ?? { user, pass, token }),
     servers: [address.hostPort],
     reconnect: false,
@@ -230,162 +183,110 @@ function clientOptions(address: ServerAddress, options: NatsConnectOptions): obj
   };
 }
 
-/** Makes the client's TLS options. If there are any, the client refuses a server without TLS. */
+/** Given any TLS options, the client rejects a server without TLS. */
 function tlsFor({ host, certificateName }: ServerAddress, tls: unknown, needsTls: boolean): unknown {
   if (tls === null || (tls === undefined && !needsTls && certificateName === undefined)) return tls;
   if (certificateName !== undefined) return { servername: certificateName, ...Object(tls) };
-  // Without `host`, nats 2.x and transport-node before 3.5 expect the certificate of an IP address to be for
-  // `localhost`.
+  // Without `host`, nats 2.x and transport-node before 3.5 check the certificate of an IP address against `localhost`.
   return isIP(host) === 0 ? Object(tls) : { host, ...Object(tls) };
 }
 
 /**
- * Adds a signal that ends sockets which begin with TLS. Node does not announce them, so {@link OpenedSockets} misses
- * them.
+ * Replaces file names with their contents. Clients before transport-node 3.5 read these files while their socket has no
+ * error listener, so the process would crash if the server closed the connection meanwhile.
  */
-function withSignal(tls: unknown, signal: AbortSignal): unknown {
-  const isFirst = typeof tls === 'object' && tls !== null && Reflect.get(tls, 'handshakeFirst') === true;
-  return isFirst ? { ...tls, signal } : tls;
-}
-
-/** The channel on which Node announces every client socket that it makes. */
-const CHANNEL = 'net.client.socket';
-
-/**
- * The sockets that a client opens while it dials. `nats` 2.x, and `@nats-io/transport-node` before 3.5, leave a socket
- * open when its dial has run out of time. A server that accepts connections and stays silent is dialled again and again
- * for hours: these sockets would take every file descriptor of the process, and a single one keeps the process from
- * ending.
- */
-export class OpenedSockets {
-  readonly #owner = new AsyncLocalStorage<OpenedSockets>();
-  readonly #sockets = new Set<Socket>();
-  readonly #ending = new AbortController();
-
-  /** Ends sockets that begin with TLS, when it is passed to them. Node does not announce these. */
-  get signal(): AbortSignal {
-    return this.#ending.signal;
-  }
-
-  /** Runs `dial`, and remembers the sockets that it opens until it has settled. Other sockets are left alone. */
-  async during<T>(dial: () => Promise<T>): Promise<T> {
-    const take = (message: unknown): void => {
-      if (this.#owner.getStore() !== this || typeof message !== 'object' || message === null) return;
-      const socket: unknown = 'socket' in message ? message.socket : undefined;
-      if (!(socket instanceof Socket)) return;
-      this.#sockets.add(socket);
-      // The dial was given up, but the client still tries the next IP address of the host name.
-      if (this.signal.aborted) setImmediate(() => socket.destroy());
-    };
-    subscribe(CHANNEL, take);
-    try {
-      return await this.#owner.run(this, dial);
-    } finally {
-      unsubscribe(CHANNEL, take);
-      // While an AsyncLocalStorage is enabled, every promise of the process costs more.
-      this.#owner.disable();
-    }
-  }
-
-  /**
-   * Destroys the sockets of failed tries after a successful dial. The client tries one address after the other, so the
-   * last socket is the one in use.
-   */
-  destroyAllButLast(): void {
-    const last = [...this.#sockets].at(-1);
-    if (last !== undefined) this.#sockets.delete(last);
-    this.#destroyAll();
-    if (last !== undefined) this.#sockets.add(last);
-  }
-
-  /** Destroys all sockets at once. */
-  destroy(): void {
-    this.#ending.abort();
-    this.#destroyAll();
-  }
-
-  #destroyAll(): void {
-    for (const socket of this.#sockets) socket.destroy();
-    this.#sockets.clear();
-  }
-}
-
-/** The function of the client that reads each kind of file, and advice for a file that it cannot read. */
-const FILES = {
-  credentialsFile: { make: 'credsAuthenticator', advice: 'give what nsc wrote', part: (bytes: Uint8Array) => bytes },
-  nkeyFile: { make: 'nkeyAuthenticator', advice: "give a user's seed, which begins with SU", part: seedIn },
-} as const;
-
-/**
- * Refuses two ways to sign in, of which the client would silently take one.
- * @throws GraftError `INVALID_OPTION`.
- */
-export function checkAuthentication(options: NatsConnectOptions): void {
-  const given = (['authenticator', 'credentialsFile', 'nkeyFile'] as const).filter(
-    (name) => options[name] !== undefined,
-  );
-  if (given.length < 2) return;
-  throw new GraftError('INVALID_OPTION', `${given.join(' and ')} are both given: give one of them`);
-}
-
-/**
- * Returns the authenticator that is given, or makes one from a credentials file. The file is read for every dial, so a
- * replaced file counts from the next one on.
- * @throws GraftError `DRIVER_FAILED` when the file cannot be read, or the client does not accept it: the error never
- *   shows its content. `INVALID_OPTION` as {@link checkAuthentication}.
- */
-export async function loadAuthenticator(options: NatsConnectOptions, client: object): Promise<unknown> {
-  checkAuthentication(options);
-  for (const option of ['credentialsFile', 'nkeyFile'] as const) {
-    const file = options[option];
-    if (file !== undefined) return await authenticatorFrom(file, option, client);
-  }
-  return options.authenticator;
-}
-
-async function authenticatorFrom(file: string, option: keyof typeof FILES, client: object): Promise<unknown> {
-  const { make: name, advice, part } = FILES[option];
-  const make: unknown = Reflect.get(client, name);
-  if (typeof make !== 'function') {
-    throw new GraftError(
-      'DRIVER_FAILED',
-      `the installed NATS client has no ${name}(), which ${option} needs: update it`,
-    );
-  }
-  const bytes = await read(option, file);
-  try {
-    return make(part(bytes));
-  } catch {
-    throw new GraftError('DRIVER_FAILED', `${option} ${describe(file)} holds no credentials: ${advice}`);
-  }
-}
-
-/**
- * Returns the TLS options with the present content of the files that they name. A client before transport-node 3.5
- * reads these files itself, while its socket has no error listener: if the server closes the connection meanwhile, the
- * process crashes.
- * @throws GraftError `DRIVER_FAILED` when a file cannot be read.
- */
-export async function loadTlsFiles(tls: unknown): Promise<unknown> {
+async function loadTls(tls: unknown, signal: AbortSignal): Promise<unknown> {
   if (typeof tls !== 'object' || tls === null) return tls;
   const loaded = new Map(Object.entries(tls));
   for (const part of ['cert', 'key', 'ca']) {
     const file: unknown = loaded.get(`${part}File`);
     loaded.delete(`${part}File`);
-    if (typeof file === 'string') loaded.set(part, await read(`tls.${part}File`, file));
+    if (typeof file === 'string') loaded.set(part, await readOptionFile(`tls.${part}File`, file));
   }
+  if (loaded.get('handshakeFirst') === true) loaded.set('signal', signal);
   return Object.fromEntries(loaded);
 }
 
-async function read(option: string, file: string): Promise<Uint8Array> {
+const CREDENTIAL_FILES = [
+  { option: 'credentialsFile', factory: 'credsAuthenticator', advice: 'give what nsc wrote' },
+  { option: 'nkeyFile', factory: 'nkeyAuthenticator', advice: "give a user's seed, which begins with SU" },
+] as const;
+
+/** @throws GraftError `DRIVER_FAILED` for an unusable file, without showing its content; `INVALID_OPTION`. */
+async function loadAuthenticator(options: NatsConnectOptions, { module }: NatsClient): Promise<unknown> {
+  checkAuthentication(options);
+  for (const { option, factory, advice } of CREDENTIAL_FILES) {
+    const file = options[option];
+    if (file === undefined) continue;
+    const make: unknown = Reflect.get(module, factory);
+    if (typeof make !== 'function') {
+      const text = `the installed NATS client has no ${factory}(), which ${option} needs: update it`;
+      throw new GraftError('DRIVER_FAILED', text);
+    }
+    const bytes = await readOptionFile(option, file);
+    try {
+      return make(option === 'nkeyFile' ? findSeed(bytes) : bytes);
+    } catch {
+      throw new GraftError('DRIVER_FAILED', `${option} ${describe(file)} holds no credentials: ${advice}`);
+    }
+  }
+  return options.authenticator;
+}
+
+async function readOptionFile(option: string, file: string): Promise<Uint8Array> {
   return await readFile(file).catch((cause: Error) => {
     throw new GraftError('DRIVER_FAILED', `${option} ${describe(file)} cannot be read: ${cause.message}`, { cause });
   });
 }
 
-/** Finds the seed in a seed file, which may have more lines: a comment, or the header and footer that nsc writes. */
-function seedIn(bytes: Uint8Array): Uint8Array {
+/** A seed file may have more lines: a comment, or the header and footer that nsc writes. */
+function findSeed(bytes: Uint8Array): Uint8Array {
   const text = new TextDecoder().decode(bytes);
   const [seed = text.trim()] = /\bS[A-Z2-7]{57}\b/.exec(text) ?? [];
   return new TextEncoder().encode(seed);
+}
+
+/**
+ * The sockets that a client opens while it dials. `nats` 2.x, and `@nats-io/transport-node` before 3.5, leak a socket
+ * when a dial times out. A server that accepts connections and stays silent may be redialed for hours: these sockets
+ * would use up the file descriptors, and a single one keeps the process from exiting.
+ */
+class OpenedSockets {
+  readonly #owner = new AsyncLocalStorage<OpenedSockets>();
+  readonly #sockets: Socket[] = [];
+  readonly #destroyed = new AbortController();
+
+  /** For sockets that begin with a TLS handshake, which Node does not announce on the diagnostics channel. */
+  get signal(): AbortSignal {
+    return this.#destroyed.signal;
+  }
+
+  /** Runs `dial`, and records the sockets that it opens until it settles. */
+  async during<T>(dial: () => Promise<T>): Promise<T> {
+    const record = (message: unknown): void => {
+      const socket: unknown = Object(message).socket;
+      if (this.#owner.getStore() !== this || !(socket instanceof Socket)) return;
+      this.#sockets.push(socket);
+      // The dial was abandoned, but the client still tries the next IP address of the host name.
+      if (this.signal.aborted) setImmediate(() => socket.destroy());
+    };
+    subscribe('net.client.socket', record);
+    try {
+      return await this.#owner.run(this, dial);
+    } finally {
+      unsubscribe('net.client.socket', record);
+      // While an AsyncLocalStorage is enabled, every promise of the process costs more.
+      this.#owner.disable();
+    }
+  }
+
+  /** The client tries one address after another, so after a successful dial the last socket is the one in use. */
+  destroyAllButLast(): void {
+    for (const socket of this.#sockets.splice(0, this.#sockets.length - 1)) socket.destroy();
+  }
+
+  destroy(): void {
+    this.#destroyed.abort();
+    for (const socket of this.#sockets.splice(0)) socket.destroy();
+  }
 }

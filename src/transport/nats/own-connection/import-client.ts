@@ -1,7 +1,7 @@
 import { causeText, GraftError, isError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 
-/** The client packages that can be used. The first that is installed is taken. */
+/** In order of preference. */
 const CLIENTS = ['nats', '@nats-io/transport-node'] as const;
 
 type ClientName = (typeof CLIENTS)[number];
@@ -9,16 +9,12 @@ type ClientName = (typeof CLIENTS)[number];
 /** Replaces `import` in tests. */
 export type ImportClient = (name: string) => Promise<unknown>;
 
-/** A client package that is installed. */
 export interface NatsClient {
   readonly name: string;
   readonly module: object;
 }
 
-/**
- * Loads the installed client.
- * @throws GraftError `DRIVER_FAILED` when no client is installed, or when it does not load.
- */
+/** @throws GraftError `DRIVER_FAILED` when no client is installed, or when it does not load. */
 export async function findNatsClient(importClient?: ImportClient): Promise<NatsClient> {
   for (const name of CLIENTS) {
     const module = await importUnlessMissing(name, importClient);
@@ -26,7 +22,7 @@ export async function findNatsClient(importClient?: ImportClient): Promise<NatsC
   }
   throw new GraftError(
     'DRIVER_FAILED',
-    `no NATS client is installed: npm install ${CLIENTS[0]} (or ${CLIENTS[1]}), or hand the driver an open connection`,
+    `no NATS client is installed: npm install ${CLIENTS[0]} (or ${CLIENTS[1]}), or give the driver an open connection`,
   );
 }
 

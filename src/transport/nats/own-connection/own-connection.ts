@@ -1,27 +1,23 @@
 import { EventEmitter, on, setMaxListeners } from 'node:events';
 import type { GraftError } from '../../../base/errors.js';
-import type { Attempt } from '../../../runtime/timeouts.js';
 import { untilAborted } from '../../../runtime/timeouts.js';
 import type {
   NatsConnectionLike,
+  NatsConnectSource,
   NatsPublishOptions,
   NatsServerInfoLike,
   NatsStatusLike,
   NatsSubscribeOptions,
   NatsSubscriptionLike,
 } from '../connection-like.js';
-import type { Dialled } from './dialer.js';
-import { Dialler, type NatsConnectSource } from './dialer.js';
+import { type Dialed, Dialer } from './dialer.js';
 import { findNatsClient, type ImportClient } from './import-client.js';
 
-export interface OwnConnectionStart {
+interface OwnConnectionOptions {
   readonly source: NatsConnectSource;
-  /** Ends the opening when it is broken off. */
-  readonly attempt: Attempt;
-  /**
-   * Hears, after every round of dials, why no server accepted. More rounds follow until `attempt` is broken off.
-   * Without this function there is one round.
-   */
+  /** Aborts the opening. It has no effect afterwards. */
+  readonly signal: AbortSignal;
+  /** Called after each failed round of dials, until `signal` aborts. Without it there is only one round. */
   readonly failed?: ((error: GraftError) => void) | undefined;
   readonly importClient?: ImportClient | undefined;
 }
@@ -33,58 +29,48 @@ interface OwnSubscription {
 }
 
 /**
- * A connection that ends only when its owner closes it. Its users see a client connection that always comes back, with
- * all its subscriptions.
+ * A connection that reconnects, with all its subscriptions, until its owner closes it.
  *
- * Beneath it is one client connection after the other. When one is lost, the {@link Dialler} finds the next. The
- * clients could reconnect by themselves. But they give up for good when a server refuses them twice, keep the
- * credentials of their first day, forget the servers that were away when they started, and wait for a silent server to
- * take what is unsent.
+ * It wraps one client connection at a time, and the {@link Dialer} replaces one that is lost. The clients can reconnect
+ * by themselves, but they stop when a server rejects them twice, keep their initial credentials, forget the servers
+ * that were down at the start, and wait for a silent server to drain their write buffer.
  */
 export class OwnConnection implements NatsConnectionLike {
-  readonly #dialler: Dialler;
+  readonly #dialer: Dialer;
   readonly #subscriptions = new Set<OwnSubscription>();
-  readonly #events = new EventEmitter();
-  readonly #ending = controllerForMany();
-  #current: Dialled | undefined;
-  /** Aborts when the present connection is lost. */
-  #lost = controllerForMany();
+  readonly #events = new EventEmitter().setMaxListeners(0);
+  readonly #closed = sharedController();
+  /** Aborts when the current connection is lost. */
+  #lost = sharedController();
+  #current: Dialed | undefined;
   #server = '';
   #closing: Promise<void> | undefined;
 
-  private constructor(dialler: Dialler) {
-    this.#dialler = dialler;
-    this.#events.setMaxListeners(0);
+  private constructor(dialer: Dialer) {
+    this.#dialer = dialer;
   }
 
-  /**
-   * Opens the connection.
-   * @throws GraftError `DRIVER_FAILED` when no client is installed, or no server accepts; `INVALID_OPTION`; the reason
-   *   with which `attempt` was broken off.
-   */
-  static async open({ source, attempt, failed, importClient }: OwnConnectionStart): Promise<OwnConnection> {
-    const own = new OwnConnection(new Dialler(source, await attempt.settle(findNatsClient(importClient))));
-    const dialled = await own.#dialler.untilReached(attempt.signal, ({ error }) => {
+  /** @throws GraftError `DRIVER_FAILED` (no client, or no server accepts); `INVALID_OPTION`; the reason of `signal`. */
+  static async open({ source, signal, failed, importClient }: OwnConnectionOptions): Promise<OwnConnection> {
+    const own = new OwnConnection(new Dialer(source, await untilAborted(findNatsClient(importClient), signal)));
+    const dialed = await own.#dialer.connect(signal, ({ error }) => {
       if (failed === undefined || error.code === 'INVALID_OPTION') throw error;
       failed(error);
     });
-    if (dialled !== undefined) void own.#stayOpen(dialled);
-    if (attempt.signal.aborted) void own.close().catch(() => undefined);
-    attempt.check();
+    if (dialed !== undefined) void own.#keepConnected(dialed);
+    if (signal.aborted) void own.close().catch(() => undefined);
+    signal.throwIfAborted();
     return own;
   }
 
-  // ---------------------------------------------------------------- as the clients' connections have it
-
-  /** Drops what is published while the connection is away. Delivered seconds later, it would be taken for new. */
+  /** Drops the message while disconnected. Delivered seconds later, it would be mistaken for a new one. */
   publish(subject: string, payload?: Uint8Array, options?: NatsPublishOptions): void {
     this.#current?.connection.publish(subject, payload, options);
   }
 
   subscribe(subject: string, options: NatsSubscribeOptions): NatsSubscriptionLike {
     const subscription: OwnSubscription = { subject, options, current: undefined };
-    if (this.#current !== undefined)
-      subscription.current = subscribeUnlessClosed(this.#current.connection, subscription);
+    this.#attach(subscription);
     this.#subscriptions.add(subscription);
     return {
       unsubscribe: () => {
@@ -94,7 +80,7 @@ export class OwnConnection implements NatsConnectionLike {
     };
   }
 
-  /** Rejects when the connection is lost before the server has answered. */
+  /** Rejects if the connection is lost before the server has replied. */
   async flush(): Promise<void> {
     const { signal } = this.#lost;
     signal.throwIfAborted();
@@ -107,11 +93,11 @@ export class OwnConnection implements NatsConnectionLike {
   }
 
   async closed(): Promise<undefined> {
-    await untilAborted(new Promise(() => undefined), this.#ending.signal).catch(() => undefined);
+    await untilAborted(new Promise(() => undefined), this.#closed.signal).catch(() => undefined);
   }
 
   isClosed(): boolean {
-    return this.#ending.signal.aborted;
+    return this.#closed.signal.aborted;
   }
 
   get info(): NatsServerInfoLike | undefined {
@@ -130,85 +116,60 @@ export class OwnConnection implements NatsConnectionLike {
   async #close(): Promise<void> {
     const current = this.#current;
     this.#current = undefined;
-    this.#ending.abort();
+    this.#closed.abort();
     this.#lost.abort(new Error('the connection is closed'));
     this.#events.emit('closed');
-    try {
-      await current?.connection.close();
-    } finally {
-      // Otherwise a client that waits for a silent server would keep the process from ending.
-      current?.sockets.destroy();
-    }
+    // Without destroying its sockets, a client that waits for a silent server would keep the process alive.
+    await current?.connection.close().finally(() => current.sockets.destroy());
   }
 
-  // ---------------------------------------------------------------- one connection after the other
+  async #keepConnected(first: Dialed): Promise<void> {
+    let dialed: Dialed | undefined = first;
+    while (dialed !== undefined) {
+      if (this.isClosed()) return discard(dialed);
+      this.#current = dialed;
+      this.#server = dialed.address.hostPort;
+      this.#lost = sharedController();
+      for (const subscription of this.#subscriptions) this.#attach(subscription);
+      if (dialed !== first) this.#emit({ type: 'reconnect' });
 
-  async #stayOpen(first: Dialled): Promise<void> {
-    let dialled: Dialled | undefined = first;
-    while (dialled !== undefined) {
-      if (this.isClosed()) {
-        release(dialled);
-        return;
-      }
-      this.#adopt(dialled);
-      if (dialled !== first) this.#tell({ type: 'reconnect' });
-      await this.#dialler.untilLost(dialled, (status) => this.#tell(status));
+      await this.#dialer.untilLost(dialed, (status) => this.#emit(status));
       if (this.isClosed()) return;
-      this.#lose(dialled);
-      dialled = await this.#dialler.untilReached(this.#ending.signal, ({ error, isAbsence }) => {
-        // The loss of the connection has already been reported, and absent servers add nothing to it.
-        if (!isAbsence) this.#tell({ type: 'error', error });
+      this.#current = undefined;
+      this.#lost.abort(new Error('the connection is lost'));
+      discard(dialed);
+      this.#emit({ type: 'disconnect' });
+
+      dialed = await this.#dialer.connect(this.#closed.signal, ({ error, isUnreachable }) => {
+        // The disconnect has been reported, and unreachable servers add nothing to that.
+        if (!isUnreachable) this.#emit({ type: 'error', error });
       });
     }
   }
 
-  #adopt(dialled: Dialled): void {
-    this.#current = dialled;
-    this.#server = dialled.address.hostPort;
-    this.#lost = controllerForMany();
-    for (const subscription of this.#subscriptions) {
-      subscription.current = subscribeUnlessClosed(dialled.connection, subscription);
+  #attach(subscription: OwnSubscription): void {
+    try {
+      subscription.current = this.#current?.connection.subscribe(subscription.subject, subscription.options);
+    } catch {
+      // This connection is already lost. The next one gets the subscription.
+      subscription.current = undefined;
     }
   }
 
-  #lose(dialled: Dialled): void {
-    this.#current = undefined;
-    this.#lost.abort(new Error('the connection is lost'));
-    release(dialled);
-    this.#tell({ type: 'disconnect' });
-  }
-
-  #tell(status: NatsStatusLike): void {
+  #emit(status: NatsStatusLike): void {
     this.#events.emit('status', status);
   }
 }
 
-/**
- * Makes a controller whose signal takes any number of listeners. Each pool and each voter of a process adds some, and Node
- * would report the eleventh as a leak.
- */
-function controllerForMany(): AbortController {
+/** Each pool and voter of a process adds listeners to the signal, and Node would report the eleventh as a leak. */
+function sharedController(): AbortController {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);
   return controller;
 }
 
-/** Closes a connection that is of no more use, without waiting for its server. */
-function release({ connection, sockets }: Dialled): void {
+/** Closes a connection without waiting for its server. */
+function discard({ connection, sockets }: Dialed): void {
   sockets.destroy();
   connection.close().catch(() => undefined);
-}
-
-/**
- * Subscribes on `connection`. One that is lost already refuses, and then the next connection takes the subscription.
- */
-function subscribeUnlessClosed(
-  connection: NatsConnectionLike,
-  { subject, options }: OwnSubscription,
-): NatsSubscriptionLike | undefined {
-  try {
-    return connection.subscribe(subject, options);
-  } catch {
-    return undefined;
-  }
 }

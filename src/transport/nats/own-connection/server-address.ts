@@ -3,9 +3,7 @@ import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import type { NatsConnectOptions } from '../connection-like.js';
 
-/** The address of one server, and the login for it. */
 export interface ServerAddress {
-  /** `host:port`. */
   readonly hostPort: string;
   readonly host: string;
   /** The login in the address itself: `nats://user:password@host`, or `nats://token@host`. It overrides the options. */
@@ -14,11 +12,11 @@ export interface ServerAddress {
   readonly certificateName?: string | undefined;
 }
 
-export type Login = { readonly user: string; readonly pass: string } | { readonly token: string };
+type Login = { readonly user: string; readonly pass: string } | { readonly token: string };
 
-export interface ServerList {
+interface ServerList {
   readonly addresses: readonly ServerAddress[];
-  /** True if any address says `tls://`: then nothing may be sent to a server without TLS, not even to the others. */
+  /** Whether any address is `tls://`. Then TLS is required of all servers. */
   readonly needsTls: boolean;
 }
 
@@ -28,7 +26,7 @@ const SCHEMES: ReadonlySet<string> = new Set(['nats', 'tls']);
 const ADDRESS = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:(.*)@)?(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?\/?$/i;
 
 /**
- * Reads the servers in `options`, as the Go client does.
+ * Parses the servers in `options` as the Go client does.
  * @throws GraftError `INVALID_OPTION` for an address with a part that would be ignored. The error shows no password.
  */
 export function parseServers({ servers, port, tls }: NatsConnectOptions): ServerList {
@@ -48,11 +46,13 @@ export function parseServers({ servers, port, tls }: NatsConnectOptions): Server
 }
 
 function parseAddress({ text, shown }: GivenAddress): { readonly scheme: string; readonly address: ServerAddress } {
-  if (typeof text !== 'string') throw refuse(shown, 'give nats://host:port');
+  if (typeof text !== 'string') throw invalidServer(shown, 'give nats://host:port');
   const [, scheme = 'nats', userInfo, host = '', port = String(DEFAULT_PORT)] =
     ADDRESS.exec(isIPv6(text) ? `[${text}]` : text.trim()) ?? [];
-  if (host === '' || Number(port) > 65_535) throw refuse(shown, 'give nats://host:port, and nothing after the port');
-  if (!SCHEMES.has(scheme.toLowerCase())) throw refuse(shown, `${scheme}:// is not supported: give nats:// or tls://`);
+  if (host === '' || Number(port) > 65_535)
+    throw invalidServer(shown, 'give nats://host:port, and nothing after the port');
+  if (!SCHEMES.has(scheme.toLowerCase()))
+    throw invalidServer(shown, `${scheme}:// is not supported: give nats:// or tls://`);
   const address = {
     hostPort: `${host}:${port}`,
     host: host.replace(/^\[|\]$/g, ''),
@@ -71,22 +71,21 @@ function readLogin(userInfo: string | undefined, shown: string): Login | undefin
       pass: decodeURIComponent(userInfo.slice(colon + 1)),
     };
   } catch {
-    throw refuse(shown, 'a % in a user, password or token is written %25');
+    throw invalidServer(shown, 'a % in a user, password or token is written %25');
   }
 }
 
-function refuse(shown: string, advice: string): GraftError {
+function invalidServer(shown: string, advice: string): GraftError {
   return new GraftError('INVALID_OPTION', `the NATS server ${shown} cannot be used: ${advice}`);
 }
 
-/** One entry of `servers`, and how a message may show it. */
 export interface GivenAddress {
   readonly text: string;
-  /** Has no login and no query. */
+  /** For messages: without login and query. */
   readonly shown: string;
 }
 
-/** Splits `servers` at its commas. An entry that is no string is passed on as it is, for the parser to refuse. */
+/** Splits `servers` at its commas. An entry that is not a string is passed on for the parser to reject. */
 export function splitServers(servers: NatsConnectOptions['servers']): readonly GivenAddress[] {
   return [servers ?? []].flat().flatMap((entry) => {
     if (typeof entry !== 'string') return [{ text: entry, shown: describe(entry) }];
@@ -100,18 +99,15 @@ export function splitServers(servers: NatsConnectOptions['servers']): readonly G
 }
 
 /**
- * The servers that may be dialled, in order: first those in the options, then other members of the cluster that a
- * server has announced. The clients keep such a list too, but strike every server from it that was away when they first
- * connected. A node that started during a rolling restart would know one server for the rest of its life.
+ * The servers to dial: first those in the options, then other members of the cluster that a server has announced. The
+ * clients keep such a list too, but remove every server that was down when they first connected. A node that started
+ * during a rolling restart would then know only one server until it exits.
  */
 export class ServerPool {
   #announced: readonly ServerAddress[] = [];
   #lostLast: string | undefined;
 
-  /**
-   * Returns the servers in the order in which to dial them.
-   * @throws GraftError `INVALID_OPTION`, as {@link parseServers}.
-   */
+  /** @throws GraftError `INVALID_OPTION`, as {@link parseServers}. */
   inOrder(options: NatsConnectOptions): ServerList {
     const { addresses, needsTls } = parseServers(options);
     const known = new Set(addresses.map(({ hostPort }) => hostPort));
@@ -119,17 +115,17 @@ export class ServerPool {
     const others = announced.filter(({ hostPort }) => !known.has(hostPort));
     const arrange = options.noRandomize === true ? (list: readonly ServerAddress[]) => list : shuffled;
     const all = [...arrange(addresses), ...arrange(others)];
-    // Last, since this server may accept connections and stay silent, which costs the whole time limit of a dial.
+    // It goes last because it may accept connections and stay silent, which costs a whole dial timeout.
     const isLostLast = ({ hostPort }: ServerAddress): boolean => hostPort === this.#lostLast;
     return { addresses: [...all.filter((each) => !isLostLast(each)), ...all.filter(isLostLast)], needsTls };
   }
 
-  /** Notes that the connection to `address` was lost. This server is dialled after the others. */
+  /** Moves `address` behind the other servers. */
   lose({ hostPort }: ServerAddress): void {
     this.#lostLast = hostPort;
   }
 
-  /** Notes the members of the cluster that the server at `address` has announced to the client's `connection`. */
+  /** Records the cluster members that the server at `address` has announced on `connection`. */
   learn(connection: object, address: ServerAddress): void {
     const info = Object(Reflect.get(connection, 'info'));
     const urls: unknown = info.connect_urls;
@@ -138,15 +134,14 @@ export class ServerPool {
     const name = address.certificateName ?? (isIP(address.host) === 0 ? address.host : undefined);
     this.#announced = urls.flatMap(addressesIn).map((each) => ({
       ...each,
-      // As in the Go client, the login for the server that announced it is used here too, and the certificate should
-      // have the same name.
+      // As in the Go client, reuse the login and the certificate name of the server that announced it.
       login: address.login,
       certificateName: usesTls && isIP(each.host) !== 0 ? name : undefined,
     }));
   }
 }
 
-/** Reads the addresses that a server has announced. Those that cannot be dialled are skipped. */
+/** Skips announced addresses that cannot be dialed. */
 function addressesIn(url: unknown): readonly ServerAddress[] {
   try {
     return typeof url === 'string' ? parseServers({ servers: url }).addresses : [];

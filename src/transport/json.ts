@@ -1,0 +1,57 @@
+// Readers for JSON from the network. Each returns the checked value, or INVALID.
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+export const INVALID = Symbol('invalid');
+export type JsonReader<T> = (value: unknown) => T | typeof INVALID;
+
+export function isRecord(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Returns `undefined` unless `bytes` are a JSON object in valid UTF-8. */
+export function parseJsonObject(bytes: Uint8Array): JsonObject | undefined {
+  try {
+    const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    return isRecord(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function matching<T>(is: (value: unknown) => value is T): JsonReader<T> {
+  return (value) => (is(value) ? value : INVALID);
+}
+
+export function memberOf<const T>(choices: readonly T[]): JsonReader<T> {
+  return (value) => choices.find((choice) => choice === value) ?? INVALID;
+}
+
+export function numberWhere(isValid: (value: number) => boolean): JsonReader<number> {
+  return (value) => (typeof value === 'number' && isValid(value) ? value : INVALID);
+}
+
+/** Accepts an absent field, but not an invalid one. */
+export function optional<T>(read: JsonReader<T>): JsonReader<T | undefined> {
+  return (value) => (value === undefined ? undefined : read(value));
+}
+
+/** Treats an invalid field as absent. */
+export function lenient<T>(read: JsonReader<T>): JsonReader<T | undefined> {
+  return (value) => {
+    const result = read(value);
+    return result === INVALID ? undefined : result;
+  };
+}
+
+/** Reads the listed fields and skips unknown ones, which a newer version may send. */
+export function objectWith<T extends object>(
+  fields: { readonly [Name in keyof T]-?: JsonReader<T[Name]> },
+): JsonReader<T> {
+  const readers = Object.entries<JsonReader<unknown>>(fields);
+  return (value) => {
+    if (!isRecord(value)) return INVALID;
+    const entries = readers.map(([name, read]) => [name, read(value[name])] as const);
+    return entries.some(([, field]) => field === INVALID) ? INVALID : (Object.fromEntries(entries) as T);
+  };
+}
