@@ -9,12 +9,12 @@ import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import type { StepResult } from '../runtime/step-loop.js';
 import { warn } from '../runtime/warnings.js';
 import type { DurableState } from '../storage/vote-file/term-log.js';
-import { LogWriter } from './log-writer.js';
+import { LogWriter, type WriteEnd } from './log-writer.js';
 import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
 import { closeSafely, type ElectionInput, Shell, type StatusPublisher } from './shell.js';
 
 /** The shell of a `Node`: runs an {@link Elector}, keeps term and vote in a `TermLog`, and asks the user's hooks. */
-export class ElectorShell extends Shell<Effect> {
+export class ElectorShell extends Shell<Effect, WriteEnd> {
   readonly #options: NodeSettings;
   readonly #writer: LogWriter;
 
@@ -56,7 +56,7 @@ export class ElectorShell extends Shell<Effect> {
     });
   }
 
-  protected step(posted: ElectionInput): StepResult<Effect> {
+  protected step(posted: ElectionInput | WriteEnd): StepResult<Effect> {
     const input = this.#withContext(posted);
     this.observe(input);
     return this.elector.handle(input);
@@ -82,7 +82,7 @@ export class ElectorShell extends Shell<Effect> {
   }
 
   /** Adds the time, and the answers of the application's hooks (rule 13, application position). */
-  #withContext(posted: ElectionInput): Input {
+  #withContext(posted: ElectionInput | WriteEnd): Input {
     const { nowMs, wallMs } = this.now();
     if (posted.kind !== 'message') {
       // The spread comes last, since V8 is slow to add properties after one.
@@ -108,15 +108,9 @@ export class ElectorShell extends Shell<Effect> {
   }
 
   async #save({ term, votedFor, isNew }: HardState): Promise<void> {
-    const { log, clock } = this.#options;
-    const startMs = clock.nowMs();
-    const ended = (error: unknown): void => {
-      const durationMs = clock.nowMs() - startMs;
-      this.measurements.persisted(durationMs);
-      this.tracer.persisted({ term, votedFor, durationMs, error });
-    };
+    const ended = this.observeWrite({ term, votedFor });
     try {
-      await log.save({ term, votedFor, isNew, nodeId: this.settings.id });
+      await this.#options.log.save({ term, votedFor, isNew, nodeId: this.settings.id });
       ended(undefined);
     } catch (cause) {
       ended(cause);

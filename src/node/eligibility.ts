@@ -35,7 +35,6 @@ export class Eligibility {
   readonly #options: EligibilityOptions;
   #work: WorkStatus = { state: 'none', failures: 0, isBackingOff: false };
   #isAvailable = true;
-  #isNeeded = false;
   #isLastResort = false;
   /** Ends the wait before a last-resort campaign, or makes a last-resort leader check for a successor. */
   #timer: Timer | undefined;
@@ -77,20 +76,10 @@ export class Eligibility {
     this.update();
   }
 
-  /**
-   * A node is unavailable while the user's thread is unresponsive, or while its replicated log cannot be written. An
-   * unavailable leader transfers leadership at once.
-   */
+  /** A node is unavailable while the user's thread is unresponsive. An unavailable leader transfers leadership at once. */
   setAvailable(isAvailable: boolean): void {
-    // A replica calls this after each message. Deciding again would cut short the transfer that follows failed work.
     if (isAvailable === this.#isAvailable) return;
     this.#isAvailable = isAvailable;
-    this.update();
-  }
-
-  /** Lets this node campaign whatever the state of its work, because no other node could lead. */
-  setNeeded(isNeeded: boolean): void {
-    this.#isNeeded = isNeeded;
     this.update();
   }
 
@@ -98,7 +87,7 @@ export class Eligibility {
   update(): void {
     if (this.#mayBeLastResort()) this.#timer ??= this.#startTimer();
     else this.#endLastResort();
-    const canLead = this.#isAvailable && (this.#isNeeded || this.#isLastResort || this.#couldWork());
+    const canLead = this.#isAvailable && (this.#isLastResort || this.#couldWork());
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#options.loop.post({ kind: 'canLead', canLead });

@@ -3,7 +3,7 @@ import type { Term } from '../base/messages.js';
 import { describe, type NodeId } from '../base/names.js';
 import type { NodeEvents } from '../base/node-events.js';
 import type { Elector } from '../core/election/elector.js';
-import type { Clock } from '../runtime/clock.js';
+import { type Clock, instantOf } from '../runtime/clock.js';
 import type { GuardedEvents, Listener } from '../runtime/events.js';
 import type { LoopHandle } from '../runtime/step-loop.js';
 import type { LeaderTasks } from '../runtime/work/leader-tasks.js';
@@ -19,17 +19,9 @@ export interface LeadershipTransferDeps {
 }
 
 /**
- * Makes one of `heirs` ready to lead, and calls `handOver` with it, or with undefined on timeout. That successor stays
- * ready until `handOver` has finished. Never rejects.
- */
-export type PrepareHeir = (
-  heirs: readonly NodeId[],
-  handOver: (heir: NodeId | undefined) => Promise<void>,
-) => Promise<void>;
-
-/**
- * Transfers leadership (rule 9): drains the work while the lease is still valid, then tells the elector to transfer,
- * then waits for the new leader.
+ * Transfers leadership (rule 9): drains the work while the lease is still valid, then tells the core to transfer, then
+ * waits for the new leader. An `Elector` steps down at once. A `RaftGroup` holds the transfer until the successor has
+ * caught up.
  */
 export class LeadershipTransfer {
   readonly #elector: Elector;
@@ -38,8 +30,8 @@ export class LeadershipTransfer {
   readonly #leaderTasks: LeaderTasks;
   readonly #events: GuardedEvents<NodeEvents>;
   readonly #pending = new Set<Promise<NodeId>>();
-  /** Set by a replica, whose successor must have caught up. */
-  #prepare: PrepareHeir | undefined;
+  /** The calls that wait while the core holds their transfer. */
+  readonly #held: (() => void)[] = [];
 
   constructor({ elector, clock, loop, leaderTasks, events }: LeadershipTransferDeps) {
     this.#elector = elector;
@@ -47,11 +39,6 @@ export class LeadershipTransfer {
     this.#loop = loop;
     this.#leaderTasks = leaderTasks;
     this.#events = events;
-  }
-
-  /** Makes each planned transfer wait for `prepare`. */
-  prepareHeirsBy(prepare: PrepareHeir): void {
-    this.#prepare = prepare;
   }
 
   /**
@@ -62,23 +49,17 @@ export class LeadershipTransfer {
   async transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
     if (!this.#elector.mayHandOver(to)) throw noHeir(term, to);
     await this.#leaderTasks.drain();
-    if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver(to)) {
-      await this.#transferToPrepared(term, to === undefined ? this.#elector.heirs() : [to]);
-      if (this.#leads(term)) {
-        this.#leaderTasks.resume(term);
-        const who = to === undefined ? 'no voter has' : `${describe(to)} has not`;
-        throw new GraftError('NO_HEIR', `${who} caught up in time to take over term ${term}: try again later`);
-      }
-    }
     // Leadership may have been lost during the drain. The caller still waits for the next leader.
     const leads = this.#leads(term);
     if (leads && !this.#elector.mayHandOver(to)) {
       this.#leaderTasks.resume(term);
       throw noHeir(term, to);
     }
-    const successor = this.#awaitSuccessor(term);
     if (leads) this.#loop.post({ kind: 'transfer', to });
-    return await successor;
+    if (this.#leads(term)) await this.#whileHeld();
+    if (!this.#leads(term)) return await this.#awaitSuccessor(term);
+    const who = to === undefined ? 'no voter has' : `${describe(to)} has not`;
+    throw new GraftError('NO_HEIR', `${who} caught up in time to take over term ${term}: try again later`);
   }
 
   /**
@@ -87,13 +68,12 @@ export class LeadershipTransfer {
    */
   async stepDown(term: Term, onDrained?: () => void): Promise<void> {
     await this.#leaderTasks.drain();
-    if (this.#prepare !== undefined && this.#leads(term) && this.#elector.mayHandOver()) {
-      await this.#transferToPrepared(term, this.#elector.heirs(), onDrained);
-    }
     if (this.#leads(term)) {
-      if (this.#elector.mayHandOver()) void this.#awaitSuccessor(term);
+      const hasSuccessor = this.#elector.mayHandOver();
       onDrained?.();
       this.#loop.post({ kind: 'stepDown' });
+      if (this.#leads(term)) await this.#whileHeld();
+      if (hasSuccessor) void this.#awaitSuccessor(term);
     }
     await this.settled();
   }
@@ -103,24 +83,23 @@ export class LeadershipTransfer {
     await Promise.allSettled(this.#pending);
   }
 
-  /** Transfers leadership to the first of `heirs` that becomes ready. If none does, this node remains the leader. */
-  async #transferToPrepared(term: Term, heirs: readonly NodeId[], onDrained?: () => void): Promise<void> {
-    await this.#prepare?.(heirs, async (to) => {
-      // Another transfer may have failed in the meantime, and restarted the work.
-      if (this.#leads(term)) await this.#leaderTasks.drain();
-      if (to === undefined || !this.#leads(term) || !this.#elector.mayHandOver(to)) return;
-      void this.#awaitSuccessor(term);
-      // `onDrained` may start a transfer itself, with its own reason, and always to the best successor.
-      if (to === this.#elector.heirs()[0]) onDrained?.();
-      this.#loop.post({ kind: 'transfer', to });
-    });
+  /** Leadership has ended, so the core holds no transfer any more. */
+  released(): void {
+    for (const resolve of this.#held.splice(0)) resolve();
+  }
+
+  /** The core has given up a transfer that it held. The work resumes at once, so that a later transfer drains it again. */
+  expired(): void {
+    if (this.#held.length > 0) this.#leaderTasks.resume(this.#elector.term);
+    this.released();
+  }
+
+  #whileHeld(): Promise<void> {
+    return new Promise((resolve) => this.#held.push(resolve));
   }
 
   #leads(term: Term): boolean {
-    return (
-      this.#elector.term === term &&
-      this.#elector.isLeader({ nowMs: this.#clock.nowMs(), wallMs: this.#clock.wallMs() })
-    );
+    return this.#elector.term === term && this.#elector.isLeader(instantOf(this.#clock));
   }
 
   #awaitSuccessor(term: Term): Promise<NodeId> {

@@ -1,7 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import type { Message, WriteNumber } from '../base/messages.js';
-import { type Persist, receiverOf, type Sending } from '../core/election/effects.js';
-import type { Timers } from '../runtime/clock.js';
+import { type Persist, type Sending, supersedes } from '../core/election/effects.js';
+import type { Timer, Timers } from '../runtime/clock.js';
 
 /** The end of a write, as an input for the elector. */
 export type WriteEnd = { readonly kind: 'persisted'; readonly write: WriteNumber } | { readonly kind: 'persistFailed' };
@@ -70,13 +70,9 @@ export class LogWriter {
     this.#held.length = 0;
   }
 
-  /**
-   * A held message replaces an older one of the same kind to the same node. The older one is obsolete, and a stalled
-   * disk would otherwise accumulate one per heartbeat.
-   */
   #hold(sending: Sending): void {
     const { message } = sending;
-    const older = this.#held.findIndex((held) => replaces(sending, held));
+    const older = this.#held.findIndex((held) => supersedes(sending, held));
     if (older >= 0) this.#held.splice(older, 1);
     if (this.#held.length >= MAX_HELD) return;
     this.#held.push(sending);
@@ -86,10 +82,7 @@ export class LogWriter {
   async #write(state: Persist): Promise<void> {
     this.#writing = state;
     const { persist, report, timers } = this.#deps;
-    const alarm = timers.setTimer(STALL_MS, () => {
-      const text = `a write to the log has been pending for ${STALL_MS} ms: this node neither votes nor responds until it ends; check the disk`;
-      report(new GraftError('LOG_WRITE_HANGS', text));
-    });
+    const alarm = watchForStall(timers, report);
     let isDurable = true;
     try {
       await persist(state);
@@ -129,14 +122,10 @@ export class LogWriter {
   }
 }
 
-function replaces(sending: Sending, older: Sending): boolean {
-  return (
-    receiverOf(older) === receiverOf(sending) &&
-    older.message.kind === sending.message.kind &&
-    isPreVote(older.message) === isPreVote(sending.message)
-  );
-}
-
-function isPreVote(message: Message): boolean {
-  return message.kind === 'voteResponse' && message.preVote;
+/** Reports a stalled disk, unless the returned timer is cancelled when a write of term and vote ends. */
+export function watchForStall(timers: Timers, report: (error: GraftError) => void): Timer {
+  return timers.setTimer(STALL_MS, () => {
+    const text = `a write to the log has been pending for ${STALL_MS} ms: this node neither votes nor responds until it ends; check the disk`;
+    report(new GraftError('LOG_WRITE_HANGS', text));
+  });
 }

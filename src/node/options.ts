@@ -115,12 +115,18 @@ const DEFAULT_DRAIN_TIMEOUT_MS = 5000;
 
 /** Validates all options before anything is opened. */
 export function parseNodeOptions(options: NodeOptions): NodeSettings {
+  const shell = parseShellOptions(options);
+  return { log: parseLog(options), ...shell };
+}
+
+/** Validates all options but `log`, which a replica does not have. */
+export function parseShellOptions(options: NodeOptions): CommonSettings & ShellSettings {
   const common = parseCommonOptions(options, NODE_OPTIONS);
   const rpc = checkValue('rpc', options.rpc, DRIVER);
   const host = Host.of(options.clock, rpc.shared);
   const rng = options.rng ?? { next: Math.random };
   // The spread comes last. Otherwise V8 gives the settings of each node a hidden class of their own.
-  return { rpc, log: parseLog(options), host, clock: host.clock, rng, ...common };
+  return { rpc, host, clock: host.clock, rng, ...common };
 }
 
 /**

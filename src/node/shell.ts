@@ -3,11 +3,12 @@ import type { Instant } from '../base/instants.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
-import type { ReplicaStatus, State } from '../base/states.js';
+import type { State } from '../base/states.js';
 import type { Effect, Persist, Sending } from '../core/election/effects.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Input, InputContext } from '../core/election/inputs.js';
 import type { Settings } from '../core/election/options.js';
+import { instantOf } from '../runtime/clock.js';
 import { ownLocation } from '../runtime/host.js';
 import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
@@ -27,7 +28,7 @@ import { WarmUp } from './warm-up.js';
 /** An input of the election as it is posted. The subclass adds the time and the application's answers. */
 export type ElectionInput =
   | { readonly kind: 'message'; readonly message: Message }
-  | WithoutContext<Exclude<Input, { kind: 'message' }>>;
+  | WithoutContext<Exclude<Input, { kind: 'message' | 'persisted' | 'persistFailed' | 'seats' }>>;
 type WithoutContext<T> = T extends Input ? Omit<T, keyof InputContext> : never;
 
 /** Makes the state of a node in a worker thread visible to the user's thread. */
@@ -40,11 +41,11 @@ export interface StatusPublisher {
 }
 
 /** How long a closing node waits for pending writes, then for its driver, then for its storage. */
-const CLOSE_TIMEOUT_MS = 2000;
+export const CLOSE_TIMEOUT_MS = 2000;
 
 /**
  * Everything around a pure core that takes part in an election. A subclass supplies the core and its storage:
- * `ElectorShell` runs a bare `Elector`.
+ * `ElectorShell` runs a bare `Elector`, and `ReplicaShell` a `RaftGroup`.
  *
  * ```text
  * driver, timer, NodeApi --> StepLoop --> step() --> core
@@ -65,17 +66,16 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   readonly leadershipTransfer: LeadershipTransfer;
   readonly eligibility: Eligibility;
   protected readonly tracer: Tracer;
-  protected readonly measurements: Measurements;
+  protected readonly delay: EventLoopDelay;
+  readonly #measurements: Measurements;
   readonly #options: ShellSettings;
   readonly #publisher: StatusPublisher | undefined;
   readonly #view: StatusView;
   readonly #location: ProcessLocation;
-  readonly #delay: EventLoopDelay;
   readonly #timingsWatch: TimingsWatch;
   readonly #leaderWatch: LeaderWatch;
   readonly #warmUps: WarmUpSchedule | undefined;
   #isListening = false;
-  #replicaStatus: (() => ReplicaStatus) | undefined;
   #closing: Promise<void> | undefined;
   /** The error that made this node close by itself. */
   #failure: GraftError | undefined;
@@ -102,7 +102,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     const loop = new StepLoop<ElectionInput | OwnInput, CoreEffect>(clock, {
       handle: (input) => {
         const result = this.step(input);
-        publisher?.publish(elector, this.#delay);
+        publisher?.publish(elector, this.delay);
         return result;
       },
       perform: (effect) => this.perform(effect),
@@ -126,9 +126,9 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.leaderTasks = leaderTasks;
     this.leadershipTransfer = new LeadershipTransfer({ elector, clock, loop, leaderTasks, events });
     this.eligibility = new Eligibility({ elector, loop, leadershipTransfer: this.leadershipTransfer, drainTimeoutMs });
-    this.measurements = new Measurements(elector);
-    this.#delay = new EventLoopDelay({ leaseMs, inThread: publisher !== undefined, report });
-    this.#timingsWatch = new TimingsWatch({ timings, measurements: this.measurements, report });
+    this.#measurements = new Measurements(elector);
+    this.delay = new EventLoopDelay({ leaseMs, inThread: publisher !== undefined, report });
+    this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
     this.#leaderWatch = new LeaderWatch({ settings, eligibility: this.eligibility, clock, timers, report });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
@@ -152,6 +152,10 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   protected abstract closeStorage(): Promise<unknown>;
 
+  protected closeDriver(): Promise<unknown> {
+    return this.#options.rpc.close();
+  }
+
   /** Called after the effects of each input. */
   protected afterStep(): void {
     this.tracer.after();
@@ -163,14 +167,24 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   }
 
   protected now(): Instant {
-    const { clock } = this.#options;
-    return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
+    return instantOf(this.#options.clock);
   }
 
   /** Shows an input to the observers, before the elector handles it. */
   protected observe(input: Input): void {
     if (input.kind === 'message') this.#leaderWatch.noteMessage(input.message);
-    this.tracer.before(input, this.measurements.before(input));
+    this.tracer.before(input, this.#measurements.before(input));
+  }
+
+  /** Measures and traces a write of term and vote. Call the result when it has ended, with its error if it has failed. */
+  protected observeWrite({ term, votedFor }: Pick<Persist, 'term' | 'votedFor'>): (error: unknown) => void {
+    const { clock } = this.#options;
+    const startMs = clock.nowMs();
+    return (error) => {
+      const durationMs = clock.nowMs() - startMs;
+      this.#measurements.persisted(durationMs);
+      this.tracer.persisted({ term, votedFor, durationMs, error });
+    };
   }
 
   /** Passes a message to the driver. Everything that it depends on must be durable. */
@@ -242,7 +256,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       throw this.#failure;
     }
     this.#leaderWatch.noteLeader(undefined);
-    this.#delay.watch(clock, (lateMs) => this.loop.timer.wake(lateMs));
+    this.delay.watch(clock, (lateMs) => this.loop.timer.wake(lateMs));
     this.#warmUps?.repeat();
   }
 
@@ -281,14 +295,13 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   }
 
   status(): NodeStatus {
-    const status = this.#view.status(this.now(), {
+    return this.#view.status(this.now(), {
       work: this.eligibility.work,
       errors: this.reporter.errorCounts,
-      delay: this.#delay,
-      measured: this.measurements.measured,
+      delay: this.delay,
+      measured: this.#measurements.measured,
       location: this.#location,
     });
-    return this.#replicaStatus === undefined ? status : { ...status, replica: this.#replicaStatus() };
   }
 
   transfer(term: Term, to: NodeId | undefined): Promise<NodeId> {
@@ -302,12 +315,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   close(): Promise<void> {
     this.#closing ??= this.#close(undefined);
     return this.#closing;
-  }
-
-  /** Adds the state of a replicated log to {@link status}. */
-  showReplica(status: () => ReplicaStatus): void {
-    this.#replicaStatus = status;
-    this.#delay.adviseReplica();
   }
 
   /** Calls `listener` when the node has begun to close by itself. The error has been reported by then. */
@@ -325,6 +332,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     if (from === 'LEADER') {
       this.leaderTasks.abort(`leadership of term ${term} is over: ${reason}`);
       this.eligibility.update();
+      this.leadershipTransfer.released();
     }
     if (to === 'LEADER') this.leaderTasks.renew();
     const change = { from, to, term, reason };
@@ -335,10 +343,10 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   }
 
   #onDelay(delayMs: number): void {
-    this.#delay.note(delayMs);
-    this.measurements.delayed(delayMs);
+    this.delay.note(delayMs);
+    this.#measurements.delayed(delayMs);
     this.#timingsWatch.check();
-    this.#publisher?.publish(this.elector, this.#delay);
+    this.#publisher?.publish(this.elector, this.delay);
   }
 
   /** Drivers must not throw. If one does, the message is lost, which every rule tolerates. */
@@ -368,7 +376,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   /** Closes the node, and announces the end of its leadership, which the failed core cannot do. */
   #onLoopFailed(error: GraftError): void {
     this.elector.abandon();
-    this.#publisher?.publish(this.elector, this.#delay);
+    this.#publisher?.publish(this.elector, this.delay);
     if (this.isOpen) this.#closeWith(error);
     else this.reporter.report(error);
     const term = this.#announcedTerm;
@@ -401,7 +409,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.loop.post({ kind: 'close' });
     this.#isListening = false;
     await this.#releaseResources();
-    this.#delay.unwatch();
+    this.delay.unwatch();
     this.stop();
     this.#view.close();
     this.tracer.stateChange(this.reporter.closed(this.term));
@@ -423,7 +431,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       const isInTime = shouldWait && (await within(timer, CLOSE_TIMEOUT_MS, closed));
       if (!isInTime) report(`did not finish within ${CLOSE_TIMEOUT_MS} ms`);
     };
-    await release('DRIVER_FAILED', 'driver', () => this.#options.rpc.close(), true);
+    await release('DRIVER_FAILED', 'driver', () => this.closeDriver(), true);
     // A stalled write has used up the timeout already. The log stays locked until that write ends.
     await release('LOG_WRITE_FAILED', 'log', () => this.closeStorage(), isFlushed);
   }

@@ -1,46 +1,45 @@
 import { GraftError } from '../base/errors.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
 import { untilAborted } from '../runtime/timeouts.js';
+import { READ_BYTES, type ReplicaLog } from './replica-log.js';
+import type { ReplicatedState } from './replicated-state.js';
 
-/** The functions that connect an {@link ApplyQueue}. */
-export interface ApplyQueuePorts {
+export interface ApplyQueueDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
-  /** Returns the entry `from` and some of those after it, or a promise of them if they have to be read from the disk. */
-  readonly entries: (from: LogIndex) => readonly LogEntry[] | Promise<readonly LogEntry[]>;
-  /** Applies an entry in steps. A step has to end as soon as `mustPause` says so. */
-  readonly apply: (entry: LogEntry, mustPause: () => boolean) => Iterator<void>;
-  /** Hears of an error of the two functions above. Nothing is applied after it. */
-  readonly failed: (error: unknown) => void;
+  readonly group: RaftGroup;
+  readonly log: ReplicaLog;
+  readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
+  /** An entry could not be read or applied, or a snapshot could not be restored. Nothing is applied after that. */
+  readonly onFailure: (error: unknown) => void;
 }
 
-/** A call that waits until an entry is applied. */
-interface WaitingForEntry {
+interface ApplyWaiter {
   readonly index: LogIndex;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** The limits of a call that waits until an entry is applied. */
 export interface ApplyLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-/** A state that replaces everything up to an entry. */
-interface Replacing {
+/** A snapshot that replaces the state up to an entry. */
+interface PendingRestore {
   readonly index: LogIndex;
   readonly restore: () => Promise<unknown> | undefined;
   readonly done: () => void;
 }
 
-/** The time that entries are applied for before messages get a turn, in milliseconds. */
+/** How long entries are applied before the event loop gets a turn. */
 const TURN_MS = 5;
 
 /** Applies committed entries in order, each once (docs/internals/replication.md, rule 27, applying). */
 export class ApplyQueue {
-  readonly #ports: ApplyQueuePorts;
-  readonly #waiting = new Set<WaitingForEntry>();
+  readonly #deps: ApplyQueueDeps;
+  readonly #waiting = new Set<ApplyWaiter>();
   #applied: LogIndex = 0;
   #restored: LogIndex = 0;
   #restoring: LogIndex | undefined;
@@ -48,16 +47,15 @@ export class ApplyQueue {
   #isBusy = false;
   #turnEndsAtMs = 0;
   #closed: { readonly reason: unknown } | undefined;
-  /** The steps that are left of an entry which is applied in part. */
+  /** The remaining steps of a partly applied entry. */
   #steps: Iterator<void> | undefined;
   readonly #afterEntry: { readonly run: () => void; readonly reject: (error: unknown) => void }[] = [];
-  readonly #replacing: Replacing[] = [];
+  readonly #restores: PendingRestore[] = [];
 
-  constructor(ports: ApplyQueuePorts) {
-    this.#ports = ports;
+  constructor(deps: ApplyQueueDeps) {
+    this.#deps = deps;
   }
 
-  /** The last entry that was applied. */
   get applied(): LogIndex {
     return this.#applied;
   }
@@ -82,21 +80,21 @@ export class ApplyQueue {
   }
 
   /**
-   * Calls `restore`, which brings the state to the entry `index`. It waits for its turn, and is left out if the state is
-   * already there. Nothing is applied or captured until its promise, if any, has resolved. Resolves after that; never, if
-   * the queue has failed or is closed.
+   * Queues `restore`, which brings the state to the entry `index`. It is skipped if the state is already there. Nothing is
+   * applied or captured until its promise, if any, has resolved. Resolves after that; never, if the queue has failed or is
+   * closed.
    */
-  async replace(index: LogIndex, restore: Replacing['restore']): Promise<void> {
+  async replace(index: LogIndex, restore: PendingRestore['restore']): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.#replacing.push({ index, restore, done: resolve });
+      this.#restores.push({ index, restore, done: resolve });
       if (!this.#isBusy) void this.#run();
     });
   }
 
   /**
    * Resolves when the entry `index` is applied.
-   * @throws GraftError `NO_ANSWER` when that takes longer than `timeoutMs`; the error that {@link close} is given before;
-   *   the reason of `signal` when that aborts.
+   * @throws GraftError `NO_ANSWER` after `timeoutMs`; the reason given to {@link close}; the reason of `signal` when that
+   *   aborts.
    */
   async until(index: LogIndex, { timeoutMs, signal }: ApplyLimits): Promise<void> {
     if (index <= this.#applied) return;
@@ -104,7 +102,7 @@ export class ApplyQueue {
     let stop = (): void => undefined;
     const applied = new Promise<void>((resolve, reject) => {
       const waiting = { index, resolve, reject };
-      const timer = this.#ports.clock.setTimer(timeoutMs, () => reject(this.#lags(index)));
+      const timer = this.#deps.clock.setTimer(timeoutMs, () => reject(this.#lags(index)));
       this.#waiting.add(waiting);
       stop = () => {
         timer.cancel();
@@ -119,19 +117,18 @@ export class ApplyQueue {
   }
 
   /**
-   * Calls `look` when no entry is applied in part and no snapshot is being restored: now, or when that has ended. A snapshot
-   * from the middle of an entry would lose the rest of its commands (rule 32, batches).
-   * @throws the error of `look`; the error that {@link close} is given before.
+   * Calls `action` as soon as no entry is partly applied and no snapshot is being restored. A snapshot from the middle of
+   * an entry would lose the rest of its commands (rule 32, batches).
+   * @throws the error of `action`; the reason given to {@link close}.
    */
-  async betweenEntries<Found>(look: () => Found): Promise<Found> {
+  async betweenEntries<Found>(action: () => Found): Promise<Found> {
     if (this.#closed !== undefined) throw this.#closed.reason;
-    if (this.#steps === undefined && this.#restoring === undefined) return look();
+    if (this.#steps === undefined && this.#restoring === undefined) return action();
     return await new Promise((resolve, reject) => {
-      this.#afterEntry.push({ run: () => resolve(this.betweenEntries(look)), reject });
+      this.#afterEntry.push({ run: () => resolve(this.betweenEntries(action)), reject });
     });
   }
 
-  /** Applies nothing more. */
   close(reason: unknown): void {
     this.#closed = { reason };
     this.#committed = this.#applied;
@@ -140,24 +137,24 @@ export class ApplyQueue {
   }
 
   async #run(): Promise<void> {
-    const { clock, entries } = this.#ports;
+    const { clock, group, log } = this.#deps;
     this.#isBusy = true;
     this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
     try {
-      while (this.#replacing.length > 0 || this.#applied < this.#committed) {
-        const replacing = this.#replacing.shift();
-        if (replacing !== undefined) {
-          const restored = this.#beginRestore(replacing);
+      while (this.#restores.length > 0 || this.#applied < this.#committed) {
+        const pending = this.#restores.shift();
+        if (pending !== undefined) {
+          const restored = this.#beginRestore(pending);
           if (restored !== undefined) await restored;
           if (this.#closed !== undefined) return;
-          this.#endRestore(replacing);
+          this.#endRestore(pending);
           continue;
         }
-        // Entries behind this one can still be replaced by others while the disk is read.
+        // Later entries can still be replaced while the disk is being read.
         const upTo = this.#committed;
-        const found = entries(this.#applied + 1);
-        // An await costs a turn, and most entries are in memory.
-        const read = found instanceof Promise ? await found : found;
+        const from = this.#applied + 1;
+        // Most entries are cached, and need no await.
+        const read = group.replicator?.recent(from, READ_BYTES) ?? (await log.read(from, READ_BYTES));
         while (!this.#applyInTurn(read, upTo)) {
           this.#wake();
           await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
@@ -168,17 +165,17 @@ export class ApplyQueue {
       this.#isBusy = false;
     } catch (error) {
       // The queue stays busy, so it applies nothing more.
-      this.#ports.failed(error);
+      this.#deps.onFailure(error);
     }
   }
 
-  #beginRestore({ index, restore }: Replacing): Promise<unknown> | undefined {
+  #beginRestore({ index, restore }: PendingRestore): Promise<unknown> | undefined {
     if (index <= this.#applied || this.#closed !== undefined) return undefined;
     this.#restoring = index;
     return restore();
   }
 
-  #endRestore({ index, done }: Replacing): void {
+  #endRestore({ index, done }: PendingRestore): void {
     if (this.#restoring !== undefined) {
       this.#restoring = undefined;
       this.#restored = index;
@@ -189,24 +186,24 @@ export class ApplyQueue {
   }
 
   /**
-   * Goes on with the entries that were read, up to the entry `upTo`. One read can have thousands of commands, and a slow
-   * state machine would hold up heartbeats for all of them.
-   * @returns false if the time is over.
+   * Continues with the entries that were read, up to the entry `upTo`. One read can have thousands of commands, and a slow
+   * state machine would delay heartbeats for all of them.
+   * @returns false if the turn is over.
    */
   #applyInTurn(read: readonly LogEntry[], upTo: LogIndex): boolean {
-    const { apply } = this.#ports;
+    const { state } = this.#deps;
     const first = read[0]?.index ?? 0;
     do {
       const entry = read[this.#applied + 1 - first];
       // The queue may have been closed meanwhile.
       if (entry === undefined || entry.index > Math.min(upTo, this.#committed)) return true;
-      this.#steps ??= apply(entry, this.#mustPause);
+      this.#steps ??= state.apply(entry, this.#mustPause);
       if (this.#steps.next().done) this.#endEntry(entry.index);
     } while (!this.#mustPause());
     return false;
   }
 
-  readonly #mustPause = (): boolean => this.#ports.clock.nowMs() >= this.#turnEndsAtMs;
+  readonly #mustPause = (): boolean => this.#deps.clock.nowMs() >= this.#turnEndsAtMs;
 
   #endEntry(index: LogIndex): void {
     this.#steps = undefined;

@@ -5,9 +5,9 @@ import type { LogPorts, LogStorage, StoredLog } from '../storage/segments/log-st
 import { describeRefused, isThenable, isUint8Array } from './state-machine.js';
 
 /**
- * Wraps a `LogStorage` of the user's. Its errors get the codes of a disk, so that they are handled like those and not
- * taken for bugs of this library. What it reads is checked before the rules rely on it: a database client may return
- * numbers as strings, for example, and `'5' + 1` is no index.
+ * Wraps a user's `LogStorage`. Its errors get the codes of disk errors, so that they are not taken for bugs of this
+ * library. What it returns is validated before the core relies on it: a database client may return numbers as strings, for
+ * example, and `'5' + 1` is not an index.
  */
 export function checkedStorage(storage: LogStorage): LogStorage {
   return {
@@ -74,7 +74,7 @@ class CheckedLog implements StoredLog {
       const returned: unknown = this.#log.write(write, records);
       if (isThenable(returned)) returned.then(undefined, this.#failed);
     } catch (cause) {
-      // The storage says that the records do not fit its log, which is this library's fault.
+      // The records do not fit the storage's log, which is a bug in this library.
       if (cause instanceof GraftError && cause.code === 'INTERNAL') throw cause;
       this.#failed(cause);
     }

@@ -1,6 +1,6 @@
 /**
  * A state that several processes share, on the elections of this library (`graft-election/replica`). Each process holds all
- * of it in memory. A change counts once a majority has it on disk.
+ * of it in memory. A change is committed once a majority has it on disk.
  *
  * - `ReplicatedMap` is a map, ready to use.
  * - `Replica` holds a state of your own: a `StateMachine`.

@@ -6,7 +6,7 @@ import { isThenable, tagOf } from './state-machine.js';
 
 /**
  * Turns commands into JSON and back.
- * @param check refuses commands whose content JSON would lose. Give `JSON` itself for commands that were checked before.
+ * @param check rejects commands whose content JSON would lose. Give `JSON` itself for commands that were checked before.
  */
 export function jsonCodec<Command>(
   check: Pick<JsonCheck, 'stringify'> = new JsonCheck('command'),
@@ -15,7 +15,7 @@ export function jsonCodec<Command>(
   return {
     encode(command) {
       const text = check.stringify(command);
-      // Undefined has no JSON, and would be an error only when a node applies it.
+      // Undefined has no JSON, and would be an error only when a replica applies it.
       if (text !== undefined || command === undefined) return encoder.encode(text ?? 'null');
       throw new GraftError('INVALID_VALUE', `command is ${describe(command)}: JSON cannot store it. Give data`);
     },
@@ -26,19 +26,22 @@ export function jsonCodec<Command>(
 
 /** A way in which JSON changes a value. */
 interface Change {
-  /** True if the content is lost. Other changes only give a warning, since working programs may rely on them. */
-  readonly isRefused: boolean;
+  /** Whether the content is lost. Other changes only cause a warning, since working programs may rely on them. */
+  readonly isRejected: boolean;
   readonly effect: string;
 }
 
 const CHANGES = {
-  promise: { isRefused: true, effect: 'JSON would store {}. Await it first' },
-  collection: { isRefused: true, effect: 'JSON would drop its entries. Give an array or a plain object' },
-  opaque: { isRefused: true, effect: 'JSON would store {}. Give a string or a plain object, or add a toJSON() method' },
-  number: { isRefused: false, effect: 'it is stored as null. Give a finite number, or a string' },
-  code: { isRefused: false, effect: 'it is not stored. Give data only' },
-  bytes: { isRefused: false, effect: 'it comes back as a plain object. Give a base64 string' },
-  partial: { isRefused: false, effect: 'only its enumerable properties are stored. Give a plain object' },
+  promise: { isRejected: true, effect: 'JSON would store {}. Await it first' },
+  collection: { isRejected: true, effect: 'JSON would drop its entries. Give an array or a plain object' },
+  opaque: {
+    isRejected: true,
+    effect: 'JSON would store {}. Give a string or a plain object, or add a toJSON() method',
+  },
+  number: { isRejected: false, effect: 'it is stored as null. Give a finite number, or a string' },
+  code: { isRejected: false, effect: 'it is not stored. Give data only' },
+  bytes: { isRejected: false, effect: 'it comes back as a plain object. Give a base64 string' },
+  partial: { isRejected: false, effect: 'only its enumerable properties are stored. Give a plain object' },
 } as const satisfies Record<string, Change>;
 
 /** A part of a value that JSON changes. */
@@ -49,11 +52,11 @@ interface Finding {
   readonly path: (string | number)[];
 }
 
-/** The most keys of a path that a message shows. */
+/** How many keys of a path a message shows. */
 const MAX_PATH_KEYS = 8;
 
 /**
- * Turns values into JSON, and refuses those whose content would be lost without an error. A `Date` becomes its string, an
+ * Turns values into JSON, and rejects those whose content would be lost without an error. A `Date` becomes its string, an
  * `undefined` property is dropped and an instance becomes its fields, as everybody expects of JSON.
  */
 export class JsonCheck {
@@ -84,7 +87,7 @@ export class JsonCheck {
     }
     if (finding === undefined || this.#warned.has(finding.change)) return text;
     const error = new GraftError('INVALID_VALUE', this.#explain(finding));
-    if (finding.change.isRefused) throw error;
+    if (finding.change.isRejected) throw error;
     this.#warned.add(finding.change);
     warn(error);
     return text;
@@ -101,7 +104,7 @@ function found(change: Change, part: unknown): Finding {
   return { change, part, path: [] };
 }
 
-/** Returns the first part that is refused, or else the first one that is changed. */
+/** Returns the first part that is rejected, or else the first one that is changed. */
 function search(value: unknown, key: string | number): Finding | undefined {
   if (typeof value !== 'object' || value === null) return checkPrimitive(value);
   if (ArrayBuffer.isView(value) && 'length' in value) return found(CHANGES.bytes, value);
@@ -110,7 +113,7 @@ function search(value: unknown, key: string | number): Finding | undefined {
   if (Array.isArray(stored)) return searchParts(stored, stored.keys(), undefined);
   const keys = Object.keys(stored);
   const change = changeOf(stored, keys.length);
-  if (change?.isRefused) return found(change, stored);
+  if (change?.isRejected) return found(change, stored);
   return searchParts(stored, keys, change && found(change, stored));
 }
 
@@ -120,7 +123,7 @@ function searchParts(whole: object, keys: Iterable<string | number>, own: Findin
     const finding = search(Reflect.get(whole, key), key);
     if (finding === undefined) continue;
     finding.path.push(key);
-    if (finding.change.isRefused) return finding;
+    if (finding.change.isRejected) return finding;
     first ??= finding;
   }
   return first;
@@ -131,7 +134,7 @@ function checkPrimitive(value: unknown): Finding | undefined {
   return typeof value === 'function' || typeof value === 'symbol' ? found(CHANGES.code, value) : undefined;
 }
 
-/** Judges an object that is no array. */
+/** Classifies an object that is not an array. */
 function changeOf(value: object, keyCount: number): Change | undefined {
   if (isThenable(value)) return CHANGES.promise;
   const prototype: object | null = Object.getPrototypeOf(value);
@@ -145,7 +148,7 @@ function changeOf(value: object, keyCount: number): Change | undefined {
   return showsState(value, prototype) ? CHANGES.opaque : CHANGES.partial;
 }
 
-/** Tells whether an instance without enumerable fields evidently has data, usually in private fields. */
+/** Whether an instance without enumerable fields evidently has data, usually in private fields. */
 function showsState(value: object, prototype: object): boolean {
   return Symbol.iterator in value || Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get);
 }

@@ -1,12 +1,22 @@
 import { GraftError } from '../base/errors.js';
-import { MAX_TIMER_MS } from '../base/instants.js';
 import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../base/options.js';
+import {
+  checkOptions,
+  checkValue,
+  integerIn,
+  milliseconds,
+  numberIn,
+  type OptionGroup,
+  type OptionTable,
+  oneOf,
+  orNull,
+} from '../base/options.js';
 import type { Rng } from '../base/random.js';
 import { TIMINGS_GROUP, type Timings, type TimingsName } from '../base/timings.js';
-import { parseCluster } from '../core/election/options.js';
+import { parseCluster, type Settings, settle } from '../core/election/options.js';
 import type { Handler } from '../node/handler.js';
-import { type Clock, steplessClock, systemClock } from '../runtime/clock.js';
+import { parseShellOptions, type ShellSettings } from '../node/options.js';
+import type { Clock } from '../runtime/clock.js';
 import type { LoggerLike } from '../runtime/logger.js';
 import { warn } from '../runtime/warnings.js';
 import { DirectoryLogStorage } from '../storage/segments/directory-log-storage.js';
@@ -16,8 +26,7 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
-import type { CommandCodec, StateMachine } from './state-machine.js';
-import { tagOf } from './state-machine.js';
+import { type CommandCodec, type StateMachine, tagOf } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */
 export interface ReplicationOptions {
@@ -34,29 +43,29 @@ export interface ReplicationOptions {
   readonly directory?: string | undefined;
   /** A storage of your own, in place of `directory`. */
   readonly storage?: LogStorage | undefined;
-  /** The times that the election goes by, as for `Node`. The same on every replica. Default: `default`. */
+  /** The timings of the election, as for `Node`. The same on every replica. Default: `default`. */
   readonly timings?: TimingsName | Partial<Timings> | undefined;
   /** From 1 to 255. The replica with the highest priority takes over first, if it has the whole log. Default 1. */
   readonly priority?: number | undefined;
   /**
-   * The milliseconds after which a call gives up that needs a leader. Until then it is repeated, whoever leads. 1 to
-   * 2^31 - 1. Default 10 000.
+   * The timeout in milliseconds for a call that needs a leader. Until then it is retried, whoever leads. 1 to 2^31 - 1.
+   * Default 10 000.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * The bytes by which the log on the disk may grow before a snapshot replaces its older part. The directory takes about
-   * twice that, and twice the state. At least 1. Default 32 MiB.
+   * How many bytes the log may grow on disk before it is compacted into a snapshot. The directory takes about twice that,
+   * plus twice the state. At least 1. Default 32 MiB.
    */
   readonly snapshotAfterBytes?: number | undefined;
   /**
-   * The way in which the leader makes sure, for the reads of this replica, that it has not been replaced. `lease` goes by
-   * its clock. `quorum` asks a majority, which costs a round trip and holds whatever the clocks do. Replicas may differ in
-   * this. Default `lease`.
+   * How the leader confirms, for this replica's reads, that it has not been deposed. `lease` relies on its clock. `quorum`
+   * asks a majority (ReadIndex), which costs a round trip and is safe whatever the clocks do. Replicas may differ in this.
+   * Default `lease`.
    */
   readonly reads?: 'lease' | 'quorum' | undefined;
   /** As for `Node`. Default 5000. */
   readonly drainTimeoutMs?: number | undefined;
-  /** Hears of changes of leadership, and of errors that no call could throw. */
+  /** Receives changes of leadership, and errors that no call could throw. */
   readonly handler?: Pick<Handler, 'stateChange' | 'asyncError'> | undefined;
   /** Receives a line for each of these: `console`, or a logger like pino's. Default: nothing is logged. */
   readonly logger?: LoggerLike | undefined;
@@ -77,18 +86,21 @@ export interface ReplicaOptions<Command, Result, Machine = StateMachine<Command,
 }
 
 /** {@link ReplicaOptions}, checked and complete. */
-export interface ReplicaSettings<Command, Result> extends ReplicaOptions<Command, Result> {
-  readonly name: ClusterName;
-  readonly id: NodeId;
+export interface ReplicaSettings<Command, Result> extends ShellSettings {
+  /** The settings of the election. */
+  readonly settings: Settings;
+  readonly voters: readonly NodeId[];
+  readonly rpc: ReplicationOptions['rpc'];
+  readonly machine: StateMachine<Command, Result>;
   readonly codec: CommandCodec<Command>;
   readonly storage: LogStorage;
   readonly timeoutMs: number;
   readonly snapshotAfterBytes: number;
-  readonly clock: Clock;
-  readonly rng: Rng;
+  readonly reads: 'lease' | 'quorum';
 }
 
-export const REPLICATION_OPTIONS: OptionNames<ReplicationOptions> = {
+/** The options without a rule are checked by {@link parseReplicaOptions}, or like those of a node. */
+const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   cluster: true,
   id: true,
   rpc: true,
@@ -96,9 +108,9 @@ export const REPLICATION_OPTIONS: OptionNames<ReplicationOptions> = {
   storage: true,
   timings: true,
   priority: true,
-  timeoutMs: true,
-  snapshotAfterBytes: true,
-  reads: true,
+  timeoutMs: milliseconds(1),
+  snapshotAfterBytes: numberIn(1, Number.POSITIVE_INFINITY, 'bytes, at least 1'),
+  reads: oneOf('lease', 'quorum'),
   drainTimeoutMs: true,
   handler: true,
   logger: true,
@@ -106,7 +118,7 @@ export const REPLICATION_OPTIONS: OptionNames<ReplicationOptions> = {
   clock: true,
   rng: true,
 };
-const REPLICA_OPTIONS: OptionNames<ReplicaOptions<unknown, unknown>> = {
+const REPLICA_OPTIONS: OptionTable<ReplicaOptions<unknown, unknown>> = {
   ...REPLICATION_OPTIONS,
   machine: true,
   codec: true,
@@ -116,21 +128,14 @@ const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
 
-/**
- * Checks the options that only a replica has. Those of its election are checked by the node.
- * @throws GraftError with a code and a message that say what is wrong.
- */
+/** Validates all options before anything is opened. */
 export function parseReplicaOptions<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): ReplicaSettings<Command, Result> {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `start() was given ${describe(options)}: give it an object of options`);
-  }
-  checkOptions(options, { prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  checkOptions(options, { call: 'start', prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
   const { name, voters } = parseReplicaCluster(options.cluster);
-  const { machine, rpc, priority = 1, timeoutMs = DEFAULT_TIMEOUT_MS, codec = jsonCodec<Command>() } = options;
-  const { snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
-  const { clock = steplessClock(systemClock), rng = { next: Math.random } } = options;
+  const { machine, rpc, priority, codec = jsonCodec<Command>(), reads = 'lease' } = options;
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
   const missing = (['apply', 'snapshot', 'restore'] as const).find((name) => typeof machine?.[name] !== 'function');
   if (missing !== undefined) {
     throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
@@ -146,18 +151,7 @@ export function parseReplicaOptions<Command, Result>(
       'priority is 0: a replica that never leads could be the only one that has the newest entries; give 1 to 255';
     throw new GraftError('INVALID_OPTION', text);
   }
-  if (priority !== null && !(Number.isInteger(priority) && priority >= 1 && priority <= 255)) {
-    throw new GraftError('INVALID_OPTION', `priority is ${describe(priority)}: it is a whole number from 1 to 255`);
-  }
-  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 1 && timeoutMs <= MAX_TIMER_MS)) {
-    const text = `timeoutMs is ${describe(timeoutMs)}: milliseconds, from 1 to ${MAX_TIMER_MS}`;
-    throw new GraftError('INVALID_OPTION', text);
-  }
-  if (typeof snapshotAfterBytes !== 'number' || !(snapshotAfterBytes >= 1)) {
-    const text = `snapshotAfterBytes is ${describe(snapshotAfterBytes)}: bytes, at least 1`;
-    throw new GraftError('INVALID_OPTION', text);
-  }
-  checkReads(options);
+  if (priority !== undefined) checkValue('priority', priority, orNull(integerIn(1, 255)));
   const id = parseNodeId(options.id);
   if (!voters.includes(id)) {
     const text = `id ${describe(id)} is not one of cluster.voters (${voters.join(', ')}): every replica is a voter`;
@@ -165,7 +159,19 @@ export function parseReplicaOptions<Command, Result>(
     throw new GraftError('INVALID_OPTION', `${text}, and the list cannot change after the first start. ${advice}`);
   }
   const storage = parseStorage(options, { cluster: name, id });
-  return { ...options, name, id, codec, storage, timeoutMs, snapshotAfterBytes, clock, rng };
+  const { cluster, timings, drainTimeoutMs, logger, signal, clock, rng } = options;
+  // Terms may begin at 1, since a lost log is recognised by its storage id (docs/internals/replication.md, rule 22).
+  const election = { cluster, timings, priority, firstTerm: 1 };
+  const handler = ownHooks(options.handler);
+  const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
+  const settings = settle(id, election);
+  return { ...shell, settings, voters, rpc, machine, codec, storage, timeoutMs, snapshotAfterBytes, reads };
+}
+
+/** Leaves out `currentState` and `grantVote`: a replica's log decides about votes. */
+function ownHooks(handler: ReplicationOptions['handler']): Handler {
+  const asyncError = handler?.asyncError?.bind(handler);
+  return { ...(asyncError && { asyncError }), stateChange: (change) => handler?.stateChange?.(change) };
 }
 
 /** Comes before the checks of the election, whose messages would also offer `size`. */
@@ -197,11 +203,6 @@ function checkSynchronous<Command>(machine: StateMachine<Command, unknown>, code
     const text = `${name}() of the state machine is async, so ${effects[name]}: only restore() may be async`;
     warn(new GraftError('STATE_MACHINE_FAILED', text));
   }
-}
-
-function checkReads({ reads = 'lease' }: ReplicationOptions): void {
-  if (reads === 'lease' || reads === 'quorum') return;
-  throw new GraftError('INVALID_OPTION', `reads is ${describe(reads)}: give 'lease' or 'quorum'`);
 }
 
 function parseStorage(

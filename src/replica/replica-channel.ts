@@ -8,33 +8,32 @@ import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-d
 import { type Codec, TypedChannel } from '../transport/typed-channel.js';
 import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/replica/codec.js';
 
-/** The arguments of {@link ReplicaChannel.open}. */
-export interface ReplicaChannelStart extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
+export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;
   readonly cluster: ClusterName;
   /** The ids of the other replicas. */
   readonly peers: readonly NodeId[];
   readonly clock: Pick<Clock, 'afterPendingInput'>;
-  /** Takes a message of another node. Must not throw. */
+  /** Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
   readonly signal: AbortSignal | undefined;
 }
 
-/** The room that a message needs beside its data: two ids, some numbers, and the names of the fields. */
+/** The overhead of a message: two ids, some numbers, and the field tags. */
 const ENVELOPE_BYTES = 1_024;
 /**
- * The most bytes of entries that share a message. Node reads 64 KiB from a socket at a time. The NATS client puts a longer
- * message together in buffers of several times its length, and V8 answers those with full garbage collections.
+ * The limit for the entries in one message. Node.js reads 64 KiB from a socket at a time. The NATS client assembles a
+ * longer message in buffers of several times its length, which cause full garbage collections.
  */
 const MESSAGE_BYTES = 40 * 1_024;
 
-/** A request, and the follower that it is for. */
 type AddressedRequest = readonly [to: NodeId, request: AppendRequest];
 
-/** Carries the messages between replicas. They go beside those of the election. */
+/** Carries the messages between replicas, except those of the election. */
 export class ReplicaChannel {
-  readonly #channel: ReplicaPeers;
-  readonly #start: ReplicaChannelStart;
+  /** Set while the channel is open. Messages are dropped before and after that. */
+  #channel: ReplicaPeers | undefined;
+  readonly #options: ReplicaChannelOptions;
   /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
   readonly #held = new Map<NodeId, AppendRequest>();
   /** The requests with entries that wait for {@link flush}. */
@@ -43,40 +42,41 @@ export class ReplicaChannel {
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
 
-  private constructor(channel: ReplicaPeers, start: ReplicaChannelStart) {
-    this.#channel = channel;
-    this.#start = start;
+  constructor(options: ReplicaChannelOptions) {
+    this.#options = options;
   }
 
-  /** Resolves when messages of others will arrive. Rejects as `ChannelDriver.openChannel` does. */
-  static async open(start: ReplicaChannelStart): Promise<ReplicaChannel> {
-    return new ReplicaChannel(await openPeerChannel(start), start);
+  /** Resolves when messages of the others will arrive. Rejects as `ChannelDriver.openChannel` does. */
+  async open(): Promise<this> {
+    this.#channel = await openPeerChannel(this.#options);
+    return this;
   }
 
-  /** The most bytes that a command can have, or a part of a snapshot, so that it fits into one message. */
-  get longestData(): number {
+  /** The size limit for a command or a part of a snapshot, so that it fits into one message. */
+  get maxDataBytes(): number {
+    if (this.#channel === undefined) return 0;
     return (this.#channel.longestPayload ?? Number.POSITIVE_INFINITY) - ENVELOPE_BYTES;
   }
 
   /**
-   * Sends a message. A request with entries waits for {@link flush}, since other followers may get the same.
+   * A request with entries waits for {@link flush}, since other followers may get the same one.
    *
-   * A request that only says what is committed waits for the end of the turn. A commit is often followed by the next
-   * proposal at once, and the request with that entry says the same.
+   * A request that only carries the commit index waits for the end of the turn. A commit is often followed at once by the
+   * next proposal, whose request carries it too.
    */
   send(to: NodeId, message: ReplicaMessage): void {
     if (message.kind !== 'appendRequest') {
-      this.#channel.send(to, encodeReplicaMessage(message));
+      this.#channel?.send(to, encodeReplicaMessage(message));
     } else if (message.entries.length === 0) {
       this.#held.set(to, message);
-      this.#turn ??= this.#start.clock.afterPendingInput(() => this.#sendHeld());
+      this.#turn ??= this.#options.clock.afterPendingInput(() => this.#sendHeld());
     } else {
       this.#held.delete(to);
       this.#gathered.push([to, message]);
     }
   }
 
-  /** Sends the requests with entries. Call it when all effects of an input are carried out. */
+  /** Sends the requests with entries. Call it after the effects of each input. */
   flush(): void {
     const requests = this.#gathered;
     if (requests.length === 0) return;
@@ -84,10 +84,12 @@ export class ReplicaChannel {
     this.#sendRequests(requests);
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.flush();
     this.#sendHeld();
-    return this.#channel.close();
+    const channel = this.#channel;
+    this.#channel = undefined;
+    await channel?.close();
   }
 
   #sendHeld(): void {
@@ -101,27 +103,28 @@ export class ReplicaChannel {
   /** Encodes a request once for all followers that keep up. If all of them do, it is also sent once. */
   #sendRequests(requests: readonly AddressedRequest[]): void {
     const channel = this.#channel;
-    const longest = channel.longestPayload ?? Number.POSITIVE_INFINITY;
-    const shared = sharedBy(this.#start.peers, requests);
+    if (channel === undefined) return;
+    const maxBytes = channel.longestPayload ?? Number.POSITIVE_INFINITY;
+    const shared = sharedBy(this.#options.peers, requests);
     if (shared !== undefined && channel.sendToAll !== undefined) {
-      for (const payload of this.#encode(shared, longest)) channel.sendToAll(payload);
+      for (const payload of this.#encode(shared, maxBytes)) channel.sendToAll(payload);
       return;
     }
     let encoded: { readonly request: AppendRequest; readonly payloads: readonly Uint8Array[] } | undefined;
     for (const [to, request] of requests) {
       if (encoded === undefined || !isSameRequest(encoded.request, request)) {
-        encoded = { request, payloads: this.#encode(request, longest) };
+        encoded = { request, payloads: this.#encode(request, maxBytes) };
       }
       for (const payload of encoded.payloads) channel.send(to, payload);
     }
   }
 
   /** Encodes a request as one message, or as several with a part of its entries each. */
-  #encode(request: AppendRequest, longest: number): readonly Uint8Array[] {
+  #encode(request: AppendRequest, maxBytes: number): readonly Uint8Array[] {
     const { entries } = request;
     if (entries.length <= 1 || roomFor(entries) <= MESSAGE_BYTES) {
       const payload = encodeReplicaMessage(request);
-      if (payload.length <= longest) return [payload];
+      if (payload.length <= maxBytes) return [payload];
     }
     const middle = Math.floor(entries.length / 2);
     const last = entries[middle - 1];
@@ -131,16 +134,18 @@ export class ReplicaChannel {
     }
     const previous = { term: last.term, index: last.index };
     return [
-      ...this.#encode({ ...request, entries: entries.slice(0, middle) }, longest),
-      ...this.#encode({ ...request, previous, entries: entries.slice(middle) }, longest),
+      ...this.#encode({ ...request, entries: entries.slice(0, middle) }, maxBytes),
+      ...this.#encode({ ...request, previous, entries: entries.slice(middle) }, maxBytes),
     ];
   }
 
-  /** A command has to fit before it becomes an entry. So this server takes less than that of the leader back then. */
+  /**
+   * A command has to fit before it becomes an entry, so this server's limit is lower than that of the leader at the time.
+   */
   #reportTooLong(index: LogIndex | undefined): void {
     if (index === this.#reported) return;
     this.#reported = index;
-    const { id, report } = this.#start;
+    const { id, report } = this.#options;
     const text = `entry ${index} is longer than a message over the NATS server of replica ${id}, so nobody gets it from there`;
     report(new GraftError('COMMAND_TOO_LARGE', `${text}: give all servers the same max_payload, the greatest one`));
   }
@@ -156,7 +161,7 @@ function sharedBy(peers: readonly NodeId[], requests: readonly AddressedRequest[
   return isShared ? first : undefined;
 }
 
-/** Compares two requests of this node. A leader never changes its entries, so term and indexes stand for them. */
+/** A leader never changes its entries, so term and indexes identify them. */
 function isSameRequest(one: AppendRequest, other: AppendRequest): boolean {
   return (
     one.term === other.term &&
@@ -168,14 +173,14 @@ function isSameRequest(one: AppendRequest, other: AppendRequest): boolean {
 }
 
 /** An open channel to the other replicas. */
-export interface ReplicaPeers extends PeerChannel {
+interface ReplicaPeers extends PeerChannel {
   /** Sends `payload` to all of them as one message. Absent where the transport has no subjects. */
   sendToAll?(payload: Uint8Array): void;
 }
 
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
-export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>): Promise<ReplicaPeers> {
-  const { driver, cluster, id, peers, report, ended, signal } = start;
+export async function openPeerChannel(options: Omit<ReplicaChannelOptions, 'clock'>): Promise<ReplicaPeers> {
+  const { driver, cluster, id, peers, report, ended, signal } = options;
   const codec: Codec<ReplicaMessage> = {
     encode: encodeReplicaMessage,
     decode: (payload, mayKeep) => decodeReplicaMessage(mayKeep ? keep(payload) : new Uint8Array(payload)),
@@ -183,7 +188,7 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
   if ('openPeerChannel' in driver) {
     const receive = (message: ReplicaMessage, from: NodeId): void => {
       checkSender(message, from);
-      start.receive(message);
+      options.receive(message);
     };
     const direct = await TypedChannel.toPeers(driver, { codec, receive, report });
     return {
@@ -197,8 +202,8 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
   const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
   const broadcast = broadcastOf(cluster, id);
   const permissions = 'what replicas need is in docs/reference/nats.md, permissions';
-  const options = { id, subjects, codec, receive: start.receive, report, ended, permissions };
-  const channel = await TypedChannel.onSubjects(driver, options, signal);
+  const context = { id, subjects, codec, receive: options.receive, report, ended, permissions };
+  const channel = await TypedChannel.onSubjects(driver, context, signal);
   return {
     get longestPayload() {
       return channel.longestPayload;
@@ -209,21 +214,20 @@ export async function openPeerChannel(start: Omit<ReplicaChannelStart, 'clock'>)
   };
 }
 
-/** The greatest ratio of a buffer to the payload in it that is kept. */
-const MOST_BUFFER_RATIO = 4;
+const MAX_BUFFER_RATIO = 4;
 
 /**
- * Returns the bytes of a payload, for entries that stay in memory. A small part of a large buffer is copied. Otherwise it
- * would hold all of that buffer, and the bounds of rule 29 would not know.
+ * Returns the bytes of a payload, for entries that stay in memory. A small slice of a large buffer is copied. Otherwise it
+ * would retain the whole buffer, unseen by the bounds of rule 29.
  */
 function keep(payload: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = payload;
-  if (buffer.byteLength > MOST_BUFFER_RATIO * length) return new Uint8Array(payload);
-  // A part of a Buffer costs far more than one of a plain array, and each command needs one.
+  if (buffer.byteLength > MAX_BUFFER_RATIO * length) return new Uint8Array(payload);
+  // Slicing a Buffer costs far more than slicing a Uint8Array, and each command needs a slice.
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** Refuses a message in the name of another replica. Otherwise one certificate could acknowledge for a majority. */
+/** Rejects a message in the name of another replica. Otherwise one certificate could acknowledge for a majority. */
 function checkSender(message: ReplicaMessage, from: NodeId): void {
   const named = senderNamedIn(message) ?? from;
   if (named === from) return;
@@ -239,14 +243,14 @@ function senderNamedIn(message: ReplicaMessage): NodeId | undefined {
   return 'from' in message ? message.from : undefined;
 }
 
-/** Returns the subject of messages to one replica. All subjects of a cluster begin alike, so one permission covers them. */
+/** All subjects of a cluster share a prefix, so one permission covers them. */
 function inboxOf(cluster: ClusterName, to: NodeId): string {
   return `graft.${cluster}.${to}.replica`;
 }
 
 /**
- * Returns the subject of messages from one replica to all others. The sender must not get them back. So each replica has a
- * subject of its own, which is too long for the wildcards of its node on a `NatsLink`.
+ * A sender must not receive its own broadcasts, so each replica has its own subject. It is too long to match the wildcards
+ * of its node on a `NatsLink`.
  */
 function broadcastOf(cluster: ClusterName, from: NodeId): string {
   return `graft.${cluster}.${from}.to.followers`;

@@ -7,19 +7,17 @@ import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, splitChunks }
 import type { CommandCodec, StateMachine } from './state-machine.js';
 import { describeRefused, isThenable, tagOf, toBytes } from './state-machine.js';
 
-/** The end of a command. */
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }
-  /** `apply` has thrown this. It is the same on every node. */
+  /** `apply` has thrown this, as it does on every replica. */
   | { readonly kind: 'threw'; readonly error: unknown };
 
 /**
- * The end of each command of a proposal, in order. It is `unknown` if an earlier copy was applied, or may have been: the
- * results of that one are not kept.
+ * The outcome of each command of a proposal, in order. It is `unknown` if a duplicate was applied earlier, or may have
+ * been: results are not kept.
  */
 export type ProposalOutcome<Result> = readonly CommandOutcome<Result>[] | 'unknown';
 
-/** A proposal that has come to its end. */
 export interface AppliedProposal<Result> {
   readonly id: RequestId;
   readonly outcome: ProposalOutcome<Result>;
@@ -29,55 +27,56 @@ export interface AppliedProposal<Result> {
 interface RunningEntry<Result> {
   readonly index: LogIndex;
   readonly commands: readonly Uint8Array[];
-  /** The ends of those that are applied so far. */
+  /** The outcomes so far. */
   readonly outcome: CommandOutcome<Result>[];
 }
 
-/** The state that all nodes share: the user's state machine, and what is needed to give it each command once. */
+/** The state that all replicas share: the user's state machine, and what is needed to give it each command exactly once. */
 export class ReplicatedState<Command, Result> {
   readonly #machine: StateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
+  readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
   #recent = new RecentProposals();
   #timeMs = 0;
   /** The index of the last command. Commands that share an entry each get their own (rule 32, batches). */
   #commandIndex = 0;
-  /** The newest list of voters in an entry. A snapshot has it, since its entries are removed (rule 28, snapshots). */
+  /** The newest configuration in an entry. Snapshots include it, since they replace the entries (rule 28, snapshots). */
   #voters: SeatList | undefined;
 
-  constructor(machine: StateMachine<Command, Result>, codec: CommandCodec<Command>) {
+  /** @param onApplied receives the outcome of every entry that has commands. */
+  constructor(
+    machine: StateMachine<Command, Result>,
+    codec: CommandCodec<Command>,
+    onApplied: (proposal: AppliedProposal<Result>) => void,
+  ) {
+    this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
   }
 
   /**
-   * Applies the next entry.
-   * @param ended hears the outcome, unless the entry has no commands.
-   * @param mustPause is asked between two commands. If so, this yields, and the caller can let others have a turn.
-   * @throws GraftError `COMMAND_UNREADABLE` when this node cannot read the command. It has to stop then: the others have
-   *   applied it.
+   * Applies the next entry. Yields between two commands whenever `mustPause` returns true.
+   * @throws GraftError `COMMAND_UNREADABLE` when a command cannot be decoded. The replica has to stop then, since the
+   *   others have applied it.
    */
-  *apply(
-    { index, payload, voters }: LogEntry,
-    ended: (proposal: AppliedProposal<Result>) => void,
-    mustPause: () => boolean,
-  ): Generator<void> {
+  *apply({ index, payload, voters }: LogEntry, mustPause: () => boolean): Generator<void> {
     this.#voters = voters ?? this.#voters;
     if (payload.length === 0) return;
     const { origin, serial, appliedIndex, timeMs, commands } = read({ decode: decodeCommandBatch }, payload, index);
     const id = { origin, serial };
     const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
-    // If the proposing node has applied the earlier copy, it has the result already, and this is no news for it.
-    if (finding !== 'new') return ended({ id, outcome: 'unknown' });
+    // If the proposer has applied the earlier duplicate, it has the result already, and ignores this one.
+    if (finding !== 'new') return this.#onApplied({ id, outcome: 'unknown' });
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
     const outcome: CommandOutcome<Result>[] = [];
     while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
-    ended({ id, outcome });
+    this.#onApplied({ id, outcome });
   }
 
   /**
-   * Captures the state as it is now, which must be between two entries. The chunks are encoded when they are asked for.
-   * @throws GraftError `STATE_MACHINE_FAILED`, now or when a chunk is asked for.
+   * Captures the current state, which must be between two entries. The chunks are encoded lazily.
+   * @throws GraftError `STATE_MACHINE_FAILED`, now or during iteration.
    */
   capture(): Iterable<Uint8Array> {
     const header = {
@@ -106,10 +105,7 @@ export class ReplicatedState<Command, Result> {
     return restoreChunks(this.#machine, chunks);
   }
 
-  /**
-   * Goes on with the commands of an entry, until `mustPause` says so.
-   * @returns false if some of them are left.
-   */
+  /** Continues with the commands of an entry. Returns false if it has paused before the last one. */
   #runUntil(mustPause: () => boolean, { commands, outcome, index }: RunningEntry<Result>): boolean {
     for (let bytes = commands[outcome.length]; bytes !== undefined; bytes = commands[outcome.length]) {
       outcome.push(this.#run(bytes, index));
@@ -160,10 +156,10 @@ type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore'>
 const SNAPSHOT_ADVICE = 'No snapshot was written, and the log grows until one is';
 
 /**
- * Captures the state as it is now. The chunks after the first are encoded when they are asked for.
- * @throws GraftError `STATE_MACHINE_FAILED`, now or when a chunk is asked for.
+ * Captures the current state. The chunks after the first are encoded lazily.
+ * @throws GraftError `STATE_MACHINE_FAILED`, now or during iteration.
  */
-export function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
+function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
   const returned: unknown = inSnapshot(() => machine.snapshot());
   if (!isIterable(returned) || ArrayBuffer.isView(returned)) {
     throw unusable(
@@ -172,7 +168,7 @@ export function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
   }
   // Later commands may append to an array that is part of the state.
   const chunks = inSnapshot(() => (Array.isArray(returned) ? [...returned] : returned)[Symbol.iterator]());
-  // A generator function begins with this call. Later it would capture a later state.
+  // A generator starts running with this call. Any later, it would capture a later state.
   const first = nextChunk(chunks);
   return (function* () {
     for (let chunk = first; chunk !== undefined; chunk = nextChunk(chunks)) yield chunk;
@@ -183,7 +179,7 @@ export function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
  * Replaces the state. Returns a promise if `restore()` does: the state must not be touched before that resolves.
  * @throws GraftError `STATE_MACHINE_FAILED`, also as the rejection of that promise.
  */
-export function restoreChunks(machine: Snapshotting, chunks: Iterable<Uint8Array>): Promise<unknown> | undefined {
+function restoreChunks(machine: Snapshotting, chunks: Iterable<Uint8Array>): Promise<unknown> | undefined {
   const fail = (cause: unknown): never => {
     const text = `restore() of the state machine failed: ${causeText(cause)}`;
     const advice = 'The snapshot is kept: start a version that can read it';

@@ -1,35 +1,35 @@
 import { describe } from '../base/names.js';
 
-/** The place and the time of a command. They are the same on every node. */
+/** The index and time of a command. They are the same on every replica. */
 export interface Entry {
   /**
-   * The number of the command: it rises with each one, and may skip numbers. It can be ahead of the indexes in `status()`,
-   * since commands that come together share an entry of the log.
+   * Increases with each command, and may skip numbers. It can be ahead of the indexes in `status()`, since commands that
+   * arrive together share an entry of the log.
    */
   readonly index: number;
   /**
-   * Milliseconds since 1970, by the clock of the leader that took the command. It never goes back. Use it instead of
-   * `Date.now()`, which differs from node to node.
+   * Milliseconds since 1970, by the clock of the leader that accepted the command. It never decreases. Use it instead of
+   * `Date.now()`, which differs between replicas.
    */
   readonly timeMs: number;
 }
 
 /**
- * Holds a state in memory. Every node has one, and gives it the same commands in the same order. So all of them are in the
- * same state, as long as `apply` goes by nothing else: no clock, no random number, no file, no order of a set that came
- * from outside.
+ * Holds a state in memory. Every replica has one, and gives it the same commands in the same order. They all reach the same
+ * state if `apply` is deterministic: it must not depend on a clock, random numbers, files, or the order of a set from
+ * outside.
  */
 export interface StateMachine<Command, Result> {
   /**
-   * Applies a command, at once: a promise as the result is refused. The node that proposed it gets the result, or the error
-   * that this throws. After an error the state must be as it was before.
+   * Applies a command synchronously: a promise as the result is rejected. The replica that proposed it gets the result, or
+   * the error that this throws. After an error the state must be unchanged.
    */
   apply(command: Command, entry: Entry): Result;
 
   /**
-   * Captures the state as it is now. The chunks are asked for later, bit by bit, while commands go on being applied. So a
-   * change that comes after this call must not be in them: copy what can change, and encode the copy in the chunks. It
-   * must not be async: a promise or an async generator is refused.
+   * Captures the current state. The chunks are read later, while further commands are being applied, and must not reflect
+   * those: copy what can change, and encode the copy in the chunks. It must not be async: a promise or an async generator
+   * is rejected.
    */
   snapshot(): Iterable<Uint8Array>;
 
@@ -53,7 +53,7 @@ export interface CommandCodec<Command> {
   readonly readsInPlace?: boolean | undefined;
 }
 
-// Checks of what the user's functions return. They use tags, since `instanceof` fails for values of another realm, as in Jest.
+// Checks for the results of user code. They use tags, since `instanceof` fails for values of another realm, as in Jest.
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
@@ -79,8 +79,8 @@ export function isUint8Array(value: unknown): value is Uint8Array {
 }
 
 /**
- * Names the type of a value that is refused. The content is left out, since it is the user's data. If the value is a
- * promise, nobody will await it, so its rejection is kept from ending the process.
+ * Names the type of a rejected value. The content is left out, since it is the user's data. Nobody will await a promise, so
+ * its rejection is kept from ending the process.
  */
 export function describeRefused(value: unknown): string {
   if (isThenable(value)) {

@@ -1,3 +1,4 @@
+import type { Instant } from '../base/instants.js';
 import { type MachineClocks, machineClocks, SteplessWallTime } from './machine-clocks.js';
 
 /** A pending timer of a {@link Clock}. */
@@ -117,4 +118,9 @@ class DelayTicks {
     this.#dueMs = nowMs + this.#everyMs;
     if (lateMs > this.#everyMs) for (const { onLate } of this.watchers) onLate(lateMs);
   }
+}
+
+/** The current time by both clocks. */
+export function instantOf(clock: Clock): Instant {
+  return { nowMs: clock.nowMs(), wallMs: clock.wallMs() };
 }

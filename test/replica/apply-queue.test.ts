@@ -1,4 +1,4 @@
-// Rule 27, applying: each copy applies the committed entries, in order, and nothing else.
+// Rule 27, applying: each replica applies the committed entries, in order, and nothing else.
 import { expect, test } from 'vitest';
 import type { LogEntry } from '../../src/core/replication/log.js';
 import { ApplyQueue } from '../../src/replica/apply-queue.js';
@@ -11,12 +11,15 @@ class QueueOnSlowDisk {
   readonly #reads: ((entries: readonly LogEntry[]) => void)[] = [];
   readonly queue = new ApplyQueue({
     clock: this.clock,
-    entries: () => new Promise((resolve) => this.#reads.push(resolve)),
-    apply: ({ payload }) => {
-      this.applied.push(Buffer.from(payload).toString());
-      return [].values();
+    group: { replicator: undefined },
+    log: { read: () => new Promise((resolve) => this.#reads.push(resolve)) },
+    state: {
+      apply: ({ payload }) => {
+        this.applied.push(Buffer.from(payload).toString());
+        return [].values();
+      },
     },
-    failed: (error) => {
+    onFailure: (error) => {
       throw error;
     },
   });
@@ -68,15 +71,21 @@ test('a slow state machine gives messages a turn every 5 ms, however many entrie
         return clock.afterPendingInput(callback);
       },
     },
-    entries: (from) => {
-      reads += 1;
-      return entries.slice(from - 1);
+    group: {
+      replicator: {
+        recent: (from) => {
+          reads += 1;
+          return entries.slice(from - 1);
+        },
+      },
     },
-    apply: () => {
-      spentMs += 1;
-      return [].values();
+    state: {
+      apply: () => {
+        spentMs += 1;
+        return [].values();
+      },
     },
-    failed: (error) => {
+    onFailure: (error) => {
       throw error;
     },
   });

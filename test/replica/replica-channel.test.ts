@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
-import { ReplicaChannel, type ReplicaChannelStart } from '../../src/replica/replica-channel.js';
+import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/replica-channel.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { A, B, C } from '../core/replication/one-replicator.js';
@@ -18,9 +18,9 @@ const REQUEST: AppendRequest = {
 const nothing = () => undefined;
 const close = async () => undefined;
 
-function openChannel(driver: ReplicaChannelStart['driver'], receive: ReplicaChannelStart['receive'] = nothing) {
+function openChannel(driver: ReplicaChannelOptions['driver'], receive: ReplicaChannelOptions['receive'] = nothing) {
   const start = { id: A, cluster: parseClusterName('log'), clock: new SimulatedClock(), signal: undefined };
-  return ReplicaChannel.open({ ...start, peers: [B, C], driver, receive, report: nothing, ended: nothing });
+  return new ReplicaChannel({ ...start, peers: [B, C], driver, receive, report: nothing, ended: nothing }).open();
 }
 
 /** Opens a channel that notes the bytes that leave. */
@@ -171,7 +171,7 @@ test.each([
 ])('entries that arrive %s', async (_claim, payloadsMayBeKept, bufferBytes, found) => {
   const received: ReplicaMessage[] = [];
   let arrive: (subject: string, payload: Uint8Array) => void = nothing;
-  const driver: ReplicaChannelStart['driver'] = {
+  const driver: ReplicaChannelOptions['driver'] = {
     async openChannel({ receive }) {
       arrive = receive;
       return { payloadsMayBeKept, publish: nothing, close };

@@ -7,61 +7,40 @@ import { seededRng } from '../../src/testing/random.js';
 
 const id = parseNodeId('a');
 
-function replicaLog(storage: SimulatedLogStorage, voters = [id]): ReplicaLog {
-  const nothing = (): void => undefined;
-  const ports = { written: nothing, failed: nothing, damaged: nothing, opened: nothing };
-  return new ReplicaLog({ storage, id, voters, rng: seededRng(2), timers: new SimulatedClock(), ...ports });
+async function openLog(storage: SimulatedLogStorage, voters = [id]) {
+  const log = new ReplicaLog({ storage, id, voters, rng: seededRng(2), timers: new SimulatedClock() });
+  const listener = await log.open(() => ({
+    logWritten: vi.fn(),
+    logFailed: vi.fn(),
+    logReopened: vi.fn(),
+    logCorrupt: vi.fn(),
+  }));
+  return { log, listener };
 }
 
 function newStorage(options: Pick<SimulatedLogStorageOptions, 'passage'> = {}): SimulatedLogStorage {
   return new SimulatedLogStorage({ owner: { cluster: parseClusterName('owners'), id }, rng: seededRng(1), ...options });
 }
 
-test('a log refuses voters that are others than its own', async () => {
+test('a log rejects voters other than its own', async () => {
   const storage = newStorage();
-  const log = replicaLog(storage);
-  await log.start();
+  const { log } = await openLog(storage);
   log.write(1, [{ kind: 'voters', version: 1, seats: [{ voter: id, storageId: 1 }], isInForce: true }]);
-  await log.end();
-  const more = replicaLog(storage, [id, parseNodeId('b')]);
-  await expect(more.start()).rejects.toThrow(
+  await log.close();
+  await expect(openLog(storage, [id, parseNodeId('b')])).rejects.toThrow(
     /cluster.voters is a, b, and the log belongs to a cluster of a: give these/,
   );
-  await replicaLog(storage).start();
-});
-
-test('a log is new for the election until its directory has a seat, also after a restart with a term', async () => {
-  const storage = newStorage();
-  const log = replicaLog(storage);
-  await log.start();
-  log.write(1, [
-    { kind: 'hardState', term: 5, votedFor: undefined },
-    { kind: 'voters', version: 1, seats: [{ voter: id, storageId: 1 }], isInForce: true },
-  ]);
-  await log.end();
-  const restarted = replicaLog(storage);
-  await restarted.start();
-  expect(await restarted.open()).toMatchObject({ term: 5, isNew: true });
-  await restarted.end();
-
-  const stored = await storage.open({ createStorageId: () => 1, written: vi.fn(), failed: vi.fn() });
-  const seats = [{ voter: id, storageId: stored.storageId }];
-  stored.write(1, [{ kind: 'voters', version: 2, seats, isInForce: true }]);
-  await stored.close();
-  const seated = replicaLog(storage);
-  await seated.start();
-  expect(await seated.open()).toMatchObject({ term: 5, isNew: false });
+  await openLog(storage);
 });
 
 test('a snapshot from the leader that comes while a replica writes one of its own spoils neither', async () => {
-  const log = replicaLog(newStorage());
-  await log.start();
+  const { log } = await openLog(newStorage());
   const snapshots = [7, 9].map((index) => ({ term: 1, index, state: new Uint8Array(100_000).fill(index) }));
   await Promise.all(snapshots.map((snapshot) => log.saveSnapshot(snapshot)));
   const found = await log.readSnapshot();
   expect(found?.index).toBe(9);
   expect(found?.state.length === 100_000 && found.state.every((byte) => byte === 9)).toBe(true);
-  await log.end();
+  await log.close();
 });
 
 test('a log that closes keeps its directory until a snapshot that is being written has ended', async () => {
@@ -73,13 +52,12 @@ test('a log that closes keeps its directory until a snapshot that is being writt
       land();
     },
   });
-  const log = replicaLog(storage);
-  await log.start();
+  const { log } = await openLog(storage);
   isHeld = true;
   const saved = log.saveSnapshot({ term: 1, index: 7, state: new Uint8Array(10) });
   await vi.waitUntil(() => rename !== undefined, { timeout: 30_000 });
   let hasEnded = false;
-  const ended = log.end().then(() => {
+  const ended = log.close().then(() => {
     hasEnded = true;
   });
   // All steps of a simulated disk but the one that is held end within a turn.
@@ -89,7 +67,7 @@ test('a log that closes keeps its directory until a snapshot that is being writt
   await Promise.all([saved, ended]);
 });
 
-test('after a failed write, a log is not read anew while an old segment is being removed', async () => {
+test('after a failed write, a log is not read again while an old segment is being removed', async () => {
   let remove: (() => void) | undefined;
   let [isHeld, isFull] = [false, false];
   const storage = newStorage({
@@ -99,15 +77,19 @@ test('after a failed write, a log is not read anew while an old segment is being
       land();
     },
   });
-  const log = replicaLog(storage);
-  await log.start();
-  for (let term = 1; term <= 5; term++) await log.save({ term, votedFor: undefined, nodeId: id, isNew: false });
+  const { log, listener } = await openLog(storage);
+  for (let term = 1; term <= 5; term++) {
+    log.write(term, [{ kind: 'hardState', term, votedFor: undefined }]);
+    await vi.waitUntil(() => log.durableTerm === term, { timeout: 30_000, interval: 1 });
+  }
   const open = vi.spyOn(storage, 'open');
   isHeld = true;
   const dropped = log.dropPrefix(0);
   await vi.waitUntil(() => remove !== undefined, { timeout: 30_000 });
   isFull = true;
-  await expect(log.save({ term: 6, votedFor: undefined, nodeId: id, isNew: false })).rejects.toThrow('no space left');
+  log.write(6, [{ kind: 'hardState', term: 6, votedFor: undefined }]);
+  await vi.waitUntil(() => listener.logFailed.mock.calls.length > 0, { timeout: 30_000 });
+  expect(listener.logFailed.mock.calls[0]?.[0].message).toContain('no space left');
   isFull = false;
   await new Promise((resolve) => setImmediate(resolve));
   // A segment that goes between the list of the files and its reading would look like damage.
@@ -115,5 +97,5 @@ test('after a failed write, a log is not read anew while an old segment is being
   remove?.();
   await dropped;
   await vi.waitUntil(() => log.durableTerm === 5, { timeout: 30_000 });
-  await log.end();
+  await log.close();
 });

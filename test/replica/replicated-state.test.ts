@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../src/replica/json-codec.js';
-import { type AppliedProposal, type ProposalOutcome, ReplicatedState } from '../../src/replica/replicated-state.js';
+import { type ProposalOutcome, ReplicatedState } from '../../src/replica/replicated-state.js';
 import type { StateMachine } from '../../src/replica/state-machine.js';
 import { encodeCommandBatches, joinChunks } from '../../src/wire/replica/codec.js';
 
@@ -22,15 +22,21 @@ class Sum implements StateMachine<number, number> {
   }
 }
 
+const outcomes = new WeakMap<object, ProposalOutcome<unknown>>();
+
+function stateOf<Result>(machine: StateMachine<number, Result>): ReplicatedState<number, Result> {
+  const state = new ReplicatedState(machine, jsonCodec<number>(), ({ outcome }) => void outcomes.set(state, outcome));
+  return state;
+}
+
 /** Applies the whole entry `index`, which has these commands. */
 function applyEntry<Result>(state: ReplicatedState<number, Result>, index: number, numbers: readonly number[]) {
   const commands = numbers.map((number) => Buffer.from(String(number)));
   const batch = { origin: 1, serial: index, appliedIndex: 0, timeMs: 0, commands };
-  const outcomes: ProposalOutcome<Result>[] = [];
+  outcomes.delete(state);
   const payload = Buffer.concat(encodeCommandBatches([batch], 0));
-  const ended = ({ outcome }: AppliedProposal<Result>) => outcomes.push(outcome);
-  Array.from(state.apply({ index, term: 1, payload }, ended, () => true));
-  return outcomes[0];
+  Array.from(state.apply({ index, term: 1, payload }, () => true));
+  return outcomes.get(state);
 }
 
 test('an error of apply is the result of the command, and the next command is applied', () => {
@@ -43,7 +49,7 @@ test('an error of apply is the result of the command, and the next command is ap
     snapshot: () => machine.snapshot(),
     restore: (chunks) => machine.restore(chunks),
   };
-  const state = new ReplicatedState(failing, jsonCodec<number>());
+  const state = stateOf(failing);
   expect(applyEntry(state, 1, [-1, 5])).toEqual([
     { kind: 'threw', error: new RangeError('only positive numbers') },
     { kind: 'applied', result: 5 },
@@ -62,7 +68,7 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
     snapshot: () => [],
     restore: () => undefined,
   };
-  const state = new ReplicatedState(machine, jsonCodec<number>());
+  const state = stateOf(machine);
   const message = expect.stringMatching(/^apply\(\) of the state machine has returned a promise/);
   expect(applyEntry(state, 1, [1])?.[0]).toMatchObject({ kind: 'threw', error: { code: 'INVALID_OPTION', message } });
   // Node.js reports unhandled rejections before the next turn of the event loop.
@@ -72,7 +78,7 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
 
 test('a snapshot that a generator writes has the state of the moment when it was captured', () => {
   const machine = new Sum();
-  const state = new ReplicatedState(machine, jsonCodec<number>());
+  const state = stateOf(machine);
   applyEntry(state, 1, [1]);
   const captured = state.capture();
   applyEntry(state, 2, [2]);
@@ -87,6 +93,10 @@ test.each([
 ])('%s', (_claim, readsInPlace, isOwn) => {
   const found: boolean[] = [];
   const decode = ({ buffer, length }: Uint8Array) => found.push(buffer.byteLength === length);
-  applyEntry(new ReplicatedState(new Sum(), { ...jsonCodec<number>(), decode, readsInPlace }), 1, [1, 2]);
+  applyEntry(
+    new ReplicatedState(new Sum(), { ...jsonCodec<number>(), decode, readsInPlace }, () => undefined),
+    1,
+    [1, 2],
+  );
   expect(found).toEqual([isOwn, isOwn]);
 });

@@ -39,6 +39,22 @@ export function receiverOf(sending: Sending): NodeId | undefined {
 }
 
 /**
+ * Whether `sending` makes an older message obsolete that waits for the same write. While a disk is stalled, there would
+ * otherwise be one response for every heartbeat.
+ */
+export function supersedes(sending: Sending, older: Sending): boolean {
+  return (
+    receiverOf(older) === receiverOf(sending) &&
+    older.message.kind === sending.message.kind &&
+    isPreVote(older.message) === isPreVote(sending.message)
+  );
+}
+
+function isPreVote(message: Message): boolean {
+  return message.kind === 'voteResponse' && message.preVote;
+}
+
+/**
  * An action for the runtime. Effects are ordered: loss of leadership, reports, `persist`, messages, any other state
  * change. Leadership is never gained while a write is pending, so a failed write has nothing to roll back.
  */

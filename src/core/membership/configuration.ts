@@ -1,119 +1,124 @@
 import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { LogIndex } from '../replication/log.js';
+import type { Electorate } from './electorate.js';
 import type { ReplicaSeat, SeatList, StorageId } from './seats.js';
 
-/** A list of voters in the log, and the entry that has it. */
-export interface PlacedSeatList {
-  readonly index: LogIndex;
+/** A configuration in the log, and the index of its entry. */
+export interface ConfigurationEntry {
+  readonly index: number;
   readonly voters: SeatList;
 }
 
-/** The arguments of {@link SeatLists}. */
-export interface SeatListsStart {
-  /** This node, and its directory. */
+export interface ConfigurationOptions {
+  readonly electorate: Electorate;
+  /** This replica's id and storage id. */
   readonly own: ReplicaSeat;
-  /** The list that is on the disk, beside the entries. */
+  /** The configuration that is stored beside the entries. */
   readonly written: SeatList | undefined;
-  /** The lists in the entries, in order. */
-  readonly inLog: readonly PlacedSeatList[];
+  /** The configurations in the entries, in order. */
+  readonly inLog: readonly ConfigurationEntry[];
 }
 
 /**
- * Knows which directories count (docs/internals/replication.md, rule 22, lost disk). A voter that comes back with an empty
- * directory has forgotten entries that were committed by its word, so it must not vote for a leader that lacks them.
+ * The members of a cluster, as one replica knows them (docs/internals/replication.md, rule 22, lost disk). A member is an
+ * id and a storage id. A replica that returns with an empty directory has lost entries that were committed on its
+ * acknowledgement, so it must not vote for a leader that lacks them: it is a learner until the leader has promoted it.
  */
-export class SeatLists {
+export class Configuration {
+  readonly electorate: Electorate;
   readonly own: ReplicaSeat;
-  /** The lists in the log that are not known to be committed, in order. */
-  #inLog: readonly PlacedSeatList[];
-  /** The newest list that was given to the disk. */
+  /** The ids of the other members. */
+  readonly peers: readonly NodeId[];
+  /** The configurations in the log that are not known to be committed, in order. */
+  #inLog: readonly ConfigurationEntry[];
   #saved: SeatList | undefined;
   #savedBy: WriteNumber = 0;
   #written: SeatList | undefined;
 
-  constructor({ own, written, inLog }: SeatListsStart) {
+  constructor({ electorate, own, written, inLog }: ConfigurationOptions) {
+    this.electorate = electorate;
     this.own = own;
+    this.peers = (electorate.voters ?? []).filter((voter) => voter !== own.voter);
     this.#inLog = inLog;
     this.#saved = written;
     this.#written = written;
   }
 
-  /** The list on this node's disk: a committed one, or one that is still to be agreed on. */
+  /** The configuration that is durable here: a committed one, or a proposal of the first start. */
   get written(): SeatList | undefined {
     return this.#written;
   }
 
-  /** The same, or a newer one that is being written. */
+  /** Like {@link written}, but includes a write that is in flight. */
   get saved(): SeatList | undefined {
     return this.#saved;
   }
 
-  /** The list that counts: the newest one in the log, also before it is committed. Undefined until there is one. */
+  /** The configuration in effect: the newest one in the log, even before it is committed. Undefined until there is one. */
   get newest(): SeatList | undefined {
     const committed = this.#saved?.isInForce ? this.#saved : undefined;
     const appended = this.#inLog.at(-1)?.voters;
     return appended !== undefined && appended.version > (committed?.version ?? 0) ? appended : committed;
   }
 
-  /** True while the log has a list that is not known to be committed. */
+  get storageIds(): readonly StorageId[] {
+    return this.newest?.seats.map(({ storageId }) => storageId) ?? [];
+  }
+
+  /** Whether the log has a configuration that is not known to be committed. */
   get isChanging(): boolean {
     return this.#inLog.length > 0;
   }
 
   /**
-   * True if this node may vote, and counts. It has written down that the list with its directory is committed. Before
-   * that, the voters that were there without it may be needed to know what is committed.
+   * Whether this replica votes and counts toward a quorum. It does once it has durably recorded that a configuration with
+   * its storage id is committed. Until then, the previous voters may be needed to tell what is committed.
    */
-  get isSeated(): boolean {
-    return this.#written?.isInForce === true && has(this.#written, this.own) && this.lists(this.own);
+  get isVoter(): boolean {
+    return this.#written?.isInForce === true && hasMember(this.#written, this.own) && this.lists(this.own);
   }
 
-  /** Tells whether this directory has the seat of its voter. */
+  /** Whether the configuration in effect has this id with this storage id. */
   lists(seat: ReplicaSeat): boolean {
-    return this.newest !== undefined && has(this.newest, seat);
+    return this.newest !== undefined && hasMember(this.newest, seat);
   }
 
-  /** Tells whether a candidate takes this directory for that of the voter. It has asked for a vote of another one if not. */
+  /** Whether a candidate's configuration has this directory. If not, its request was meant for another one. */
   isListedBy(storageIds: readonly StorageId[]): boolean {
     return storageIds.includes(this.own.storageId);
   }
 
-  append(list: PlacedSeatList): void {
+  append(list: ConfigurationEntry): void {
     this.#inLog = [...this.#inLog, list];
   }
 
-  /** Forgets the lists in the entry `from` and in all after it, which were removed. */
-  truncate(from: LogIndex): void {
+  /** Drops the configurations in the entry `from` and in all later ones. */
+  truncate(from: number): void {
     this.#inLog = this.#inLog.filter(({ index }) => index < from);
   }
 
-  /** Takes in that the entries up to `index` are committed. Returns the newest list in them, if there is one. */
-  commit(index: LogIndex): SeatList | undefined {
+  /** Marks the entries up to `index` as committed. Returns the newest configuration among them, if any. */
+  commit(index: number): SeatList | undefined {
     if (this.#inLog.length === 0) return undefined;
     const committed = this.#inLog.findLast((list) => list.index <= index);
     this.#inLog = this.#inLog.filter((list) => list.index > index);
     return committed?.voters;
   }
 
-  /** Notes that a list is being written. */
   saving(voters: SeatList, write: WriteNumber): void {
     this.#saved = voters;
     this.#savedBy = write;
   }
 
-  /** Notes that all writes up to this one are durable. */
   onWritten(upTo: WriteNumber): void {
     if (this.#savedBy <= upTo) this.#written = this.#saved;
   }
 }
 
-/** Returns the directory that counts as the log of `voter`. */
 export function storageIdOf({ seats }: SeatList, voter: NodeId): StorageId | undefined {
   return seats.find((seat) => seat.voter === voter)?.storageId;
 }
 
-/** Tells whether the list has this very seat. */
-export function has(list: SeatList, { voter, storageId }: ReplicaSeat): boolean {
+export function hasMember(list: SeatList, { voter, storageId }: ReplicaSeat): boolean {
   return storageIdOf(list, voter) === storageId;
 }

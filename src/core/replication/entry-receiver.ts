@@ -4,37 +4,34 @@ import type { LogEntry, LogIndex } from './log.js';
 import type { AppendRequest } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
 
-/** The leader that a follower copies, and what is known of its log. It holds for one term. */
-interface CopiedLeader {
+/** What a follower knows about the leader of one term. */
+interface FollowedLeader {
   readonly term: Term;
   readonly id: NodeId;
   /**
-   * The last entry that is proved to agree with the leader's log (docs/internals/replication.md, rule 17, acknowledgement). What
-   * follows may come from an older leader, and be replaced.
+   * The last entry that is proved to match the leader's log (docs/internals/replication.md, rule 17, acknowledgement).
+   * Later ones may come from an older leader, and be replaced.
    */
   proved: LogIndex;
-  /** The last entry that the leader has called committed. It may arrive before the entry itself. */
+  /** The leader's commit index. It may arrive before the entry itself. */
   committed: LogIndex;
   acknowledged: LogIndex;
-  /** True if the leader was told that this directory counts. */
-  knowsSeat: boolean;
-  /** True if the leader waits for an answer. */
+  /** Whether the last acknowledgement said that this replica is a voter. */
+  reportedAsVoter: boolean;
+  /** Whether the leader waits for a response. */
   isWaiting: boolean;
 }
 
-/** Copies the leader's log into that of a follower (rules 17 and 21; diss. 3.5). */
+/** The follower's side of log replication (rules 17 and 21; diss. 3.5). */
 export class EntryReceiver {
   protected readonly state: ReplicationState;
-  #leader: CopiedLeader | undefined;
+  #leader: FollowedLeader | undefined;
 
   constructor(state: ReplicationState) {
     this.state = state;
   }
 
-  /**
-   * Takes in entries. A request of a newer term is dropped: the election learns of that term by a heartbeat, and the
-   * leader asks again.
-   */
+  /** A request of a newer term is dropped: the election learns that term from a heartbeat, and the leader retries. */
   onRequest(request: AppendRequest): void {
     const { election, term } = this.state;
     if (request.term !== term || election.leads) return;
@@ -45,10 +42,10 @@ export class EntryReceiver {
       this.state.add({ kind: 'diverged', index: previous.index });
       return;
     }
-    const disagreesAt = this.#disagreement(request);
-    if (disagreesAt !== undefined) {
+    const mismatchAt = this.#findMismatch(request);
+    if (mismatchAt !== undefined) {
       leader.isWaiting = false;
-      if (request.acknowledgedBy === this.state.voters.own.storageId) {
+      if (request.acknowledgedBy === this.state.configuration.own.storageId) {
         this.state.add({ kind: 'forgotten', index: previous.index });
         return;
       }
@@ -57,8 +54,8 @@ export class EntryReceiver {
         term,
         voter: this.state.id,
         previousIndex: previous.index,
-        lastIndex: disagreesAt,
-        storageId: this.state.voters.own.storageId,
+        lastIndex: mismatchAt,
+        storageId: this.state.configuration.own.storageId,
       });
       return;
     }
@@ -66,29 +63,29 @@ export class EntryReceiver {
     leader.proved = Math.max(leader.proved, previous.index + entries.length);
     leader.committed = Math.max(leader.committed, request.commitIndex);
     this.state.commitIndex = Math.max(this.state.commitIndex, this.committedUpTo(leader));
-    // Also where nothing is new: this node may have heard of the term, and not written it down yet.
-    this.state.saveTerm();
+    // Even without new entries: an acknowledgement needs a durable term.
+    this.state.saveHardState();
     if (this.state.flushed.last >= leader.proved) this.acknowledge();
   }
 
-  /** Takes in that the log up to `index` is that of a snapshot from the leader. */
+  /** Records that a snapshot from the leader has replaced the log up to `index`. */
   onInstalled(index: LogIndex): void {
     if (this.#leader !== undefined) this.#leader.proved = Math.max(this.#leader.proved, index);
   }
 
-  /** Tells the leader what is on the disk and agrees with its log, if that is news or the leader waits for it. */
+  /** Acknowledges the entries that are durable and match, if that has changed or the leader waits for it. */
   acknowledge(): void {
-    const { term, id, commitIndex, isTermDurable, election, voters } = this.state;
-    const { isSeated } = voters;
+    const { term, id, commitIndex, isHardStateDurable, election, configuration } = this.state;
+    const { isVoter } = configuration;
     const leader = this.#leader;
     // Nothing is acknowledged under a term that is over (rule 19, position).
-    if (leader === undefined || leader.term !== term || election.leads || !isTermDurable) return;
+    if (leader === undefined || leader.term !== term || election.leads || !isHardStateDurable) return;
     const matchIndex = this.acknowledgedUpTo(leader);
-    if (!leader.isWaiting && matchIndex <= leader.acknowledged && leader.knowsSeat === isSeated) return;
+    if (!leader.isWaiting && matchIndex <= leader.acknowledged && leader.reportedAsVoter === isVoter) return;
     leader.isWaiting = false;
     leader.acknowledged = matchIndex;
-    leader.knowsSeat = isSeated;
-    const { storageId } = voters.own;
+    leader.reportedAsVoter = isVoter;
+    const { storageId } = configuration.own;
     this.state.send(leader.id, {
       kind: 'acknowledgement',
       term,
@@ -96,24 +93,24 @@ export class EntryReceiver {
       matchIndex,
       commitIndex,
       storageId,
-      isSeated,
+      isSeated: isVoter,
     });
   }
 
-  /** The last entry to acknowledge: on the disk, and proved to agree (rule 17). */
-  protected acknowledgedUpTo({ proved }: Pick<CopiedLeader, 'proved'>): LogIndex {
+  /** The last entry to acknowledge: durable, and proved to match (rule 17). */
+  protected acknowledgedUpTo({ proved }: Pick<FollowedLeader, 'proved'>): LogIndex {
     return Math.min(this.state.flushed.last, proved);
   }
 
   /** The last entry that is committed as far as this follower can tell (rule 17). */
-  protected committedUpTo({ proved, committed }: Pick<CopiedLeader, 'proved' | 'committed'>): LogIndex {
+  protected committedUpTo({ proved, committed }: Pick<FollowedLeader, 'proved' | 'committed'>): LogIndex {
     return Math.min(proved, committed);
   }
 
   /**
-   * Appends the entries that are missing. Removes those that differ, from the first one on, and no others (rule 21,
-   * matching): a request that arrives late has fewer entries than this log, which is no difference.
-   * @returns false if a committed entry would have to go.
+   * Appends the missing entries. Truncates only at the first conflict (rule 21, matching): a late request has fewer entries
+   * than this log, which is no conflict.
+   * @returns false if a committed entry would have to be removed.
    */
   protected takeEntries(entries: readonly LogEntry[]): boolean {
     const { log, commitIndex } = this.state;
@@ -129,22 +126,30 @@ export class EntryReceiver {
     return true;
   }
 
-  #follow({ term, leader }: AppendRequest): CopiedLeader {
+  #follow({ term, leader }: AppendRequest): FollowedLeader {
     if (this.#leader?.term === term) return this.#leader;
-    // Committed entries agree with those of every later leader.
+    // Committed entries match those of every later leader.
     const proved = this.state.commitIndex;
-    this.#leader = { term, id: leader, proved, committed: 0, acknowledged: 0, knowsSeat: false, isWaiting: false };
+    this.#leader = {
+      term,
+      id: leader,
+      proved,
+      committed: 0,
+      acknowledged: 0,
+      reportedAsVoter: false,
+      isWaiting: false,
+    };
     return this.#leader;
   }
 
-  /** Tells whether the leader has another entry where this node has a committed one. */
+  /** Whether the leader has a different entry where this replica has a committed one. */
   #contradicts({ previous: { index, term } }: AppendRequest): boolean {
     const own = index <= this.state.commitIndex ? this.state.log.termOf(index) : undefined;
     return own !== undefined && own !== term;
   }
 
-  /** Returns the last entry that may agree with the leader's log, if the one before the new entries does not. */
-  #disagreement({ previous }: AppendRequest): LogIndex | undefined {
+  /** If `previous` does not match this log, returns the last entry that may. */
+  #findMismatch({ previous }: AppendRequest): LogIndex | undefined {
     const { log, commitIndex } = this.state;
     if (previous.index > log.last.index) return log.last.index;
     if (previous.index <= log.base.index || log.termOf(previous.index) === previous.term) return undefined;

@@ -1,62 +1,63 @@
 import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import type { LogEntry, LogIndex, LogPosition } from './log.js';
+import type { ConfigurationEntry } from '../membership/configuration.js';
+import type { SeatList, StorageId } from '../membership/seats.js';
+import type { HardState, LogEntry, LogIndex, LogPosition } from './log.js';
 
-/** Entries of one term that follow each other. */
+/** Consecutive entries of one term. */
 interface TermRun {
   readonly term: Term;
   readonly first: LogIndex;
 }
 
-/** The memory that an entry takes beside its payload, roughly. */
+/** The approximate memory overhead of an entry. */
 const ENTRY_BYTES = 100;
 
-/** The content of a log when a node starts. */
-export interface LogViewStart {
-  /** The last entry that was removed, since a snapshot has it; `0` and `0` if there is none. */
+export interface LogViewOptions {
+  /** The last entry that was compacted; `0` and `0` if there is none. */
   readonly base: LogPosition;
   /** The entries after it, in order. Of each term, the first one is enough, and of the last term also the last one. */
-  readonly positions: Iterable<LogPosition>;
+  readonly positions: readonly LogPosition[];
 }
 
 /**
- * Knows the terms of all entries, and keeps the newest entries in memory. Older ones are on the disk alone.
+ * The terms of all entries, and a cache of the newest entries. Older ones are only on disk.
  *
  * Terms rarely change, so the terms of a million entries take a few numbers.
  */
 export class LogView {
   #base: LogPosition;
-  /** The first run has the base, so there is always one. */
+  /** Never empty: the first run contains the base. */
   #runs: TermRun[];
   #last: LogPosition;
   /** The newest entries, without gaps. The last of them is the last entry of the log. */
   #recent: LogEntry[] = [];
   #recentBytes = 0;
 
-  constructor({ base, positions }: LogViewStart) {
+  constructor({ base, positions }: LogViewOptions) {
     this.#base = base;
     this.#last = base;
     this.#runs = [runFrom(base)];
     for (const position of positions) this.#extend(position);
   }
 
-  /** The last entry that was removed. Its term is still known, and that of no entry before it. */
+  /** The last entry that was compacted. Its term is still known, unlike those of earlier entries. */
   get base(): LogPosition {
     return this.#base;
   }
 
-  /** The last entry (docs/internals/replication.md, rule 19, position). It may not be on the disk yet. */
+  /** The last entry (docs/internals/replication.md, rule 19, position). It may not be durable yet. */
   get last(): LogPosition {
     return this.#last;
   }
 
-  /** Returns the term of an entry; undefined where the log has none, or only a snapshot has it. */
+  /** Undefined for an entry that is beyond the end of the log, or before its base. */
   termOf(index: LogIndex): Term | undefined {
     if (index < this.#base.index || index > this.#last.index) return undefined;
     return this.#runs[this.#runAt(index)]?.term;
   }
 
-  /** Returns the index of the first entry that has the same term as the entry `index`, and all entries between. */
+  /** The index of the first entry with the same term as the entry `index`. */
   startOfTerm(index: LogIndex): LogIndex {
     return this.#runs[this.#runAt(index)]?.first ?? this.#base.index;
   }
@@ -79,17 +80,17 @@ export class LogView {
     }
   }
 
-  /** Removes the entries up to `upTo`, which must be there. A snapshot has them. */
+  /** Removes the entries up to `upTo`, which a snapshot covers. */
   compact(upTo: LogIndex): void {
     const term = this.termOf(upTo);
     if (term === undefined || upTo <= this.#base.index) return;
     this.#base = { term, index: upTo };
     this.#runs = this.#runs.slice(this.#runAt(upTo));
     const oldest = this.#recent[0]?.index;
-    if (oldest !== undefined && oldest <= upTo) this.#forget(upTo - oldest + 1);
+    if (oldest !== undefined && oldest <= upTo) this.#evict(upTo - oldest + 1);
   }
 
-  /** Removes all entries. The next one follows after `base`, which is the last one of a snapshot from the leader. */
+  /** Removes all entries. The next one follows `base`, the last entry of a snapshot from the leader. */
   restart(base: LogPosition): void {
     this.#base = base;
     this.#last = base;
@@ -99,8 +100,8 @@ export class LogView {
   }
 
   /**
-   * Returns the entry `from` and some of those after it: at least one, and otherwise no more than `maxBytes` of payload.
-   * Returns undefined if memory does not have the entry `from`.
+   * Returns cached entries starting at `from`: at least one, and otherwise up to `maxBytes` of payload. Undefined if the
+   * entry `from` is not cached.
    */
   recent(from: LogIndex, maxBytes: number): readonly LogEntry[] | undefined {
     const oldest = this.#recent[0]?.index;
@@ -116,11 +117,10 @@ export class LogView {
   }
 
   /**
-   * Forgets the oldest entries in memory until they take `maxBytes` at most. Entries after `upTo` stay: the disk may not
-   * have them yet.
+   * Evicts the oldest cached entries until the rest fit into `maxBytes`. Those after `upTo` stay: they may not be durable.
    */
-  forget(upTo: LogIndex, maxBytes: number): void {
-    // Half of the room is made at once. Otherwise each further entry would move all others.
+  evict(upTo: LogIndex, maxBytes: number): void {
+    // Evicting down to half the limit avoids shifting the array for every further entry.
     if (this.#recentBytes <= maxBytes) return;
     let count = 0;
     let left = this.#recentBytes;
@@ -129,10 +129,10 @@ export class LogView {
       left -= sizeOf(entry);
       count += 1;
     }
-    this.#forget(count);
+    this.#evict(count);
   }
 
-  #forget(count: number): void {
+  #evict(count: number): void {
     for (const entry of this.#recent.splice(0, count)) this.#recentBytes -= sizeOf(entry);
   }
 
@@ -141,9 +141,9 @@ export class LogView {
     this.#last = { term, index };
   }
 
-  /** Returns the place of the run that has the entry `index`; -1 if none has it. */
+  /** The position in `#runs` of the run with the entry `index`; -1 if there is none. */
   #runAt(index: LogIndex): number {
-    // Nearly all questions are about the newest terms.
+    // Nearly all lookups are for the newest terms.
     return this.#runs.findLastIndex(({ first }) => first <= index);
   }
 }
@@ -156,25 +156,38 @@ function sizeOf({ payload }: LogEntry): number {
   return payload.length + ENTRY_BYTES;
 }
 
-/** A log, as it was found on the disk. */
+/** A log as it was read from disk. */
 export interface FoundLog {
   /** The last entry of the newest snapshot. */
   readonly snapshot: LogPosition | undefined;
-  /** The positions of the entries, as for {@link LogViewStart}. */
+  /** The positions of the entries, as for {@link LogViewOptions}. */
   readonly positions: readonly LogPosition[];
   /** The index that the next entry would get. */
   readonly nextIndex: LogIndex;
 }
 
-/** A log that goes on from its snapshot. */
-export interface OpenedLog extends LogViewStart {
-  /** True if the entries on the disk have to be removed: they do not belong to the snapshot. */
+/** A log that continues from its snapshot. */
+export interface OpenedLog extends LogViewOptions {
+  /** Whether the entries on disk have to be removed, because they do not connect to the snapshot. */
   readonly isRestarted: boolean;
 }
 
+/** Everything that the consensus core needs from a log that has just been opened. */
+export interface RecoveredLog {
+  readonly storageId: StorageId;
+  readonly hardState: HardState;
+  readonly log: OpenedLog;
+  /** The last entry of the newest snapshot, which covers only committed entries; 0 if there is none. */
+  readonly snapshotIndex: LogIndex;
+  /** The configuration that is stored beside the entries. */
+  readonly voters: SeatList | undefined;
+  readonly snapshotVoters: SeatList | undefined;
+  readonly votersInLog: readonly ConfigurationEntry[];
+}
+
 /**
- * Joins the newest snapshot and the entries that were found (docs/internals/replication.md, rule 28, snapshots). A crash may have
- * come between a snapshot from the leader and the removal of entries that it has replaced. Then the snapshot counts.
+ * Joins the newest snapshot and the entries on disk (docs/internals/replication.md, rule 28, snapshots). A crash may have
+ * come between saving a snapshot from the leader and removing the entries that it replaces. The snapshot wins then.
  * @throws GraftError `LOG_CORRUPT` when entries between the two are missing.
  */
 export function openLog({ snapshot, positions, nextIndex }: FoundLog): OpenedLog {
@@ -188,8 +201,8 @@ export function openLog({ snapshot, positions, nextIndex }: FoundLog): OpenedLog
     throw new GraftError('LOG_CORRUPT', `${text}: ${advice}`);
   }
   const isWhole = firstIndex === 1 || first === undefined;
-  // The entry before the oldest one has no known term. So the oldest one serves as the end of what was removed.
-  const found: LogViewStart = isWhole ? { base: none, positions } : { base: first, positions: positions.slice(1) };
+  // The term of the entry before the oldest one is unknown, so the oldest one becomes the base.
+  const found: LogViewOptions = isWhole ? { base: none, positions } : { base: first, positions: positions.slice(1) };
   if (snapshot === undefined) return { ...found, isRestarted: false };
   if (firstIndex === snapshot.index + 1) return { base: snapshot, positions, isRestarted: false };
   if (first !== undefined && new LogView(found).termOf(snapshot.index) === snapshot.term) {

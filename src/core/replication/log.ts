@@ -1,6 +1,6 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { SeatList, StorageId } from '../membership/seats.js';
+import type { SeatList } from '../membership/seats.js';
 
 /** The position of an entry in the log: a safe integer from 1. */
 export type LogIndex = number;
@@ -48,52 +48,16 @@ export interface LogSnapshot {
   readonly state: Uint8Array;
 }
 
-/** The last entry of a log: its term, and its index. `0` and `0` for an empty log. */
+/** The term and index of an entry; both are 0 before the first one. The position of a log is that of its last entry. */
 export interface LogPosition {
   readonly term: Term;
   readonly index: LogIndex;
 }
 
-/** The part of a request for votes by which a voter decides about the candidate. */
-export interface Candidate {
-  readonly position: LogPosition;
-  /** The directories that the candidate takes for those of the voters (rule 22, lost disk). */
-  readonly storageIds: readonly StorageId[];
-}
-
-const NUMBER_BYTES = 8;
-
 /**
- * Tells whether a log that ends at `one` has everything that a committed log has, as far as a log that ends at `other`
- * can tell (docs/internals/replication.md, rule 19, position; diss. 3.6.1). The term decides. The index counts only within one
- * term: a longer log with an older last term may lack committed entries.
+ * Whether a log that ends at `one` is at least as up to date as one that ends at `other` (rule 19, position; diss. 3.6.1).
+ * The index counts only within one term: a longer log with an older last term may lack committed entries.
  */
 export function isAtLeast(one: LogPosition, other: LogPosition): boolean {
   return one.term > other.term || (one.term === other.term && one.index >= other.index);
-}
-
-/** Encodes a candidate, for its request for votes. */
-export function encodeCandidate({ position, storageIds }: Candidate): Uint8Array {
-  const numbers = [position.term, position.index, ...storageIds];
-  const bytes = new Uint8Array(numbers.length * NUMBER_BYTES);
-  // Writes byte by byte, the highest first. A DataView would move the bytes out of the heap, which costs more than the rest.
-  for (const [at, number] of numbers.entries()) {
-    let place = (at + 1) * NUMBER_BYTES;
-    for (let left = number; left > 0; left = Math.floor(left / 256)) bytes[--place] = left % 256;
-  }
-  return bytes;
-}
-
-/** Decodes the result of {@link encodeCandidate}. Returns undefined for anything else. */
-export function decodeCandidate(bytes: Uint8Array): Candidate | undefined {
-  if (bytes.length % NUMBER_BYTES !== 0) return undefined;
-  const numbers: number[] = [];
-  for (let from = 0; from < bytes.length; from += NUMBER_BYTES) {
-    let number = 0;
-    for (let at = from; at < from + NUMBER_BYTES; at++) number = number * 256 + (bytes[at] ?? 0);
-    numbers.push(number);
-  }
-  const [term, index, ...storageIds] = numbers;
-  if (term === undefined || index === undefined || !numbers.every(Number.isSafeInteger)) return undefined;
-  return { position: { term, index }, storageIds };
 }

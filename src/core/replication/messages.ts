@@ -3,49 +3,46 @@ import type { NodeId } from '../../base/names.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogEntry, LogIndex, LogPosition } from './log.js';
 
-/** Gives a follower the entries that come after `previous`, and tells what is committed (diss. 3.5). */
+/** AppendEntries (diss. 3.5): the entries after `previous`, and the commit index. */
 export interface AppendRequest {
   readonly kind: 'appendRequest';
   readonly term: Term;
   readonly leader: NodeId;
-  /** The entry before the first of `entries`. The follower has to have it, or else the logs do not agree there. */
+  /** The entry before the first of `entries`. A follower that does not have it rejects the request. */
   readonly previous: LogPosition;
-  /** Without gaps. May be empty: then it asks whether the logs agree, or only tells what is committed. */
+  /** Consecutive. Empty in a probe, and in a request that only carries the commit index. */
   readonly entries: readonly LogEntry[];
-  /** The last entry that the leader knows to be committed. */
   readonly commitIndex: LogIndex;
-  /** The directory that has acknowledged `previous` to this leader. Only said to a follower that fell silent (rule 22). */
+  /** The storage id that has acknowledged `previous` to this leader. Only sent after a timeout (rule 22, lost disk). */
   readonly acknowledgedBy?: StorageId | undefined;
 }
 
-/** Tells the leader which entries a follower has on its disk (docs/internals/replication.md, rule 17, acknowledgement). */
+/** Reports the durable entries of a follower (docs/internals/replication.md, rule 17, acknowledgement). */
 export interface Acknowledgement {
   readonly kind: 'acknowledgement';
   readonly term: Term;
   readonly voter: NodeId;
-  /** The last entry that is on the follower's disk and agrees with the leader's log, together with all before it. */
+  /** The last entry up to which the follower's log is durable and matches the leader's. */
   readonly matchIndex: LogIndex;
-  /** The last entry that the follower knows to be committed. */
   readonly commitIndex: LogIndex;
-  /** The directory that has the entries. */
   readonly storageId: StorageId;
-  /** True once the follower has written down that this directory counts (rule 22, lost disk). */
+  /** Whether the follower is a voter, and has recorded that durably (rule 22, lost disk). */
   readonly isSeated: boolean;
 }
 
-/** Tells the leader that a follower does not have the entry `previous` of a request, or has another one there. */
+/** Rejects a request: the follower lacks the entry `previous`, or has a different one at that index. */
 export interface Mismatch {
   readonly kind: 'mismatch';
   readonly term: Term;
   readonly voter: NodeId;
   /** The index of `previous` in the request. */
   readonly previousIndex: LogIndex;
-  /** The last entry that may agree. The leader tries that one next. */
+  /** The last entry that may match. The leader probes it next. */
   readonly lastIndex: LogIndex;
   readonly storageId: StorageId;
 }
 
-/** Tells which directory a voter has, and which list of voters is on its disk (rule 22, lost disk). */
+/** Announces a replica's storage id and its durable configuration (rule 22, lost disk). */
 export interface SeatNotice {
   readonly kind: 'seatNotice';
   readonly voter: NodeId;
@@ -53,21 +50,21 @@ export interface SeatNotice {
   readonly voters: SeatList | undefined;
 }
 
-/** The messages that copy a log from the leader to its followers, and those about the directories that count. */
+/** The messages of a `Replicator`. */
 export type LogMessage = AppendRequest | Acknowledgement | Mismatch | SeatNotice;
 
 /**
- * Names a request: the process that has made it, as the random number that it drew when it started, and the number of the
- * request there. An answer to a former process of the same node is told apart by it.
+ * Identifies a request by the incarnation of the process that made it, and a serial number. The incarnation tells apart
+ * responses that were meant for an earlier process of the same replica.
  */
 export interface RequestId {
   readonly origin: Incarnation;
   readonly serial: number;
 }
 
-/** Commands that were proposed together, as an entry of the log has them (rule 32, batches). */
+/** The payload of an entry: commands that were proposed together (rule 32, batches). */
 export interface CommandBatch extends RequestId {
-  /** An entry that was committed before the batch was first sent, so all copies follow it (rule 26, exactly once). */
+  /** An entry that was committed before the batch was first sent. All duplicates follow it (rule 26, exactly once). */
   readonly appliedIndex: LogIndex;
   /** The leader's wall time when it appended the batch, in milliseconds since 1970; 0 before (rule 27, applying). */
   readonly timeMs: number;
@@ -75,29 +72,29 @@ export interface CommandBatch extends RequestId {
   readonly commands: readonly Uint8Array[];
 }
 
-/** Asks the leader to append commands. There is no answer but the entry itself, which every node applies. */
+/** Asks the leader to append commands. The only response is the entry itself, which every replica applies. */
 export interface Proposal {
   readonly kind: 'proposal';
   readonly from: NodeId;
   readonly batch: CommandBatch;
 }
 
-/** Says that a proposal was not appended, since too much waits already (rule 29, bounds), or since it is too long. */
+/** Rejects a proposal, because the leader is overloaded (rule 29, bounds) or the command is too large. */
 export interface ProposalRefusal extends RequestId {
   readonly kind: 'refusal';
-  /** The most bytes that the leader can send as a command, if this one has more. */
+  /** The leader's size limit for a command, if this one exceeds it. */
   readonly longestCommand: number | undefined;
 }
 
-/** Asks the leader up to which entry a read has to see the log (rule 24, reads). */
+/** Asks the leader for the index up to which a read has to see the log (rule 24, reads). */
 export interface ReadRequest extends RequestId {
   readonly kind: 'readRequest';
   readonly from: NodeId;
-  /** True if the leader must not go by its lease, and has to ask a quorum. */
+  /** Whether the leader has to confirm its leadership with a quorum, instead of relying on its lease. */
   readonly byQuorum: boolean;
 }
 
-/** Asks a voter whether it knows a newer term, for reads by quorum (rule 24, reads). */
+/** A ReadIndex round: asks a voter whether it knows a newer term (rule 24, reads). */
 export interface ReadRound {
   readonly kind: 'readRound';
   readonly term: Term;
@@ -106,7 +103,7 @@ export interface ReadRound {
   readonly round: number;
 }
 
-/** Says that a voter knew no newer term when a {@link ReadRound} arrived. */
+/** Confirms that a voter knew no newer term when a {@link ReadRound} arrived. */
 export interface ReadRoundAnswer {
   readonly kind: 'readRoundAnswer';
   readonly term: Term;
@@ -115,40 +112,38 @@ export interface ReadRoundAnswer {
   readonly round: number;
 }
 
-/** Answers a {@link ReadRequest}. */
 export interface ReadAnswer extends RequestId {
   readonly kind: 'readAnswer';
   readonly index: LogIndex;
 }
 
 /**
- * A part of a snapshot, for a follower that lacks entries which the leader has removed. The first message has no bytes, and
- * only asks whether the follower is there.
+ * A chunk of a snapshot, for a follower that lacks entries which the leader has compacted. The first message has no data,
+ * and only probes whether the follower is reachable.
  */
 export interface SnapshotPart {
   readonly kind: 'snapshotPart';
   readonly term: Term;
   readonly leader: NodeId;
-  /** The last entry that the snapshot has. */
+  /** The last entry that the snapshot covers. */
   readonly last: LogPosition;
   /** The length of the whole snapshot, in bytes. */
   readonly length: number;
-  /** The place of `data` in it. */
   readonly offset: number;
   readonly data: Uint8Array;
 }
 
-/** Tells the leader which part of a snapshot the follower needs next. */
+/** Requests the next chunk of a snapshot. */
 export interface SnapshotProgress {
   readonly kind: 'snapshotProgress';
   readonly term: Term;
   readonly voter: NodeId;
   readonly lastIndex: LogIndex;
-  /** The place of that part. It is the length of the snapshot once that is installed. */
+  /** The offset of that chunk, or the length of the snapshot once it is installed. */
   readonly offset: number;
 }
 
-/** Everything that the nodes of a replicated log say to each other, beside the messages of the election. */
+/** All messages between replicas, except those of the election. */
 export type ReplicaMessage =
   | LogMessage
   | Proposal

@@ -1,176 +1,163 @@
-import type { Term } from '../../base/messages.js';
+import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { SeatLists } from '../membership/configuration.js';
-import type { Electorate } from '../membership/electorate.js';
-import { SeatDuties } from './configuration-exchange.js';
+import type { Configuration } from '../membership/configuration.js';
+import type { SeatList } from '../membership/seats.js';
+import { ConfigurationExchange } from './configuration-exchange.js';
 import { EntryReceiver } from './entry-receiver.js';
 import { EntrySender } from './entry-sender.js';
-import type { LogEntry, LogIndex } from './log.js';
-import { type Candidate, isAtLeast, type LogPosition } from './log.js';
+import type { LogEntry, LogIndex, LogPosition } from './log.js';
 import type { LogMessage } from './messages.js';
-import type { KnownSeats } from './read-index.js';
-import type { ElectionFacts, ReplicatorInput, ReplicatorOutcome } from './replication-state.js';
-import { FlushedEntries, type ReplicationMemory, ReplicationState, type ReplicatorStart } from './replication-state.js';
+import {
+  type ElectionFacts,
+  FlushedEntries,
+  ReplicationState,
+  type ReplicatorEffect,
+  type ReplicatorOptions,
+} from './replication-state.js';
 
-/** The reason for which a proposal is refused. */
-export type ProposalObstacle = 'notLeader' | 'busy';
+/** Everything that can happen to a {@link Replicator}, with the monotonic time. */
+export type ReplicatorInput = { readonly nowMs: number } & (
+  | { readonly kind: 'logMessage'; readonly message: LogMessage }
+  /** Payloads for new entries. They are dropped unless this replica leads. Check {@link Replicator.isFull} first. */
+  | { readonly kind: 'propose'; readonly payloads: readonly Uint8Array[] }
+  /** All writes up to this one are durable. The state machine has applied the entries up to `applied`; default 0. */
+  | { readonly kind: 'written'; readonly write: WriteNumber; readonly applied?: LogIndex }
+  /** The result of the effect `load`; no entries if the read has failed. */
+  | { readonly kind: 'loaded'; readonly to: NodeId; readonly entries: readonly LogEntry[] }
+  /** A snapshot from the leader is durable here. `last` is its last entry, and `voters` its configuration. */
+  | { readonly kind: 'installed'; readonly last: LogPosition; readonly voters: SeatList | undefined }
+  /** The follower `to` has installed a snapshot that ends at `index`; undefined if it could not be sent. */
+  | { readonly kind: 'snapshotSent'; readonly to: NodeId; readonly index: LogIndex | undefined }
+  /** A durable snapshot of this replica covers the entries up to here. */
+  | { readonly kind: 'compact'; readonly upTo: LogIndex }
+  /** The election needs its term and vote to be durable. */
+  | { readonly kind: 'saveHardState' }
+  /** Leadership has changed, or the deadline has come. Harmless at any other time. */
+  | { readonly kind: 'tick' }
+);
 
-/** Makes the parts of a {@link Replicator}. Tests hand in others, to take a rule away and see the harm. */
-export interface ReplicatorParts extends ReplicationMemory {
+export interface ReplicatorOutcome {
+  readonly effects: readonly ReplicatorEffect[];
+  /** When a `tick` is due, if nothing else happens before; `Infinity` for never. */
+  readonly nextDeadlineMs: number;
+}
+
+/** Factories for the parts of a {@link Replicator}. Tests replace them with mutants. */
+export interface ReplicatorParts {
+  readonly flushed: (last: LogIndex) => FlushedEntries;
   readonly sender: (state: ReplicationState) => EntrySender;
   readonly receiver: (state: ReplicationState) => EntryReceiver;
 }
 
 export const REPLICATOR_PARTS = Object.freeze<ReplicatorParts>({
   flushed: (last) => new FlushedEntries(last),
-  voters: (start) => new SeatLists(start),
   sender: (state) => new EntrySender(state),
   receiver: (state) => new EntryReceiver(state),
 });
 
 /**
- * One node's part in copying the log: a state machine without a clock, a timer, randomness or IO of its own.
+ * One replica's part in log replication: a state machine without a clock, a timer, randomness or I/O of its own. A
+ * `RaftGroup` drives it, and passes the state of the election with every input, so the two never disagree.
  *
  * ```text
- *                         handle(input) -> { effects, nextDeadlineMs }
- *   Replicator ── EntrySender        while this node leads: copies its log to the others, and commits
- *      ├───────── EntryReceiver      otherwise: copies the leader's log
- *      ├───────── SeatDuties         finds out whether this node's directory counts
- *      └───────── ReplicationState   the log, and what is known about it
+ *                     handle(input, election) -> { effects, nextDeadlineMs }
+ *   Replicator ── EntrySender             while this replica leads: replicates its log, and commits
+ *      ├───────── EntryReceiver           otherwise: appends the leader's entries
+ *      ├───────── ConfigurationExchange   the first configuration, and a learner's request for promotion
+ *      └───────── ReplicationState        the log and its writes
  * ```
- *
- * The election is a state machine of its own. Each input brings what the election says at that very instant, so the two
- * never disagree (docs/internals/replication.md, section 2).
  */
 export class Replicator {
   readonly #state: ReplicationState;
   readonly #receiver: EntryReceiver;
-  readonly #seats: SeatDuties;
+  readonly #exchange: ConfigurationExchange;
   readonly #parts: ReplicatorParts;
-  /** Set while this node leads. */
+  /** Set while this replica leads. */
   #sender: EntrySender | undefined;
-  #shownCommitted: LogIndex;
+  #reportedCommitIndex: LogIndex;
 
-  constructor(start: ReplicatorStart, parts: ReplicatorParts = REPLICATOR_PARTS) {
-    this.#state = new ReplicationState(start, parts);
+  constructor(options: ReplicatorOptions, parts: ReplicatorParts = REPLICATOR_PARTS) {
+    const { base, positions } = options.recovered.log;
+    this.#state = new ReplicationState(options, parts.flushed((positions.at(-1) ?? base).index));
     this.#receiver = parts.receiver(this.#state);
-    this.#seats = new SeatDuties(this.#state);
+    this.#exchange = new ConfigurationExchange(this.#state);
     this.#parts = parts;
-    this.#shownCommitted = this.#state.commitIndex;
+    this.#reportedCommitIndex = this.#state.commitIndex;
   }
 
-  // ---------------------------------------------------------------- questions
+  // ---------------------------------------------------------------- queries
 
-  /** The position of this log (rule 19, position). */
+  get configuration(): Configuration {
+    return this.#state.configuration;
+  }
+
+  /** The last entry of the log (rule 19, position). */
   get position(): LogPosition {
     return this.#state.log.last;
   }
 
-  /** True if this node may vote: its directory counts (rule 22, lost disk). Otherwise it only copies the log. */
-  get isSeated(): boolean {
-    return this.#state.voters.isSeated;
-  }
-
-  /** True if this node may vote, and its disk does not hang. */
-  get mayLead(): boolean {
-    return this.isSeated && !this.#state.isDiskHanging;
-  }
-
-  /** Tells whether this node leads, and `voter` counts and has its whole log on disk (rule 25, transfer). */
-  isCopiedTo(voter: NodeId): boolean {
-    return this.#sender?.isCopiedTo(voter) === true;
-  }
-
-  /** Tells whether this node refuses the candidate for nothing but its log: that lacks entries which this one has. */
-  isAhead({ position, storageIds }: Candidate): boolean {
-    return this.mayVoteFor({ position: this.position, storageIds }) && !isAtLeast(position, this.position);
-  }
-
-  /** The part of this node's request for votes by which others decide about it. */
-  get candidate(): Candidate {
-    const seats = this.#state.voters.newest?.seats ?? [];
-    return { position: this.position, storageIds: seats.map(({ storageId }) => storageId) };
-  }
-
-  /**
-   * Tells whether this node may give its vote: the candidate's log has at least what this one has (rule 19, position), and
-   * the candidate takes this directory for that of the voter (rule 22, lost disk).
-   */
-  mayVoteFor({ position, storageIds }: Candidate): boolean {
-    const { voters } = this.#state;
-    return voters.isSeated && voters.isListedBy(storageIds) && isAtLeast(position, this.position);
-  }
-
-  /** The voters of the cluster. */
-  get electorate(): Electorate {
-    return this.#state.electorate;
-  }
-
-  /** The directories that count (rule 22, lost disk). */
-  get seats(): KnownSeats & Pick<SeatLists, 'newest'> {
-    return this.#state.voters;
-  }
-
-  /** Returns the term of an entry; undefined where the log does not have it. */
-  termOf(index: LogIndex): Term | undefined {
-    return this.#state.log.termOf(index);
-  }
-
-  /** The last entry that is known to be committed. */
   get commitIndex(): LogIndex {
     return this.#state.commitIndex;
   }
 
-  /** Returns the reason for which proposals would be refused now; undefined if they are taken. */
-  refusalOf(election: ElectionFacts): ProposalObstacle | undefined {
-    if (!election.leads) return 'notLeader';
-    return this.#sender?.isFull ? 'busy' : undefined;
+  get isHardStateDurable(): boolean {
+    return this.#state.isHardStateDurable;
+  }
+
+  get isDiskStalled(): boolean {
+    return this.#state.isDiskStalled;
+  }
+
+  /** {@inheritDoc EntrySender.isFull} */
+  get isFull(): boolean {
+    return this.#sender?.isFull === true;
   }
 
   /**
-   * Returns the index up to which a read has to see the log, so that it sees everything that was acknowledged before it
-   * was asked for (rule 24, reads). Undefined unless this node leads, and knows all that is committed (rule 23, serving).
+   * The index up to which a read has to see the log, so that it sees every write that was acknowledged before it (rule 24,
+   * reads). Undefined unless this replica led at the last input, and has committed an entry of its term (rule 23, serving).
    */
-  readIndex(election: ElectionFacts): LogIndex | undefined {
-    const sender = this.#sender;
-    if (!election.leads || sender?.term !== election.term) return undefined;
-    return this.#state.commitIndex >= sender.firstIndex ? this.#state.commitIndex : undefined;
+  get readIndex(): LogIndex | undefined {
+    const { commitIndex } = this.#state;
+    return this.#sender !== undefined && commitIndex >= this.#sender.firstIndex ? commitIndex : undefined;
   }
 
-  /**
-   * Returns the entry `from` and some of those after it, if memory has them: at least one, and otherwise no more than
-   * `maxBytes` of payload.
-   */
+  /** Whether this replica leads, and `voter` is a voter that has its whole log on disk (rule 25, transfer). */
+  isCaughtUp(voter: NodeId): boolean {
+    return this.#sender?.isCaughtUp(voter) === true;
+  }
+
+  /** {@inheritDoc LogView.termOf} */
+  termOf(index: LogIndex): Term | undefined {
+    return this.#state.log.termOf(index);
+  }
+
+  /** {@inheritDoc LogView.recent} */
   recent(from: LogIndex, maxBytes: number): readonly LogEntry[] | undefined {
     return this.#state.log.recent(from, maxBytes);
   }
 
   // ---------------------------------------------------------------- inputs
 
-  /** Takes one input. Returns the effects to perform, and the next deadline. */
-  handle(input: ReplicatorInput): ReplicatorOutcome {
+  handle(input: ReplicatorInput, election: ElectionFacts): ReplicatorOutcome {
     const state = this.#state;
-    state.begin(input);
-    this.#followElection(input.election);
-    this.#take(input);
+    state.begin(input.nowMs, election);
+    if (!election.leads) this.#sender = undefined;
+    else if (this.#sender?.term !== election.term) this.#sender = this.#parts.sender(state);
+    this.#dispatch(input);
     this.#sender?.commit();
-    state.noteCommittedVoters();
+    state.saveCommittedConfiguration();
     this.#sender?.feed(input.nowMs);
-    this.#seats.look(input.nowMs);
-    this.#showCommitted();
-    const sendAtMs = this.#sender?.nextDeadlineMs ?? Number.POSITIVE_INFINITY;
-    const nextDeadlineMs = Math.min(sendAtMs, this.#seats.nextDeadlineMs, state.nextDeadlineMs);
+    this.#exchange.tick(input.nowMs);
+    this.#reportCommitted();
+    const resendAtMs = this.#sender?.nextDeadlineMs ?? Number.POSITIVE_INFINITY;
+    const nextDeadlineMs = Math.min(resendAtMs, this.#exchange.nextDeadlineMs, state.nextDeadlineMs);
     return { effects: state.takeEffects(), nextDeadlineMs };
   }
 
-  #followElection({ leads, term }: ElectionFacts): void {
-    if (!leads) this.#sender = undefined;
-    else if (this.#sender?.term !== term) this.#sender = this.#parts.sender(this.#state);
-  }
-
-  #take(input: ReplicatorInput): void {
+  #dispatch(input: ReplicatorInput): void {
     switch (input.kind) {
-      case 'message':
+      case 'logMessage':
         this.#onMessage(input.message, input.nowMs);
         break;
       case 'propose':
@@ -178,7 +165,7 @@ export class Replicator {
         break;
       case 'written':
         this.#state.written(input.write);
-        this.#forgetUsedEntries(input.applied ?? 0);
+        this.#evictUsedEntries(input.applied ?? 0);
         this.#receiver.acknowledge();
         break;
       case 'loaded':
@@ -194,7 +181,10 @@ export class Replicator {
       case 'compact':
         this.#state.log.compact(input.upTo);
         break;
-      case 'look':
+      case 'saveHardState':
+        this.#state.saveHardState();
+        break;
+      case 'tick':
         break;
       default:
         input satisfies never;
@@ -204,33 +194,27 @@ export class Replicator {
   #onMessage(message: LogMessage, nowMs: number): void {
     if (message.kind === 'appendRequest') {
       this.#receiver.onRequest(message);
-      return;
+    } else if (message.kind === 'seatNotice') {
+      this.#exchange.onNotice(message);
+      this.#sender?.promote(message);
+    } else if (message.term === this.#sender?.term) {
+      // Responses of another term say nothing about this leadership.
+      if (message.kind === 'acknowledgement') this.#sender.onAcknowledgement(message, nowMs);
+      else this.#sender.onMismatch(message);
     }
-    if (message.kind === 'seatNotice') {
-      this.#seats.onNotice(message);
-      this.#sender?.giveSeat(message);
-      return;
-    }
-    // Answers of another term say nothing about this leadership.
-    const sender = message.term === this.#sender?.term ? this.#sender : undefined;
-    if (message.kind === 'acknowledgement') sender?.onAcknowledgement(message, nowMs);
-    else sender?.onMismatch(message);
   }
 
-  /**
-   * Drops the entries from memory that are applied, and that all followers have. V8 frees a buffer that has lived for long
-   * only in a full garbage collection.
-   */
-  #forgetUsedEntries(applied: LogIndex): void {
-    const copied = this.#sender?.copiedToAll ?? Number.POSITIVE_INFINITY;
-    this.#state.log.forget(Math.min(applied, copied, this.#state.flushed.last), 0);
+  /** Evicts entries as soon as they are applied and on all followers. V8 frees an old buffer only in a full collection. */
+  #evictUsedEntries(applied: LogIndex): void {
+    const replicated = this.#sender?.minMatchIndex ?? Number.POSITIVE_INFINITY;
+    this.#state.log.evict(Math.min(applied, replicated, this.#state.flushed.last), 0);
   }
 
-  /** An entry is applied once it is also on this disk. So a restart never has less than what was applied. */
-  #showCommitted(): void {
+  /** An entry is applied only once it is durable here too, so a restart never has less than what was applied. */
+  #reportCommitted(): void {
     const upTo = Math.min(this.#state.commitIndex, this.#state.flushed.last);
-    if (upTo <= this.#shownCommitted) return;
-    this.#shownCommitted = upTo;
+    if (upTo <= this.#reportedCommitIndex) return;
+    this.#reportedCommitIndex = upTo;
     this.#state.add({ kind: 'committed', upTo });
   }
 }

@@ -4,7 +4,7 @@ import type { Entry, StateMachine } from '../state-machine.js';
 export interface MapCommand<Value> {
   readonly key: string;
   readonly value?: Value | undefined;
-  /** The change is made only if this is still the key's version. Undefined: in any case. */
+  /** If given, the change is made only if this is still the key's version. */
   readonly version?: number | undefined;
 }
 
@@ -26,7 +26,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
   readonly #values = new Map<string, VersionedValue<Value>>();
   readonly #changed: (change: MapChange<Value>) => void;
 
-  /** @param changed hears of each change, in order. Must not throw. */
+  /** @param changed receives each change, in order. Must not throw. */
   constructor(changed: (change: MapChange<Value>) => void) {
     this.#changed = changed;
   }
@@ -51,7 +51,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
     return chunksOf([...this.#values]);
   }
 
-  /** Readers hear of each key that differs now, as of a change. */
+  /** Each key that differs afterwards is reported as a change. */
   restore(chunks: Iterable<Uint8Array>): void {
     const before = new Map(this.#values);
     this.#values.clear();
@@ -67,28 +67,26 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
   }
 }
 
-/** A key with its value, as snapshots have it. */
 type StoredValue<Value> = readonly [key: string, value: Value, version: number];
 
-/** The most values in a chunk of a snapshot. */
-const VALUES_IN_CHUNK = 1_000;
-/** A chunk ends earlier once it has so many characters. Heartbeats wait while one is made (rule 28, snapshots). */
-const CHUNK_LENGTH = 256 * 1_024;
+const MAX_CHUNK_VALUES = 1_000;
+/** In characters. Heartbeats wait while a chunk is encoded (rule 28, snapshots). */
+const MAX_CHUNK_LENGTH = 256 * 1_024;
 
 function* chunksOf<Value>(values: readonly (readonly [string, VersionedValue<Value>])[]): Iterable<Uint8Array> {
-  const texts: string[] = [];
+  const encoded: string[] = [];
   let length = 0;
   for (const [at, [key, { value, version }]] of values.entries()) {
-    const text = JSON.stringify([key, value, version] satisfies StoredValue<Value>);
-    texts.push(text);
-    length += text.length;
-    if (texts.length < VALUES_IN_CHUNK && length < CHUNK_LENGTH && at < values.length - 1) continue;
-    yield new TextEncoder().encode(`[${texts.splice(0).join()}]`);
+    const json = JSON.stringify([key, value, version] satisfies StoredValue<Value>);
+    encoded.push(json);
+    length += json.length;
+    if (encoded.length < MAX_CHUNK_VALUES && length < MAX_CHUNK_LENGTH && at < values.length - 1) continue;
+    yield new TextEncoder().encode(`[${encoded.splice(0).join()}]`);
     length = 0;
   }
 }
 
-/** Freezes a value with all that it has. The user gets it as it is, and a change of it would make the copies differ. */
+/** Freezes a value deeply. The user gets this very object, and changing it would make the replicas diverge. */
 function frozen<Value>(value: Value): Value {
   if (typeof value !== 'object' || value === null) return value;
   for (const part of Object.values(value)) frozen(part);

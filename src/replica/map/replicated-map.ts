@@ -10,10 +10,10 @@ import { isThenable } from '../state-machine.js';
 import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from './map-machine.js';
 
 /**
- * A map that several processes share. Each has all of it in memory. A change counts once a majority has it on disk.
+ * A map that several processes share. Each has all of it in memory. A change is committed once a majority has it on disk.
  *
- * Keys are texts. Values are whatever JSON keeps, but not `null` or `undefined`. They come back frozen. A value
- * whose content JSON would lose, such as a `Map` or a promise, is refused with `INVALID_VALUE`.
+ * Keys are strings. Values are whatever JSON keeps, but not `null` or `undefined`. They come back frozen. A value
+ * whose content JSON would lose, such as a `Map` or a promise, is rejected with `INVALID_VALUE`.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
@@ -75,18 +75,18 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return (await this.#read(key, options))?.value;
   }
 
-  /** Returns this process's copy of a value, at once. It may be a moment old, or older where no leader is reached. */
+  /** Returns the local value without waiting. It may be a moment old, or older where no leader is reached. */
   peek(key: string): Value | undefined {
     return this.#machine.values.get(key)?.value;
   }
 
-  /** Lists this process's copies of all keys and values, as {@link peek} returns them. */
+  /** Lists all local keys and values, as {@link peek} returns them. */
   peekAll(): readonly (readonly [key: string, value: Value])[] {
     return [...this.#machine.values].map(([key, { value }]) => [key, value]);
   }
 
   /**
-   * Replaces a value by one that is made of it, so that no change by others is lost. `change` is called again with the
+   * Replaces a value by one that is computed from it, so that no change by others is lost. `change` is called again with the
    * newest value whenever somebody else was quicker. It gets undefined for a key that is not there, and returns undefined
    * to remove it. Nothing is written if it returns the same value. It may be async.
    *
@@ -101,7 +101,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     if (typeof change !== 'function') {
       throw new GraftError(
         'INVALID_OPTION',
-        'the second argument of update() is no function: use set() to give a value',
+        'the second argument of update() is not a function: use set() to give a value',
       );
     }
     for (;;) {
@@ -155,7 +155,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     }, options);
   }
 
-  /** Proposes a change. The first one waits until this process has caught up, so that its readers hear of it. */
+  /** Proposes a change. The first one waits until this process has caught up, so that `changes()` includes it. */
   async #propose(command: MapCommand<Value>, options: Waiting | undefined): Promise<boolean> {
     if (!this.#feeds.hasBegun) await this.#read(command.key, options);
     return await this.#replica.propose(command, options);
@@ -173,29 +173,27 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 }
 
-/** The codes of a read that had no leader for so long. */
+/** The codes of a read that has timed out without a leader. */
 const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
 
 function checkKey(key: unknown): string {
   if (typeof key === 'string') return key;
-  throw new GraftError('INVALID_OPTION', `the key is ${describe(key)}: a key is a text`);
+  throw new GraftError('INVALID_OPTION', `the key is ${describe(key)}: a key is a string`);
 }
 
 /**
- * The readers of a state's changes. They hear nothing before the state has caught up: until then, a process that has
- * started again repeats changes that are old.
+ * The consumers of `changes()`. They receive nothing before the state has caught up: until then, a restarted process
+ * replays old changes.
  */
-export class ChangeFeeds<Change> {
+class ChangeFeeds<Change> {
   readonly #feeds = new Set<AsyncQueue<Change>>();
   #hasBegun = false;
   #isClosed = false;
 
-  /** True as soon as readers hear of changes. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
 
-  /** Lets readers hear of all changes from now on. */
   begin(): void {
     this.#hasBegun = true;
   }
@@ -212,7 +210,6 @@ export class ChangeFeeds<Change> {
     return feed;
   }
 
-  /** Gives a change to all readers. */
   push(change: Change): void {
     if (!this.#hasBegun) return;
     for (const feed of this.#feeds) feed.push(change);

@@ -1,21 +1,18 @@
 // Rule 29, bounds: memory stays bounded with a slow follower, a slow disk, and no quorum. A slow state machine is in
-// ../node/bounds.test.ts.
+// test/replica/bounds.test.ts.
 import { expect, test } from 'vitest';
-import type { ReplicatorInput } from '../../../src/core/replication/replication-state.js';
-import type { Replicator } from '../../../src/core/replication/replicator.js';
-import { A, B, C, replicatorOf } from './one-replicator.js';
+import type { Replicator, ReplicatorInput } from '../../../src/core/replication/replicator.js';
+import { A, B, C, EMPTY_LOG, replicatorOf } from './one-replicator.js';
 
 const MIB = 1_048_576;
 const PAYLOAD = new Uint8Array(MIB / 4);
-const EMPTY_LOG = { base: { term: 0, index: 0 }, positions: [] };
 const election = { term: 1, votedFor: A, leads: true };
-const context = { nowMs: 0, election };
 
 /** Hands the replicator an input, and returns the payload bytes that it sends to each other node. */
 function sentBytes(replicator: Replicator, input: ReplicatorInput): ReadonlyMap<string, number> {
   const bytes = new Map<string, number>();
-  for (const effect of replicator.handle(input).effects) {
-    if (effect.kind !== 'send' || effect.message.kind !== 'appendRequest') continue;
+  for (const effect of replicator.handle(input, election).effects) {
+    if (effect.kind !== 'sendLog' || effect.message.kind !== 'appendRequest') continue;
     const sum = effect.message.entries.reduce((all, { payload }) => all + payload.length, 0);
     bytes.set(effect.to, (bytes.get(effect.to) ?? 0) + sum);
   }
@@ -34,34 +31,34 @@ function bytesInMemory(replicator: Replicator): number {
 function acknowledged(voter: typeof B, matchIndex: number): ReplicatorInput {
   const message = { kind: 'acknowledgement', term: 1, voter, matchIndex, commitIndex: 0 } as const;
   const seat = { storageId: voter === B ? 2 : 3, isSeated: true };
-  return { ...context, kind: 'message', message: { ...message, ...seat } };
+  return { nowMs: 0, kind: 'logMessage', message: { ...message, ...seat } };
 }
 
 test('a leader without a quorum refuses proposals beyond 16 MiB, and takes them again when they are committed', () => {
   const leader = replicatorOf(A, EMPTY_LOG);
-  leader.handle({ ...context, kind: 'look' });
+  leader.handle({ nowMs: 0, kind: 'tick' }, election);
   let taken = 0;
-  while (leader.refusalOf(election) === undefined && taken < 1_000) {
-    leader.handle({ ...context, kind: 'propose', payloads: [PAYLOAD] });
+  while (!leader.isFull && taken < 1_000) {
+    leader.handle({ nowMs: 0, kind: 'propose', payloads: [PAYLOAD] }, election);
     taken += 1;
   }
-  expect(leader.refusalOf(election)).toBe('busy');
+  expect(leader.isFull).toBe(true);
   expect(taken * PAYLOAD.length).toBeLessThanOrEqual(17 * MIB);
-  leader.handle({ ...context, kind: 'written', write: taken + 1 });
-  leader.handle(acknowledged(B, taken + 1));
-  expect(leader.refusalOf(election)).toBeUndefined();
+  leader.handle({ nowMs: 0, kind: 'written', write: taken + 1 }, election);
+  leader.handle(acknowledged(B, taken + 1), election);
+  expect(leader.isFull).toBe(false);
 });
 
 test('a follower that falls silent costs 4 MiB of messages, and no memory: its entries are read from the disk later', () => {
   const leader = replicatorOf(A, EMPTY_LOG);
-  leader.handle({ ...context, kind: 'look' });
-  leader.handle({ ...context, kind: 'written', write: 1 });
-  for (const voter of [B, C]) leader.handle(acknowledged(voter, 1));
+  leader.handle({ nowMs: 0, kind: 'tick' }, election);
+  leader.handle({ nowMs: 0, kind: 'written', write: 1 }, election);
+  for (const voter of [B, C]) leader.handle(acknowledged(voter, 1), election);
   let toSilent = 0;
   for (let index = 2; index < 200; index++) {
-    toSilent += sentBytes(leader, { ...context, kind: 'propose', payloads: [PAYLOAD] }).get(C) ?? 0;
-    leader.handle({ ...context, kind: 'written', write: index });
-    leader.handle(acknowledged(B, index));
+    toSilent += sentBytes(leader, { nowMs: 0, kind: 'propose', payloads: [PAYLOAD] }).get(C) ?? 0;
+    leader.handle({ nowMs: 0, kind: 'written', write: index }, election);
+    leader.handle(acknowledged(B, index), election);
     expect(bytesInMemory(leader)).toBeLessThanOrEqual(9 * MIB);
   }
   expect(toSilent).toBeGreaterThan(0);
@@ -70,14 +67,14 @@ test('a follower that falls silent costs 4 MiB of messages, and no memory: its e
 
 test('a follower takes all entries, also before it knows of a commit, and keeps 8 MiB of them in memory', () => {
   const follower = replicatorOf(B, EMPTY_LOG);
-  const following = { nowMs: 0, election: { term: 1, votedFor: undefined, leads: false } };
+  const following = { term: 1, votedFor: undefined, leads: false };
   for (let index = 1; index < 200; index++) {
     const previous = { term: index === 1 ? 0 : 1, index: index - 1 };
     const entries = [{ index, term: 1, payload: PAYLOAD }];
     const message = { kind: 'appendRequest', term: 1, leader: A, previous, entries, commitIndex: 0 } as const;
-    follower.handle({ ...following, kind: 'message', message });
+    follower.handle({ nowMs: 0, kind: 'logMessage', message }, following);
     expect(follower.position.index).toBe(index);
-    follower.handle({ ...following, kind: 'written', write: index });
+    follower.handle({ nowMs: 0, kind: 'written', write: index }, following);
     expect(bytesInMemory(follower)).toBeLessThanOrEqual(9 * MIB);
   }
 });
@@ -88,25 +85,25 @@ test('a follower with a slow disk holds 4 MiB that are not written, however far 
   let nowMs = 0;
   /** Hands one of the two an input, and delivers what they then say to each other. */
   const tell = (replicator: Replicator, input: ReplicatorInput): void => {
-    const { effects } = replicator.handle({ ...input, nowMs, election: replicator === leader ? election : following });
+    const { effects } = replicator.handle({ ...input, nowMs }, replicator === leader ? election : following);
     for (const effect of effects) {
       if (effect.kind === 'load') {
         const entries = [{ index: effect.from, term: 1, payload: PAYLOAD }];
-        tell(leader, { ...context, kind: 'loaded', to: effect.to, entries });
-      } else if (effect.kind === 'send' && effect.to !== B) {
-        tell(effect.to === A ? leader : slow, { ...context, kind: 'message', message: effect.message });
+        tell(leader, { nowMs: 0, kind: 'loaded', to: effect.to, entries });
+      } else if (effect.kind === 'sendLog' && effect.to !== B) {
+        tell(effect.to === A ? leader : slow, { nowMs: 0, kind: 'logMessage', message: effect.message });
       }
     }
   };
-  tell(leader, { ...context, kind: 'look' });
+  tell(leader, { nowMs: 0, kind: 'tick' });
   // Each write has one entry, so the number of a write is that of its entry.
   let written = 0;
   for (let index = 2; index < 200; index++) {
     nowMs += 30;
-    tell(leader, { ...context, kind: 'propose', payloads: [PAYLOAD] });
-    tell(leader, { ...context, kind: 'written', write: index });
+    tell(leader, { nowMs: 0, kind: 'propose', payloads: [PAYLOAD] });
+    tell(leader, { nowMs: 0, kind: 'written', write: index });
     tell(leader, acknowledged(B, index));
-    if (index % 10 === 0) tell(slow, { ...context, kind: 'written', write: ++written });
+    if (index % 10 === 0) tell(slow, { nowMs: 0, kind: 'written', write: ++written });
     expect((slow.position.index - written) * PAYLOAD.length).toBeLessThanOrEqual(4 * MIB);
   }
   expect([leader.commitIndex, slow.position.index]).toEqual([199, written + 16]);
@@ -119,10 +116,10 @@ test.each([
   ['none that a follower lacks', { applied: 4, write: 4, copied: 1 }, 3],
 ])('of its entries in memory, a leader drops %s', (_which, { applied, write, copied }, kept) => {
   const leader = replicatorOf(A, EMPTY_LOG);
-  leader.handle({ ...context, kind: 'look' });
-  for (let index = 2; index <= 4; index++) leader.handle({ ...context, kind: 'propose', payloads: [PAYLOAD] });
-  leader.handle(acknowledged(B, 4));
-  leader.handle(acknowledged(C, copied));
-  leader.handle({ ...context, kind: 'written', write, applied });
+  leader.handle({ nowMs: 0, kind: 'tick' }, election);
+  for (let index = 2; index <= 4; index++) leader.handle({ nowMs: 0, kind: 'propose', payloads: [PAYLOAD] }, election);
+  leader.handle(acknowledged(B, 4), election);
+  leader.handle(acknowledged(C, copied), election);
+  leader.handle({ nowMs: 0, kind: 'written', write, applied }, election);
   expect(bytesInMemory(leader)).toBe(kept * PAYLOAD.length);
 });

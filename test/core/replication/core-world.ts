@@ -1,20 +1,22 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
 import type { Rng } from '../../../src/base/random.js';
-import { has } from '../../../src/core/membership/configuration.js';
+import { Configuration, hasMember } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { SeatList } from '../../../src/core/membership/seats.js';
+import { candidateOf, mayVoteFor } from '../../../src/core/raft/candidate.js';
 import type { HardState, LogEntry, LogRecord } from '../../../src/core/replication/log.js';
 import { isAtLeast, type LogPosition } from '../../../src/core/replication/log.js';
 import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
-import type {
-  ElectionFacts,
-  ReplicatorEffect,
-  ReplicatorInput,
-} from '../../../src/core/replication/replication-state.js';
-import { REPLICATOR_PARTS, Replicator, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import type { ElectionFacts, ReplicatorEffect } from '../../../src/core/replication/replication-state.js';
+import {
+  REPLICATOR_PARTS,
+  Replicator,
+  type ReplicatorInput,
+  type ReplicatorParts,
+} from '../../../src/core/replication/replicator.js';
 
-/** A message under way, or a disk that reads. */
+/** A message in flight, or a disk that reads. */
 interface Flight {
   readonly to: NodeId;
   readonly message: LogMessage;
@@ -25,6 +27,7 @@ export interface CoreWorldOptions {
   /** The number of voters. Default 3. */
   readonly size?: number;
   readonly parts?: ReplicatorParts;
+  readonly Configuration?: typeof Configuration;
   /** Tells whether a voter gives its vote. Default: by the shipped rule (rule 19, position). */
   readonly grants?: (candidate: LogPosition, voter: LogPosition) => boolean;
   /** True if the cluster starts for the first time. By default, the voters agreed on their directories long ago. */
@@ -33,7 +36,7 @@ export interface CoreWorldOptions {
   readonly diskLoss?: number;
 }
 
-type WithoutContext<T> = T extends ReplicatorInput ? Omit<T, 'nowMs' | 'election'> : never;
+type WithoutContext<T> = T extends ReplicatorInput ? Omit<T, 'nowMs'> : never;
 
 const RESEND_AFTER_MS = 10;
 /** The position of a log that has less than any other. */
@@ -134,11 +137,7 @@ class Machine {
   }
 
   handle(input: WithoutContext<ReplicatorInput>): void {
-    const { effects, nextDeadlineMs } = this.replicator.handle({
-      ...input,
-      nowMs: this.#world.nowMs,
-      election: this.election,
-    });
+    const { effects, nextDeadlineMs } = this.replicator.handle({ ...input, nowMs: this.#world.nowMs }, this.election);
     this.nextDeadlineMs = nextDeadlineMs;
     for (const effect of effects) this.#carryOut(effect);
   }
@@ -165,7 +164,7 @@ class Machine {
     this.disk.pending = [];
     this.election = { ...this.disk.hardState, leads: false };
     this.replicator = this.#start();
-    this.handle({ kind: 'look' });
+    this.handle({ kind: 'tick' });
   }
 
   /** Takes a snapshot of what is committed, and removes the entries before the last one. */
@@ -198,7 +197,7 @@ class Machine {
   vote(term: number, votedFor: NodeId | undefined): void {
     this.election = { term, votedFor, leads: false };
     this.disk.pending.push({ write: undefined, records: [{ kind: 'hardState', term, votedFor }] });
-    this.handle({ kind: 'look' });
+    this.handle({ kind: 'tick' });
   }
 
   #start(): Replicator {
@@ -206,17 +205,16 @@ class Machine {
     // As few positions as a log may give.
     const positions = entries.filter(({ term }, at) => at === entries.length - 1 || term !== entries[at - 1]?.term);
     const log = openLog({ snapshot, positions, nextIndex });
-    if (log.isRestarted) {
-      this.disk.pending.push({ write: undefined, records: [{ kind: 'restart', next: log.base.index + 1 }] });
-    }
     const { electorate, parts } = this.#world;
     const snapshotIndex = snapshot?.index ?? 0;
     this.committed = snapshotIndex;
     this.voters = snapshot?.voters;
     const found = entries.flatMap(({ index, voters }) => (voters === undefined ? [] : { index, voters }));
     const votersInLog = log.isRestarted ? [] : found;
-    const disk = { hardState, log, snapshotIndex, snapshotVoters: snapshot?.voters, storageId, voters, votersInLog };
-    return new Replicator({ id: this.id, electorate, resendAfterMs: RESEND_AFTER_MS, ...disk }, parts);
+    const own = { voter: this.id, storageId };
+    const configuration = new this.#world.Configuration({ electorate, own, written: voters, inLog: votersInLog });
+    const recovered = { hardState, log, snapshotIndex, snapshotVoters: snapshot?.voters };
+    return new Replicator({ configuration, resendAfterMs: RESEND_AFTER_MS, recovered }, parts);
   }
 
   #carryOut(effect: ReplicatorEffect): void {
@@ -224,7 +222,7 @@ class Machine {
       case 'write':
         this.disk.pending.push(effect);
         return;
-      case 'send':
+      case 'sendLog':
         if (this.#world.connects(this.id, effect.to)) {
           this.#world.flights.push({ to: effect.to, message: effect.message });
         }
@@ -252,6 +250,7 @@ class Machine {
 export class CoreWorld {
   readonly electorate: Electorate;
   readonly parts: ReplicatorParts;
+  readonly Configuration: typeof Configuration;
   readonly machines: readonly Machine[];
   readonly flights: Flight[] = [];
   /** The machines that hear nobody, and that nobody hears. */
@@ -273,12 +272,13 @@ export class CoreWorld {
     const voters = ['a', 'b', 'c', 'd', 'e'].slice(0, size).map((id) => parseNodeId(id));
     this.electorate = new Electorate({ voters, size });
     this.parts = parts;
+    this.Configuration = options.Configuration ?? Configuration;
     this.#grants = grants;
     this.#rng = rng;
     const seats = voters.map((voter) => ({ voter, storageId: this.newStorageId() }));
     const list = isFirstStart ? undefined : { version: 1, seats, isInForce: true };
     this.machines = seats.map(({ voter, storageId }) => new Machine(voter, this, { storageId, voters: list }));
-    for (const machine of this.machines) machine.handle({ kind: 'look' });
+    for (const machine of this.machines) machine.handle({ kind: 'tick' });
   }
 
   newStorageId(): number {
@@ -356,13 +356,14 @@ export class CoreWorld {
       this.#pass(RESEND_AFTER_MS / 4);
       const last = this.machines[0]?.replicator.position.index;
       const isHealed = this.machines.every(
-        ({ committed, disk, replicator }) => committed === last && disk.pending.length === 0 && replicator.isSeated,
+        ({ committed, disk, replicator }) =>
+          committed === last && disk.pending.length === 0 && replicator.configuration.isVoter,
       );
       if (isLed && isHealed) return;
     }
     const logs = this.machines.map(
       ({ id, committed, replicator }) =>
-        `${id} ${committed}/${replicator.position.index}${replicator.isSeated ? '' : ' without a seat'}`,
+        `${id} ${committed}/${replicator.position.index}${replicator.configuration.isVoter ? '' : ' as a learner'}`,
     );
     throw new Error(`the logs do not agree after all faults are over: ${logs.join(', ')}`);
   }
@@ -387,19 +388,22 @@ export class CoreWorld {
     const lists = this.machines.flatMap((each) => each.disk.lists);
     const version = Math.max(...lists.map((list) => list.version));
     const newest = lists.filter((list) => list.version === version);
-    return replicator.isSeated && newest.every((list) => has(list, { voter: id, storageId: disk.storageId }));
+    return (
+      replicator.configuration.isVoter &&
+      newest.every((list) => hasMember(list, { voter: id, storageId: disk.storageId }))
+    );
   }
 
   propose(): void {
     const leader = this.#pick(this.machines.filter(({ election }) => election.leads));
-    if (leader === undefined || leader.replicator.refusalOf(leader.election) !== undefined) return;
+    if (leader === undefined || leader.replicator.isFull) return;
     this.#proposals += 1;
     leader.handle({ kind: 'propose', payloads: [Uint8Array.of(1, this.#proposals & 0xff, this.#proposals >> 8)] });
   }
 
   /** Asks for votes. With `isPartial`, some voters are not reached. A node that may not lead does not ask. */
   campaign(candidate: Machine | undefined, { isPartial }: { readonly isPartial: boolean }): void {
-    if (candidate === undefined || !candidate.replicator.isSeated) return;
+    if (candidate === undefined || !candidate.replicator.configuration.isVoter) return;
     const term = candidate.election.term + 1;
     flushAll(candidate);
     candidate.vote(term, candidate.id);
@@ -415,14 +419,14 @@ export class CoreWorld {
     });
     if (!this.electorate.isQuorum(granted.map(({ id }) => id))) return;
     candidate.election = { ...candidate.election, leads: true };
-    candidate.handle({ kind: 'look' });
+    candidate.handle({ kind: 'tick' });
   }
 
   #mayVoteFor(candidate: Machine, voter: Machine): boolean {
-    const { position, storageIds } = candidate.replicator.candidate;
+    const { position, storageIds } = candidateOf(candidate.replicator);
     const own = voter.replicator.position;
     // A test may have another rule for positions.
-    return voter.replicator.mayVoteFor({ position: this.#grants(position, own) ? own : NOTHING, storageIds });
+    return mayVoteFor({ position: this.#grants(position, own) ? own : NOTHING, storageIds }, voter.replicator);
   }
 
   get #newestTerm(): number {
@@ -431,7 +435,7 @@ export class CoreWorld {
 
   #pass(ms: number): void {
     this.nowMs += ms;
-    for (const machine of this.machines) if (machine.nextDeadlineMs <= this.nowMs) machine.handle({ kind: 'look' });
+    for (const machine of this.machines) if (machine.nextDeadlineMs <= this.nowMs) machine.handle({ kind: 'tick' });
   }
 
   /** Delivers everything, ends all writes, and lets `ms` milliseconds pass. */
@@ -443,7 +447,7 @@ export class CoreWorld {
     }
   }
 
-  /** Delivers any message that is under way. It may stay under way, and arrive again. */
+  /** Delivers any message that is in flight. It may stay in flight, and arrive again. */
   #deliver(faults = 0.1): void {
     const at = Math.floor(this.#rng.next() * (faults > 0 ? this.flights.length : 1));
     const flight = this.flights[at];
@@ -455,7 +459,7 @@ export class CoreWorld {
     // Heartbeats tell followers of newer terms.
     const term = message.kind === 'seatNotice' ? 0 : message.term;
     if (machine !== undefined && term > machine.election.term) machine.vote(term, undefined);
-    machine?.handle({ kind: 'message', message });
+    machine?.handle({ kind: 'logMessage', message });
   }
 
   #pick<T>(list: readonly T[]): T | undefined {

@@ -1,7 +1,6 @@
 // Rule 22, lost disk: a voter that comes back with an empty directory is a new one. It does not vote before the others have
 // given it the seat again.
 import { expect, test } from 'vitest';
-import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { seededRng } from '../../../src/testing/random.js';
 import { CoreWorld, type CoreWorldOptions } from './core-world.js';
 import { IgnoresTheCandidatesList, TakesAnyDirectoryForTheVoters } from './mutants/without.js';
@@ -14,10 +13,6 @@ function start(options: CoreWorldOptions = {}) {
   if (a === undefined || b === undefined || c === undefined) throw new Error('three machines were asked for');
   const campaign = (candidate: typeof a) => world.campaign(candidate, { isPartial: false });
   return { world, a, b, c, campaign };
-}
-
-function withVoters(voters: ReplicatorParts['voters']): CoreWorldOptions {
-  return { parts: { ...REPLICATOR_PARTS, voters } };
 }
 
 /** Two of three voters commit an entry. One of them loses its disk, and the other one is cut off. */
@@ -49,8 +44,8 @@ test('the voter that lost a committed entry with its disk does not elect the one
   expect(world.committed.length).toBeGreaterThan(2);
 });
 
-test('twin: the entry is lost if an empty directory votes under its old id', () => {
-  const { isElected, goOn } = loseOneOfTwoCopies(withVoters((start) => new TakesAnyDirectoryForTheVoters(start)));
+test('mutant: the entry is lost if an empty directory votes under its old id', () => {
+  const { isElected, goOn } = loseOneOfTwoCopies({ Configuration: TakesAnyDirectoryForTheVoters });
   expect(isElected).toBe(true);
   expect(goOn).toThrow(/entry 2 was committed as|would have to replace the committed entry 2/);
 });
@@ -59,9 +54,9 @@ test('a voter that has lost its disk gets its seat again, and counts as before',
   const { world, a, b, c, campaign } = start();
   campaign(a);
   b.loseDisk();
-  expect(b.replicator.isSeated).toBe(false);
+  expect(b.replicator.configuration.isVoter).toBe(false);
   world.calm(CALM_MS);
-  expect(b.replicator.isSeated).toBe(true);
+  expect(b.replicator.configuration.isVoter).toBe(true);
   const { committed } = a;
   world.cutOff.add(c);
   world.propose();
@@ -98,8 +93,8 @@ test('a former directory that is put back does not vote, since another one has i
   goOn();
 });
 
-test('twin: an entry is lost if it votes for whoever counts the other one', () => {
-  const { isElected, goOn } = putDirectoryBack(withVoters((start) => new IgnoresTheCandidatesList(start)));
+test('mutant: an entry is lost if it votes for whoever counts the other one', () => {
+  const { isElected, goOn } = putDirectoryBack({ Configuration: IgnoresTheCandidatesList });
   expect(isElected).toBe(true);
   expect(goOn).toThrow(/was committed as|would have to replace the committed entry/);
 });
@@ -109,22 +104,22 @@ test('a cluster starts for the first time when all voters are there, and a major
   world.cutOff.add(c);
   world.calm(CALM_MS);
   campaign(a);
-  expect(a.election.leads || a.replicator.isSeated || b.replicator.isSeated).toBe(false);
+  expect(a.election.leads || a.replicator.configuration.isVoter || b.replicator.configuration.isVoter).toBe(false);
   world.cutOff.clear();
   world.calm(CALM_MS);
-  expect(world.machines.every(({ replicator }) => replicator.isSeated)).toBe(true);
+  expect(world.machines.every(({ replicator }) => replicator.configuration.isVoter)).toBe(true);
 });
 
 test.each([true, false])(
   'the first voter to begin may lose its disk at once (its last messages arrive: %s)',
   (arrive) => {
     const { world, a, b, c } = start({ isFirstStart: true });
-    while (!a.replicator.isSeated) world.calm(1);
-    expect(b.replicator.isSeated || c.replicator.isSeated).toBe(false);
+    while (!a.replicator.configuration.isVoter) world.calm(1);
+    expect(b.replicator.configuration.isVoter || c.replicator.configuration.isVoter).toBe(false);
     if (!arrive) world.flights.length = 0;
     a.loseDisk();
     world.heal();
-    expect(world.machines.every(({ replicator }) => replicator.isSeated)).toBe(true);
+    expect(world.machines.every(({ replicator }) => replicator.configuration.isVoter)).toBe(true);
   },
 );
 
@@ -142,5 +137,5 @@ test('when two of three disks are lost, nobody is elected until one of them is p
   const [former] = b.formerDisks;
   if (former !== undefined) b.changeDisk(former);
   world.heal();
-  expect(c.replicator.isSeated).toBe(true);
+  expect(c.replicator.configuration.isVoter).toBe(true);
 });

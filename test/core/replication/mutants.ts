@@ -14,7 +14,7 @@ import {
 } from './mutants/without.js';
 
 /** A rule that is taken away, and the number of seeds within which harm must be seen. */
-export interface DeliberateBug {
+export interface Mutant {
   readonly name: string;
   readonly options: CoreWorldOptions;
   readonly seeds: number;
@@ -24,14 +24,14 @@ export interface DeliberateBug {
 
 const withParts = (parts: Partial<ReplicatorParts>): CoreWorldOptions => ({ parts: { ...REPLICATOR_PARTS, ...parts } });
 
-export const DELIBERATE_BUGS: readonly DeliberateBug[] = [
+export const MUTANTS: readonly Mutant[] = [
   {
     name: 'rule 17: a follower acknowledges entries that are not on its disk',
     options: withParts({ receiver: (state) => new AcknowledgesBeforeTheFlush(state) }),
     seeds: 100,
   },
   {
-    name: 'rule 17: a leader counts its own copy before it is on its disk',
+    name: 'rule 17: a leader counts its own log before it is on its disk',
     options: withParts({ sender: (state) => new CountsItselfBeforeTheFlush(state) }),
     seeds: 100,
   },
@@ -75,12 +75,12 @@ export const DELIBERATE_BUGS: readonly DeliberateBug[] = [
   },
   {
     name: 'rule 22: an empty directory votes and counts under its old id',
-    options: { ...withParts({ voters: (start) => new TakesAnyDirectoryForTheVoters(start) }), diskLoss: 0.02 },
+    options: { Configuration: TakesAnyDirectoryForTheVoters, diskLoss: 0.02 },
     seeds: 100,
   },
   {
     name: 'rule 22: a new directory counts from when its entry is appended',
-    options: { ...withParts({ voters: (start) => new CountsFromTheEntryOn(start) }), diskLoss: 0.02 },
+    options: { Configuration: CountsFromTheEntryOn, diskLoss: 0.02 },
     from: 7_750,
     seeds: 20,
   },

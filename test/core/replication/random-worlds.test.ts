@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRng } from '../../../src/testing/random.js';
 import { rounds } from '../../support/rounds.js';
 import { CoreWorld, type CoreWorldOptions } from './core-world.js';
-import { DELIBERATE_BUGS } from './mutants.js';
+import { MUTANTS } from './mutants.js';
 
 const SEEDS = rounds({ quick: 40, all: 20_000 });
 const STEPS = 400;
@@ -27,14 +27,14 @@ test.each([3, 5])('%i voters never commit two entries at one index, and agree in
 });
 
 describe('harm is seen without', () => {
-  test.each(DELIBERATE_BUGS)('$name', ({ options, seeds, from = 1 }) => {
+  test.each(MUTANTS)('$name', ({ options, seeds, from = 1 }) => {
     expect(() => {
       for (let seed = from; seed < from + seeds; seed++) run(seed, options);
     }).toThrow(/^seed \d+: (?:entry \d+ was committed|[a-e] (?:would have to|commits)|the logs do not agree)/);
   });
 });
 
-test('a follower that starts anew while nothing is proposed learns what is committed', () => {
+test('a follower that restarts while nothing is proposed learns what is committed', () => {
   const world = new CoreWorld(seededRng(1));
   const [leader, follower] = world.machines;
   world.campaign(leader, { isPartial: false });

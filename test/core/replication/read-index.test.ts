@@ -1,28 +1,30 @@
 // Rule 24, reads: the rounds by which a leader finds out, without a clock, that it has not been replaced.
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { SeatLists } from '../../../src/core/membership/configuration.js';
+import { Configuration } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { ReadRoundAnswer } from '../../../src/core/replication/messages.js';
-import { answerRound, MOST_WAITING_READS, ReadRounds } from '../../../src/core/replication/read-index.js';
+import { answerRound, MAX_WAITING_READS, ReadIndex } from '../../../src/core/replication/read-index.js';
 
 const [a, b] = [parseNodeId('a'), parseNodeId('b')];
 
-function leaderOf(names: string, Rounds = ReadRounds<string>) {
+function leaderOf(names: string, Rounds = ReadIndex<string>) {
   const voters = [...names].map((name) => parseNodeId(name));
   const written = { version: 1, isInForce: true, seats: voters.map((voter) => ({ voter, storageId: 7 })) };
-  const seatsOf = (voter = a, storageId = 7) => new SeatLists({ own: { voter, storageId }, written, inLog: [] });
-  const rounds = new Rounds({ term: 5, electorate: new Electorate({ voters, size: voters.length }), seats: seatsOf() });
+  const electorate = new Electorate({ voters, size: voters.length });
+  const configurationOf = (voter = a, storageId = 7) =>
+    new Configuration({ electorate, own: { voter, storageId }, written, inLog: [] });
+  const rounds = new Rounds(5, configurationOf());
   const answer = (round: number, rest: Partial<ReadRoundAnswer> = {}): readonly string[] => {
     rounds.onAnswer({ kind: 'readRoundAnswer', term: 5, voter: b, storageId: 7, round, ...rest });
     return rounds.takeConfirmed();
   };
   rounds.add('early');
   expect(rounds.begin(0)).toEqual({ kind: 'readRound', term: 5, leader: a, round: 1 });
-  return { rounds, answer, seatsOf };
+  return { rounds, answer, configurationOf };
 }
 
-test('reads that arrive during a round share the next one: the answers under way may be older than they', () => {
+test('reads that arrive during a round share the next one: the answers in flight may be older than they', () => {
   const { rounds, answer } = leaderOf('abc');
   rounds.add('late');
   rounds.add('later');
@@ -34,13 +36,13 @@ test('reads that arrive during a round share the next one: the answers under way
   expect(rounds.begin(1_000)).toBeUndefined();
 });
 
-test('twin: a read that joins the round under way is confirmed by an answer from before it', () => {
-  class JoinsTheRoundUnderWay extends ReadRounds<string> {
+test('mutant: a read that joins the round in flight is confirmed by an answer from before it', () => {
+  class JoinsTheRoundInFlight extends ReadIndex<string> {
     protected override roundAfter(begun: number): number {
       return Math.max(1, begun);
     }
   }
-  const { rounds, answer } = leaderOf('abc', JoinsTheRoundUnderWay);
+  const { rounds, answer } = leaderOf('abc', JoinsTheRoundInFlight);
   rounds.add('late');
   expect(answer(1)).toEqual(['early', 'late']);
 });
@@ -53,7 +55,7 @@ test('a round that was lost is followed by another one, which confirms the reads
 });
 
 test.each([{ term: 4 }, { storageId: 8 }, { round: 2 }, { voter: a }])(
-  'an answer with %o counts for nothing, and its twin without that counts',
+  'an answer with %o counts for nothing, and the same one without that counts',
   (wrong) => {
     const { answer } = leaderOf('abc');
     expect([answer(1, wrong), answer(1)]).toEqual([[], ['early']]);
@@ -67,22 +69,22 @@ test('a voter counts once, and a single voter is a quorum by itself', () => {
 });
 
 test('a voter answers unless it knows a newer term, or has lost the disk that would know one', () => {
-  const { seatsOf } = leaderOf('abc');
+  const { configurationOf } = leaderOf('abc');
   const round = { kind: 'readRound', term: 5, leader: a, round: 1 } as const;
-  expect(answerRound(round, 5, seatsOf(b))).toEqual({
+  expect(answerRound(round, 5, configurationOf(b))).toEqual({
     kind: 'readRoundAnswer',
     term: 5,
     voter: b,
     storageId: 7,
     round: 1,
   });
-  expect(answerRound(round, 6, seatsOf(b))).toBeUndefined();
-  expect(answerRound(round, 5, seatsOf(b, 8))).toBeUndefined();
+  expect(answerRound(round, 6, configurationOf(b))).toBeUndefined();
+  expect(answerRound(round, 5, configurationOf(b, 8))).toBeUndefined();
 });
 
 test('the reads that wait are bounded', () => {
   const { rounds, answer } = leaderOf('abc');
-  for (let read = 0; read < MOST_WAITING_READS + 5; read++) rounds.add('more');
+  for (let read = 0; read < MAX_WAITING_READS + 5; read++) rounds.add('more');
   rounds.begin(100);
-  expect(answer(2).length).toBe(MOST_WAITING_READS);
+  expect(answer(2).length).toBe(MAX_WAITING_READS);
 });

@@ -96,14 +96,15 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');
-  const { node, showReplica } = await Node.startInside({
+  const node = await Node.start({
     cluster: { name, voters: VOTERS },
     id,
     rpc: new MockRpcDriver(network),
     log: new MemoryLog(),
   });
   // Gives the node the metrics of a replica. test/verification/replica-worlds/status.test.ts has their real values.
-  showReplica(() => ({ counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1 }));
+  const status = node.status.bind(node);
+  node.status = () => ({ ...status(), replica: { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1 } });
   metrics.watch(node);
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);
   return { node, pool, server, address: `127.0.0.1:${address.port}` };

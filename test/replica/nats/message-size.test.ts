@@ -122,7 +122,9 @@ test.each(['replica', 'to.followers'])(
     const messages = () => started.flatMap(({ errors }) => errors.map(({ message }) => message));
     await vi.waitFor(() => expect(messages()).not.toEqual([]), LIMIT);
     expect(messages()[0]).toMatch(
-      new RegExp(`^the server does not let this user publish to graft\\.mute\\.\\w\\.${kind}; .*docs/driver-nats\\.md`),
+      new RegExp(
+        `^the server does not let this user publish to graft\\.mute\\.\\w\\.${kind}; .*docs/reference/nats\\.md`,
+      ),
     );
   },
 );

@@ -41,7 +41,7 @@ export interface Move extends Omit<PlaceOutcome, 'flights'> {
 }
 
 /** Payloads make no difference: term and index name an entry. */
-const isShared = (object: object): boolean => object instanceof Uint8Array || Object.isFrozen(object);
+export const isShared = (object: object): boolean => object instanceof Uint8Array || Object.isFrozen(object);
 
 /** Numbers all machines that are reached. A machine is part of many states, so each of its moves is worked out once. */
 export class ReplicaMachines {
@@ -90,7 +90,7 @@ export class ReplicaMachines {
     if (event === EVENT.crash) {
       flush(place, detail);
       const started = startPlace(place.index, place.disk, this.#parts);
-      tell(started, { kind: 'look' }, outcome);
+      tell(started, { kind: 'tick' }, outcome);
       return started;
     }
     if (event === EVENT.written) endWrites(place, outcome);
@@ -105,13 +105,13 @@ export class ReplicaMachines {
         endWrites(place, outcome);
       }
       place.election = { ...place.election, leads: candidate === place.index };
-      tell(place, { kind: 'look' }, outcome);
+      tell(place, { kind: 'tick' }, outcome);
     }
     return place;
   }
 
   #idOf(place: ReplicaPlace): number {
-    forgetThePast(place);
+    forgetThePast(place.replicator, place.unfinished.length, place.election.term);
     const text = writeGraph(place, isShared);
     const known = this.#ids.get(text);
     if (known !== undefined) return known;
@@ -125,12 +125,12 @@ export class ReplicaMachines {
  * Makes machines equal that differ only in what has no effect any more: the number of writes that have ended, and what a
  * follower knew of the leader of an older term.
  */
-function forgetThePast({ replicator, unfinished, election }: ReplicaPlace): void {
-  visitGraph(replicator, isShared, (object) => {
-    if ('$newestWrite' in object && unfinished.length === 0) {
-      Object.assign(object, { $newestWrite: 0, $written: 0, $termWrite: 0 });
+export function forgetThePast(core: object, unfinishedWrites: number, term: number): void {
+  visitGraph(core, isShared, (object) => {
+    if ('$newestWrite' in object && unfinishedWrites === 0) {
+      Object.assign(object, { $newestWrite: 0, $written: 0, $hardStateWrite: 0 });
     }
     if (!('$leader' in object) || typeof object.$leader !== 'object' || object.$leader === null) return;
-    if ('term' in object.$leader && object.$leader.term !== election.term) object.$leader = undefined;
+    if ('term' in object.$leader && object.$leader.term !== term) object.$leader = undefined;
   });
 }

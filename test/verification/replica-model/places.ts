@@ -1,14 +1,15 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
+import { Configuration } from '../../../src/core/membership/configuration.js';
 import { Electorate } from '../../../src/core/membership/electorate.js';
 import type { HardState, LogPosition, LogRecord } from '../../../src/core/replication/log.js';
 import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';
-import type { ReplicatorEffect, ReplicatorInput } from '../../../src/core/replication/replication-state.js';
-import { Replicator, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import type { ReplicatorEffect } from '../../../src/core/replication/replication-state.js';
+import { Replicator, type ReplicatorInput, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map((id) => parseNodeId(id));
 const ELECTORATE = Object.freeze(new Electorate({ voters: VOTERS, size: VOTERS.length }));
-const SEATS = Object.freeze({
+export const SEATS = Object.freeze({
   version: 1,
   seats: VOTERS.map((voter, at) => ({ voter, storageId: at + 1 })),
   isInForce: true,
@@ -36,15 +37,19 @@ export const EMPTY_DISK: PlaceDisk = {
   nextIndex: 1,
 };
 
-/** A replicator, its disk, and what the election says. */
-export interface ReplicaPlace {
+/** The disk and the state machine of one voter. */
+export interface PlaceStorage {
   readonly index: number;
-  replicator: Replicator;
-  election: HardState & { readonly leads: boolean };
   disk: PlaceDisk;
   unfinished: readonly UnfinishedWrite[];
   /** The last entry that this process has applied. */
   applied: number;
+}
+
+/** A replicator, its storage, and the state of its election. */
+export interface ReplicaPlace extends PlaceStorage {
+  replicator: Replicator;
+  election: HardState & { readonly leads: boolean };
 }
 
 /** A snapshot in one piece, or the answer to it. */
@@ -77,35 +82,23 @@ export function startPlace(index: number, disk: ReplicaPlace['disk'], parts: Rep
   const { hardState, snapshot } = disk;
   const log = openLog(disk);
   const applied = snapshot?.index ?? 0;
-  const replicator = new Replicator(
-    {
-      id: idOf(index),
-      electorate: ELECTORATE,
-      resendAfterMs: 1,
-      hardState,
-      log,
-      snapshotIndex: applied,
-      storageId: index + 1,
-      voters: SEATS,
-      snapshotVoters: undefined,
-      votersInLog: [],
-    },
-    parts,
-  );
-  const unfinished = log.isRestarted ? [{ write: 0, records: [{ kind: 'restart', next: applied + 1 } as const] }] : [];
-  return { index, replicator, election: { ...hardState, leads: false }, disk, unfinished, applied };
+  const own = { voter: idOf(index), storageId: index + 1 };
+  const configuration = new Configuration({ electorate: ELECTORATE, own, written: SEATS, inLog: [] });
+  const recovered = { hardState, log, snapshotIndex: applied, snapshotVoters: undefined };
+  const replicator = new Replicator({ configuration, resendAfterMs: 1, recovered }, parts);
+  return { index, replicator, election: { ...hardState, leads: false }, disk, unfinished: [], applied };
 }
 
 /** Gives a replicator an input. Time stands still, since every message may come at any time anyway. */
 export function tell(place: ReplicaPlace, input: PlaceInput, outcome: PlaceOutcome): void {
-  const { effects } = place.replicator.handle({ ...input, nowMs: 0, election: place.election });
+  const { effects } = place.replicator.handle({ ...input, nowMs: 0 }, place.election);
   for (const effect of effects) carryOut(place, effect, outcome);
 }
 
 /** An input without its instant. */
 type PlaceInput = ReplicatorInput extends infer Input
   ? Input extends ReplicatorInput
-    ? Omit<Input, 'nowMs' | 'election'>
+    ? Omit<Input, 'nowMs'>
     : never
   : never;
 
@@ -115,8 +108,9 @@ function carryOut(place: ReplicaPlace, effect: ReplicatorEffect, outcome: PlaceO
     case 'write':
       place.unfinished = [...place.unfinished, effect];
       return;
-    case 'send':
-      if (effect.message.kind === 'seatNotice') throw new Error('no disk is lost here, so nobody speaks of seats');
+    case 'sendLog':
+      if (effect.message.kind === 'seatNotice')
+        throw new Error('no disk is lost here, so the configuration never changes');
       outcome.flights.push({ from, to: VOTERS.indexOf(effect.to), message: effect.message });
       return;
     case 'sendSnapshot': {
@@ -145,7 +139,7 @@ function carryOut(place: ReplicaPlace, effect: ReplicatorEffect, outcome: PlaceO
   }
 }
 
-function apply(place: ReplicaPlace, upTo: number, outcome: PlaceOutcome): void {
+export function apply(place: PlaceStorage, upTo: number, outcome: Pick<PlaceOutcome, 'committed' | 'violation'>): void {
   while (place.applied < upTo) {
     place.applied += 1;
     const entry = place.disk.positions.find(({ index }) => index === place.applied);
@@ -155,7 +149,7 @@ function apply(place: ReplicaPlace, upTo: number, outcome: PlaceOutcome): void {
 }
 
 /** Makes the first writes durable, in order. Returns the replicator's number for the newest one. */
-export function flush(place: ReplicaPlace, count = place.unfinished.length): number {
+export function flush(place: PlaceStorage, count = place.unfinished.length): number {
   const writes = place.unfinished.slice(0, count);
   place.disk = writes.flatMap(({ records }) => records).reduce(withRecord, place.disk);
   place.unfinished = place.unfinished.slice(count);
@@ -191,7 +185,7 @@ export function endWrites(place: ReplicaPlace, outcome: PlaceOutcome): void {
 export function enterTerm(place: ReplicaPlace, { term, votedFor }: HardState, outcome: PlaceOutcome): void {
   place.election = { term, votedFor, leads: false };
   place.unfinished = [...place.unfinished, { write: 0, records: [{ kind: 'hardState', term, votedFor }] }];
-  tell(place, { kind: 'look' }, outcome);
+  tell(place, { kind: 'tick' }, outcome);
 }
 
 /** Takes a snapshot of what is applied, and removes those entries at once. So one snapshot is enough to need it. */
@@ -207,7 +201,7 @@ export function receive(place: ReplicaPlace, { from, to, message }: ReplicaFligh
   // Heartbeats tell followers of newer terms.
   if (term > place.election.term) enterTerm(place, { term, votedFor: undefined }, outcome);
   if (!('last' in message)) {
-    tell(place, { kind: 'message', message }, outcome);
+    tell(place, { kind: 'logMessage', message }, outcome);
     return;
   }
   const { last } = message;

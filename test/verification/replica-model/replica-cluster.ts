@@ -1,3 +1,4 @@
+import { candidateOf, mayVoteFor } from '../../../src/core/raft/candidate.js';
 import type { LogPosition } from '../../../src/core/replication/log.js';
 import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import type { Step, Visit } from '../model/cluster.js';
@@ -22,12 +23,13 @@ const COMMITTED = FLIGHTS + 1;
 /** The numbers of proposals, crashes and snapshots so far, a digit for each event. */
 const USED = COMMITTED + 1;
 
-const DIGIT_BITS = 4;
-const digitOf = (word: number | undefined, at: number): number => ((word ?? 0) >>> (at * DIGIT_BITS)) & 0xf;
+export const DIGIT_BITS = 4;
+export const countDigits = (word = 0): number => Math.ceil((32 - Math.clz32(word)) / DIGIT_BITS);
+export const digitOf = (word: number | undefined, at: number): number => ((word ?? 0) >>> (at * DIGIT_BITS)) & 0xf;
 
 /**
- * Three real replicators as whole numbers, with their disks and the messages under way. An election is one step: the rules
- * of votes have a model of their own.
+ * Three real replicators as whole numbers, with their disks and the messages in flight. An election is one step here, which
+ * reaches longer logs than `RaftCluster` does with real elections.
  */
 export class ReplicaCluster implements Explorable {
   readonly words = USED + 1;
@@ -39,8 +41,8 @@ export class ReplicaCluster implements Explorable {
   readonly #configuration: ReplicaConfiguration;
   readonly #flights = new FlightSets<ReplicaFlight>();
   readonly #machines: ReplicaMachines;
-  /** The messages under way during the step that is being taken, and the rule that it has broken. */
-  #underWay: number[] = [];
+  /** The messages in flight during the step that is being taken, and the rule that it has broken. */
+  #inFlight: number[] = [];
   #violation: string | undefined;
 
   constructor(configuration: ReplicaConfiguration, parts: ReplicatorParts) {
@@ -60,7 +62,7 @@ export class ReplicaCluster implements Explorable {
 
   /** The number of entries that are committed in this state. */
   committedIn(state: Uint32Array): number {
-    return Math.ceil((32 - Math.clz32(state[COMMITTED] ?? 0)) / DIGIT_BITS);
+    return countDigits(state[COMMITTED]);
   }
 
   /** Returns the state in which `a` leads by the vote of `b`. Any other first leader would be the same with other names. */
@@ -105,15 +107,15 @@ export class ReplicaCluster implements Explorable {
   stateAfter(before: Uint32Array, { voter, input, outcome: detail }: Step): Uint32Array {
     const state = before.slice();
     this.#violation = undefined;
-    this.#underWay = [];
-    for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0)) this.#underWay.push(id);
+    this.#inFlight = [];
+    for (const id of this.#flights.setAt(state[FLIGHTS] ?? 0)) this.#inFlight.push(id);
     if (input === CAMPAIGN) this.#elect(state, voter, detail);
     else if (input === EXCHANGE) this.#exchange(state, voter, detail);
     else if (input === CUT_EXCHANGE) {
       this.#deliverAll(state, voter);
       this.#move(state, detail, EVENT.crash);
     } else this.#move(state, voter, input, detail);
-    state[FLIGHTS] = this.#flights.setOf(this.#underWay.filter((id) => this.#matters(state, id)));
+    state[FLIGHTS] = this.#flights.setOf(this.#inFlight.filter((id) => this.#matters(state, id)));
     return state;
   }
 
@@ -140,13 +142,13 @@ export class ReplicaCluster implements Explorable {
 
   #move(state: Uint32Array, voter: number, event: number, detail = 0): void {
     if (event === EVENT.written && this.#placeIn(state, voter).unfinished.length === 0) return;
-    if (event === EVENT.message) this.#underWay.splice(this.#underWay.indexOf(detail), 1);
+    if (event === EVENT.message) this.#inFlight.splice(this.#inFlight.indexOf(detail), 1);
     if (event === EVENT.propose || event === EVENT.crash || event === EVENT.snapshot) {
       state[USED] = (state[USED] ?? 0) + (1 << (event * DIGIT_BITS));
     }
     const move = this.#machines.move(state[voter] ?? 0, event, detail);
     state[voter] = move.machine;
-    for (const id of move.flights) this.#underWay.push(id);
+    for (const id of move.flights) this.#inFlight.push(id);
     this.#violation ??= move.violation;
     this.hasInstalled ||= move.hasInstalled;
     for (const entry of move.committed) this.#commit(state, voter, entry);
@@ -173,7 +175,7 @@ export class ReplicaCluster implements Explorable {
   #deliverAll(state: Uint32Array, follower: number): void {
     for (;;) {
       let next: number | undefined;
-      for (const id of this.#underWay) {
+      for (const id of this.#inFlight) {
         if (this.#followerOf(id) !== follower || !this.#matters(state, id)) continue;
         if (next === undefined || this.#turnOf(id) < this.#turnOf(next)) next = id;
       }
@@ -201,7 +203,7 @@ export class ReplicaCluster implements Explorable {
 
   #mayElect(state: Uint32Array, candidate: number, voter: number): boolean {
     const [asking, asked] = [this.#placeIn(state, candidate), this.#placeIn(state, voter)];
-    return asked.election.term <= asking.election.term && asked.replicator.mayVoteFor(asking.replicator.candidate);
+    return asked.election.term <= asking.election.term && mayVoteFor(candidateOf(asking.replicator), asked.replicator);
   }
 
   /** Has the candidate win the next term with one other vote, and checks that it has all that is committed. */
@@ -216,7 +218,7 @@ export class ReplicaCluster implements Explorable {
         if (this.#placeIn(state, each).election.leads) this.#move(state, each, EVENT.leaseEnds);
         this.#move(state, each, EVENT.written);
       }
-      this.#underWay = [];
+      this.#inFlight = [];
     }
     for (const each of [voter, candidate]) this.#move(state, each, EVENT.vote, voteOf(election.term + 1, candidate));
   }

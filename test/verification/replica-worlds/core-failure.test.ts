@@ -11,7 +11,7 @@ const BUG = new TypeError('a bug');
 
 test.each([
   ['elector', Elector, (core) => core.settings.id],
-  ['replicator', Replicator, (core) => core.seats.own.voter],
+  ['replicator', Replicator, (core) => core.configuration.own.voter],
 ])('a leader whose %s throws closes, all its calls settle, and another replica leads', async (_name, Core, idOf) => {
   const { world, leader, followers } = await ReplicaProcesses.start();
   const { replica } = leader;
@@ -24,9 +24,9 @@ test.each([
     wasLeader = replica.election.isLeader();
   });
   const { handle } = Core.prototype;
-  const broken = vi.spyOn(Core.prototype, 'handle').mockImplementation(function (input) {
+  const broken = vi.spyOn(Core.prototype, 'handle').mockImplementation(function (...input) {
     if (idOf(this) === leader.id) throw BUG;
-    return handle.call(this, input);
+    return handle.apply(this, input);
   });
   expect(await world.settled(calls)).toMatchObject([
     { reason: { code: 'INTERNAL', cause: BUG } },

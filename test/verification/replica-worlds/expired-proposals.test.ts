@@ -1,7 +1,7 @@
 // Rule 26, exactly once: a command is refused if it comes too long after the entry that its replica knew of.
 import { afterEach, expect, test, vi } from 'vitest';
 import { RecentProposals } from '../../../src/core/replication/recent-proposals.js';
-import { RequestRouter } from '../../../src/replica/requests/request-router.js';
+import { Reads } from '../../../src/replica/reads.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -30,7 +30,7 @@ test('a proposal right after a start is applied, however long the log is', async
 
 test('twin: it is refused if the replica does not ask the leader how long the log is', async () => {
   const { world, follower, fill } = await withShortMemory();
-  vi.spyOn(RequestRouter.prototype, 'readIndex').mockResolvedValue(0);
+  vi.spyOn(Reads.prototype, 'readIndex').mockResolvedValue(0);
   const { replica } = await world.restart(follower, fill);
   await expect(world.settled(replica.propose('at once'))).rejects.toMatchObject({ code: 'BUSY' });
 });

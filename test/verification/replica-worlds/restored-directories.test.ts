@@ -1,6 +1,6 @@
 // Rule 22, lost disk: an older copy of a directory has the right storage id, and lacks entries that it has acknowledged.
 import { afterEach, expect, test, vi } from 'vitest';
-import { FollowerCopy } from '../../../src/core/replication/entry-sender.js';
+import { Progress } from '../../../src/core/replication/entry-sender.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -31,7 +31,7 @@ test('a follower that lacks what it has acknowledged to this leader says so, and
 });
 
 test('twin: if the leader does not remind it, it stays a voter, and never gets another entry', async () => {
-  vi.spyOn(FollowerCopy.prototype, 'directoryWith').mockReturnValue(undefined);
+  vi.spyOn(Progress.prototype, 'acknowledgedBy').mockReturnValue(undefined);
   expect(await startFromBackup({ isLeaderNew: false })).toEqual({ errors: [], state: 'FOLLOWER', commands: 0 });
 });
 

@@ -4,8 +4,8 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { ApplyQueue } from '../../../src/replica/apply-queue.js';
 import { Replica } from '../../../src/replica/index.js';
+import { Reads } from '../../../src/replica/reads.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
-import { RequestRouter } from '../../../src/replica/requests/request-router.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, seededRng } from '../../../src/testing/index.js';
 import { ReplicaProcesses } from './replica-processes.js';
@@ -122,7 +122,7 @@ describe("a follower that restores the leader's snapshot", () => {
     });
     const taken = follower.replica.takeSnapshot();
     // The leader's answer to a read may be older than the snapshot that overtakes it.
-    vi.spyOn(RequestRouter.prototype, 'readIndex').mockResolvedValueOnce(1);
+    vi.spyOn(Reads.prototype, 'readIndex').mockResolvedValueOnce(1);
     const read = await world.settled(follower.replica.read(count));
     await world.settled(taken);
     snapshot.mockRestore();

@@ -1,4 +1,4 @@
-import { SeatLists } from '../../../../src/core/membership/configuration.js';
+import { Configuration } from '../../../../src/core/membership/configuration.js';
 import { EntryReceiver } from '../../../../src/core/replication/entry-receiver.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
 import type { LogEntry } from '../../../../src/core/replication/log.js';
@@ -50,8 +50,8 @@ export class TakesAnyWriteForAnEntry extends FlushedEntries {
   override truncate(): void {}
 }
 
-export class TakesAnyDirectoryForTheVoters extends SeatLists {
-  override get isSeated(): boolean {
+export class TakesAnyDirectoryForTheVoters extends Configuration {
+  override get isVoter(): boolean {
     return true;
   }
   override lists(): boolean {
@@ -62,19 +62,19 @@ export class TakesAnyDirectoryForTheVoters extends SeatLists {
   }
 }
 
-export class CountsFromTheEntryOn extends SeatLists {
-  override get isSeated(): boolean {
+export class CountsFromTheEntryOn extends Configuration {
+  override get isVoter(): boolean {
     return this.lists(this.own);
   }
 }
 
 export class ChangesTheVotersAtOnce extends EntrySender {
-  protected override mayChangeVoters(): boolean {
+  protected override mayChangeConfiguration(): boolean {
     return true;
   }
 }
 
-export class IgnoresTheCandidatesList extends SeatLists {
+export class IgnoresTheCandidatesList extends Configuration {
   override isListedBy(): boolean {
     return true;
   }

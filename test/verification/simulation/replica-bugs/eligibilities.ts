@@ -1,13 +1,15 @@
+import { RaftGroup } from '../../../../src/core/raft/raft-group.js';
 import { Eligibility } from '../../../../src/node/eligibility.js';
 import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
 
+// This mutant needs changes in two classes. The module is loaded only by a simulation that runs it.
+Object.assign(RaftGroup.prototype, { noteRejectedCandidate: () => undefined });
+
 /**
- * Without rule 25 (transfer): a replica whose work has failed never stands, though the others lack its entries. It must not
- * stand as a last resort either (rule 10), which would hide the bug. A node that is backing off never does.
+ * Without rule 25 (transfer): a replica whose work has failed never campaigns, though the others lack its entries. It must not
+ * campaign as a last resort either (rule 10), which would hide the bug. A node that is backing off never does.
  */
 export class NeverStandsForItsEntries extends Eligibility {
-  override setNeeded(): void {}
-
   override noteWork(work: WorkStatus): Promise<void> {
     return super.noteWork({ ...work, isBackingOff: true });
   }

@@ -1,25 +1,20 @@
-import type { LogRecord } from '../../../../src/replica/index.js';
-import { ReplicaLog, type ReplicaLogPorts } from '../../../../src/replica/replica-log.js';
-import type { DurableState } from '../../../../src/storage/vote-file/term-log.js';
+import type { LogRecord } from '../../../../src/core/replication/log.js';
+import { ReplicaLog, type ReplicaLogOptions } from '../../../../src/replica/replica-log.js';
 
-/** Without rule 16 (one owner): term and vote take a way of their own to the disk, as into a second file, 20 ms longer. */
+/** Without rule 16 (one owner): term and vote take their own way to the disk, as into a second file, at least 20 ms longer. */
 export class WritesTheTermApart extends ReplicaLog {
-  readonly #timers: ReplicaLogPorts['timers'];
+  readonly #timers: ReplicaLogOptions['timers'];
+  readonly #arrived: LogRecord[] = [];
 
-  constructor(ports: ReplicaLogPorts) {
-    super(ports);
-    this.#timers = ports.timers;
+  constructor(options: ReplicaLogOptions) {
+    super(options);
+    this.#timers = options.timers;
   }
 
   override write(write: number, records: readonly LogRecord[]): void {
-    super.write(
-      write,
-      records.filter(({ kind }) => kind !== 'hardState'),
-    );
-  }
-
-  override async save(state: DurableState): Promise<void> {
-    await new Promise<void>((resolve) => this.#timers.setTimer(20, resolve));
-    await super.save(state);
+    for (const record of records) {
+      if (record.kind === 'hardState') this.#timers.setTimer(20, () => this.#arrived.push(record));
+    }
+    super.write(write, [...this.#arrived.splice(0), ...records.filter(({ kind }) => kind !== 'hardState')]);
   }
 }

@@ -1,4 +1,4 @@
-// The deliberate bugs of whole replicas. Each file beside this one has the subclasses of one class. If they shared a file, a
+// The mutants of whole replicas. Each file beside this one has the subclasses of one class. If they shared a file, a
 // replaced module would import the modules that import it.
 import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
 import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
@@ -7,14 +7,14 @@ const REPLICATOR: ClassAt = { module: 'src/core/replication/replicator', classNa
 const SENDER: ClassAt = { module: 'src/core/replication/entry-sender', className: 'EntrySender' };
 const RECEIVER: ClassAt = { module: 'src/core/replication/entry-receiver', className: 'EntryReceiver' };
 const FLUSHED: ClassAt = { module: 'src/core/replication/replication-state', className: 'FlushedEntries' };
-const SEATS: ClassAt = { module: 'src/core/membership/configuration', className: 'SeatLists' };
+const CONFIGURATION: ClassAt = { module: 'src/core/membership/configuration', className: 'Configuration' };
 const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/replica-log', className: 'ReplicaLog' };
-const ROUTER: ClassAt = { module: 'src/replica/requests/request-router', className: 'RequestRouter' };
+const GROUP: ClassAt = { module: 'src/core/raft/raft-group', className: 'RaftGroup' };
 const ELIGIBILITY: ClassAt = { module: 'src/node/eligibility', className: 'Eligibility' };
 
 const HERE = 'test/verification/simulation/replica-bugs';
-const TWINS = 'test/core/replication/mutants/without';
+const CORE_MUTANTS = 'test/core/replication/mutants/without';
 
 /** Each name begins with the number of its line in docs/internals/hazards.md. No code that ships contains them. */
 export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [ReplicaInvariant] })[] = [
@@ -29,8 +29,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
   {
     name: 'H2: an empty directory counts',
     rule: '22',
-    replaces: SEATS,
-    by: { module: `${HERE}/seats`, className: 'CountsAnEmptyDirectory' },
+    replaces: CONFIGURATION,
+    by: { module: `${HERE}/configurations`, className: 'CountsAnEmptyDirectory' },
     breaks: ['committed by a quorum'],
     withinSeeds: 100,
   },
@@ -54,7 +54,7 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     name: 'H16: older terms committed by counting',
     rule: '20',
     replaces: SENDER,
-    by: { module: TWINS, className: 'CommitsEntriesOfOlderTerms' },
+    by: { module: CORE_MUTANTS, className: 'CommitsEntriesOfOlderTerms' },
     breaks: ['committed by a quorum'],
     withinSeeds: 500,
   },
@@ -70,7 +70,7 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     name: 'H21: old write counts for a new entry',
     rule: '17',
     replaces: FLUSHED,
-    by: { module: TWINS, className: 'TakesAnyWriteForAnEntry' },
+    by: { module: CORE_MUTANTS, className: 'TakesAnyWriteForAnEntry' },
     breaks: ['durable before acknowledged'],
     withinSeeds: 2000,
   },
@@ -85,8 +85,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
   {
     name: 'H37: read by a lease that was handed over',
     rule: '25',
-    replaces: ROUTER,
-    by: { module: `${HERE}/routers`, className: 'ReadsOnAfterHandingOver' },
+    replaces: GROUP,
+    by: { module: `${HERE}/groups`, className: 'ReadsOnAfterHandingOver' },
     breaks: ['linearizable'],
     withinSeeds: 1000,
   },
@@ -101,8 +101,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
   {
     name: 'H45: a voter never learns that it is one',
     rule: '22',
-    replaces: SEATS,
-    by: { module: `${HERE}/seats`, className: 'NeverLearnsOfItsSeat' },
+    replaces: CONFIGURATION,
+    by: { module: `${HERE}/configurations`, className: 'NeverLearnsOfItsSeat' },
     breaks: ['a lost disk counts again'],
     withinSeeds: 50,
   },

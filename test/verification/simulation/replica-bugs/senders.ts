@@ -10,7 +10,7 @@ export class CountsCopiesOfCatchingUp extends EntrySender {
 
 /** Without rule 22 (one seat at a time): waits for the last change in its own log, and not for an entry of its own term. */
 export class ChangesTheVotersBeforeItsFirstCommit extends EntrySender {
-  protected override mayChangeVoters(): boolean {
-    return !this.state.voters.isChanging;
+  protected override mayChangeConfiguration(): boolean {
+    return !this.state.configuration.isChanging;
   }
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeCandidate, encodeCandidate } from '../../../src/core/replication/log.js';
+import { decodeCandidate, encodeCandidate } from '../../../src/core/raft/candidate.js';
 
 test('a candidate travels as numbers of eight bytes, the highest byte first', () => {
   const number = fc.maxSafeNat();

@@ -1,0 +1,292 @@
+import { GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
+import type { PostedRaftInput } from '../core/raft/raft-group.js';
+import type { LogIndex, LogPosition } from '../core/replication/log.js';
+import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
+import { ProposalQueue } from '../core/replication/recent-proposals.js';
+import { instantOf } from '../runtime/clock.js';
+import type { StepLoop } from '../runtime/step-loop.js';
+import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
+import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
+import type { Reads } from './reads.js';
+import type { AppliedProposal, CommandOutcome, ProposalOutcome } from './replicated-state.js';
+
+export interface ProposalDeps extends RequestDeps {
+  readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
+  readonly reads: Reads;
+}
+
+/** Commands that will share a proposal, and their callers. */
+interface OpenBatch<Result> {
+  readonly signal: AbortSignal | undefined;
+  readonly commands: Uint8Array[];
+  readonly callers: { readonly resolve: (result: Result) => void; readonly reject: (error: unknown) => void }[];
+  freeBytes: number;
+}
+
+/** The callers of a batch wait until its last command is applied, so batches are kept small. */
+const MAX_BATCH_COMMANDS = 128;
+/** Includes the frames of the commands. Every server between the replicas has to accept this size. */
+const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
+/** The limit for this replica's commands that wait for their outcome (rule 29, bounds). */
+const MAX_PENDING_BYTES = 32 * 1_048_576;
+/** The overhead that each of them adds to that count. */
+const PENDING_COMMAND_BYTES = 512;
+
+/**
+ * Takes commands to the leader, and settles their callers when this replica has applied them. On the leader, it also accepts
+ * the proposals of the others.
+ *
+ * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32, batches).
+ * Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
+ */
+export class Proposals<Result> {
+  readonly #deps: ProposalDeps;
+  readonly #requests: LeaderRequests<Proposal, ProposalOutcome<Result>>;
+  readonly #appender: ProposalAppender;
+  #batch: OpenBatch<Result> | undefined;
+  #pendingBytes = 0;
+  #isClosed = false;
+
+  constructor(deps: ProposalDeps) {
+    this.#deps = deps;
+    this.#appender = new ProposalAppender(deps);
+    this.#requests = new LeaderRequests(deps, {
+      name: 'proposal',
+      retryAfterMs: 500,
+      unansweredCode: 'OUTCOME_UNKNOWN',
+      deliver: (proposal) => this.#deliver(proposal),
+    });
+  }
+
+  /**
+   * Resolves with the command's result when this replica has applied it. Rejects with the error of `apply`; as
+   * {@link LeaderRequests.send}; with `BUSY` when too many commands are pending, or this one came too late to be applied.
+   */
+  propose(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
+    const open = this.#batch;
+    const bytes = command.length + COMMAND_FRAME_BYTES;
+    // The open batch fits into a message, so most commands skip the slow call into the driver.
+    const fits = open !== undefined && bytes <= open.freeBytes;
+    if (!fits) {
+      const { maxDataBytes } = this.#deps.channel;
+      if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
+    }
+    if (this.#pendingBytes >= MAX_PENDING_BYTES) {
+      return Promise.reject(busy('too many proposals of this replica are pending'));
+    }
+    this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
+    // A signal aborts a whole proposal, so commands with different signals cannot share one.
+    const batch = fits && open.signal === signal ? open : this.#openBatch(signal);
+    batch.commands.push(command);
+    batch.freeBytes -= bytes;
+    if (batch.commands.length === MAX_BATCH_COMMANDS) this.#batch = undefined;
+    return new Promise((resolve, reject) => batch.callers.push({ resolve, reject }));
+  }
+
+  receive(message: Proposal | ProposalRefusal): void {
+    const { clock, group, channel } = this.#deps;
+    if (message.kind === 'refusal') {
+      const { longestCommand } = message;
+      this.#requests.rejected(message, longestCommand === undefined ? busy() : tooLarge(undefined, longestCommand));
+      return;
+    }
+    // If this replica has stopped leading, the proposer retries with the next leader.
+    if (!group.elector.isLeader(instantOf(clock))) return;
+    const delivery = this.#deliver(message);
+    if (!(delivery instanceof GraftError)) return;
+    const { origin, serial } = message.batch;
+    const longestCommand = delivery.code === 'COMMAND_TOO_LARGE' ? channel.maxDataBytes : undefined;
+    channel.send(message.from, { kind: 'refusal', origin, serial, longestCommand });
+  }
+
+  /** Called for every applied proposal, whichever replica has made it. */
+  applied({ id, outcome }: AppliedProposal<Result>): void {
+    this.#requests.settle(id, outcome);
+  }
+
+  /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
+  leaderChanged(): void {
+    void Promise.resolve().then(() => this.#requests.retryAll());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#requests.close();
+  }
+
+  /** The batch is proposed in a microtask, so no timer delays a single command. */
+  #openBatch(signal: AbortSignal | undefined): OpenBatch<Result> {
+    const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
+    const batch = { signal, commands: [], callers: [], freeBytes };
+    this.#batch = batch;
+    void Promise.resolve().then(() => this.#closeBatch(batch));
+    return batch;
+  }
+
+  #closeBatch(batch: OpenBatch<Result>): void {
+    if (this.#batch === batch) this.#batch = undefined;
+    const { callers } = batch;
+    this.#proposeBatch(batch).then(
+      (outcomes) => {
+        outcomes.forEach((outcome, at) => {
+          if (outcome.kind === 'applied') callers[at]?.resolve(outcome.result);
+          else callers[at]?.reject(outcome.error);
+        });
+      },
+      (error) => {
+        for (const { reject } of callers) reject(error);
+      },
+    );
+  }
+
+  async #proposeBatch({ commands, signal }: OpenBatch<Result>): Promise<readonly CommandOutcome<Result>[]> {
+    const { group, queue, reads } = this.#deps;
+    const from = group.elector.settings.id;
+    const bytes = commands.reduce((sum, { length }) => sum + length + PENDING_COMMAND_BYTES, 0);
+    try {
+      if (this.#isClosed) throw closed();
+      const appliedIndex = Math.max(reads.lastIndex ?? (await this.#fetchCommitIndex(signal)), queue.applied);
+      if (this.#isClosed) throw closed();
+      const outcome = await this.#requests.send(
+        ({ origin, serial }) => ({
+          kind: 'proposal',
+          from,
+          batch: { origin, serial, appliedIndex, timeMs: 0, commands },
+        }),
+        signal,
+      );
+      if (outcome !== 'unknown') return outcome;
+      // An earlier duplicate would have settled the request, unless a snapshot hid it. Later ones expire like this one.
+      if (queue.restored <= appliedIndex) throw busy('too many other commands came first');
+      throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
+    } finally {
+      this.#pendingBytes -= bytes;
+    }
+  }
+
+  /**
+   * A replica that has just started has applied little or nothing. In a long log, its command would be rejected as too old
+   * (rule 26, exactly once).
+   */
+  async #fetchCommitIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
+    try {
+      return await this.#deps.reads.readIndex(signal);
+    } catch (cause) {
+      if (signal?.aborted) throw cause;
+      if (this.#isClosed) throw closed();
+      const text = `the proposal was not sent: no leader answered for ${this.#deps.timeoutMs} ms`;
+      throw new GraftError('NO_LEADER', text, { cause });
+    }
+  }
+
+  #deliver(proposal: Proposal): Delivery {
+    const { clock, group, channel } = this.#deps;
+    // Checked on every attempt: this replica may have reconnected to a server with a smaller limit.
+    const length = bytesOf(proposal.batch.commands);
+    if (length > channel.maxDataBytes) return tooLarge(length, channel.maxDataBytes);
+    if (!group.elector.isLeader(instantOf(clock))) return forwardToLeader(this.#deps, proposal);
+    return this.#appender.accept(proposal.batch);
+  }
+}
+
+const MAX_ACCEPTED_IDS = 65_536;
+/** A group of this size is appended at once, since the bounds of rule 29 see it only then. */
+const MAX_GROUP_BYTES = 128 * 1_024;
+const MAX_GROUP_PROPOSALS = 1_024;
+
+/**
+ * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A leader
+ * never loses its own entries, so it ignores retries of a proposal that it has accepted in its term.
+ */
+class ProposalAppender {
+  readonly #deps: ProposalDeps;
+  #term: Term = 0;
+  /** The proposals that were accepted in that term, including those in the group. */
+  #accepted = new ProposalQueue<RequestId>();
+  #unapplied = new UnappliedBytes();
+  #group: CommandBatch[] = [];
+  #groupBytes = 0;
+
+  constructor(deps: ProposalDeps) {
+    this.#deps = deps;
+  }
+
+  accept(batch: CommandBatch): Delivery {
+    const { group, queue } = this.#deps;
+    if (group.elector.term !== this.#term) {
+      this.#term = group.elector.term;
+      this.#accepted = new ProposalQueue();
+      this.#unapplied = new UnappliedBytes();
+    }
+    if (this.#accepted.has(batch)) return 'sent';
+    // The command waits for the next leader (rule 25, transfer).
+    if (group.isTransferring) return 'noLeader';
+    if (group.replicator?.isFull || this.#unapplied.isFull(queue.applied)) return busy();
+    this.#accepted.add({ origin: batch.origin, serial: batch.serial });
+    if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
+    this.#group.push(batch);
+    this.#groupBytes += bytesOf(batch.commands);
+    if (this.#groupBytes >= MAX_GROUP_BYTES || this.#group.length >= MAX_GROUP_PROPOSALS) this.#appendGroup();
+    else if (this.#group.length === 1) void Promise.resolve().then(() => this.#appendGroup());
+    return 'sent';
+  }
+
+  #appendGroup(): void {
+    if (this.#group.length === 0) return;
+    const { clock, group, loop } = this.#deps;
+    const payloads = encodeCommandBatches(this.#group, Math.floor(clock.wallMs()));
+    const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
+    this.#group = [];
+    this.#groupBytes = 0;
+    const before = group.replicator?.position.index ?? Number.POSITIVE_INFINITY;
+    loop.post({ kind: 'propose', payloads });
+    const position = group.replicator?.position;
+    if (position !== undefined && position.index > before) this.#unapplied.add(position, bytes);
+    // A log that has just failed appends nothing. The proposals will be retried, and must not pass for duplicates.
+    else this.#accepted = new ProposalQueue();
+  }
+}
+
+const MAX_UNAPPLIED_BYTES = 32 * 1_048_576;
+/** Consecutive entries are counted in runs of about this size, so that there are few counts to keep. */
+const RUN_BYTES = 65_536;
+
+/**
+ * Counts the bytes that a leader has appended and not yet applied (rule 29, bounds). Its followers can commit without it, so
+ * the bound on uncommitted bytes does not protect a leader whose disk or state machine is slow.
+ */
+export class UnappliedBytes {
+  readonly #runs: { lastIndex: LogIndex; bytes: number }[] = [];
+  #bytes = 0;
+
+  add({ index }: LogPosition, bytes: number): void {
+    this.#bytes += bytes;
+    const newest = this.#runs.at(-1);
+    if (newest === undefined || newest.bytes >= RUN_BYTES) this.#runs.push({ lastIndex: index, bytes });
+    else {
+      newest.lastIndex = index;
+      newest.bytes += bytes;
+    }
+  }
+
+  /** Whether too many bytes are left after the entry `applied`. */
+  isFull(applied: LogIndex): boolean {
+    while ((this.#runs[0]?.lastIndex ?? Infinity) <= applied) this.#bytes -= this.#runs.shift()?.bytes ?? 0;
+    return this.#bytes >= MAX_UNAPPLIED_BYTES;
+  }
+}
+
+function closed(): GraftError {
+  return new GraftError('NODE_CLOSED', 'the node closed before the proposal was sent');
+}
+
+function busy(why = 'the leader has too much to write or to apply'): GraftError {
+  return new GraftError('BUSY', `the proposal was rejected because ${why}: try again later`);
+}
+
+function tooLarge(length: number | undefined, limit: number): GraftError {
+  const what = length === undefined ? 'the command' : `the command of ${length} bytes`;
+  const text = `${what} does not fit into a message, which has room for ${limit} bytes`;
+  return new GraftError('COMMAND_TOO_LARGE', `${text}: split it, or over NATS raise max_payload on all servers`);
+}

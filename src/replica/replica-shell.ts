@@ -1,0 +1,317 @@
+import { GraftError } from '../base/errors.js';
+import type { WriteNumber } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
+import { type PostedRaftInput, type RaftEffect, RaftGroup, type RaftOutcome } from '../core/raft/raft-group.js';
+import type { LogIndex, LogRecord } from '../core/replication/log.js';
+import type { ReplicaMessage } from '../core/replication/messages.js';
+import { watchForStall } from '../node/log-writer.js';
+import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
+import type { NodeStatus } from '../node/status.js';
+import { drawIncarnation, ownLocation } from '../runtime/host.js';
+import { untilAborted, within } from '../runtime/timeouts.js';
+import { ApplyQueue } from './apply-queue.js';
+import type { ReplicaSettings } from './options.js';
+import { Proposals } from './proposals.js';
+import { Reads } from './reads.js';
+import { ReplicaChannel } from './replica-channel.js';
+import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './replica-log.js';
+import { ReplicatedState } from './replicated-state.js';
+import { SnapshotReceiver, SnapshotSender, SnapshotTaker } from './snapshots.js';
+
+/** A pending write that includes term and vote. */
+interface HardStateWrite {
+  readonly write: WriteNumber;
+  readonly finish: (error: GraftError | undefined) => void;
+}
+
+/**
+ * The shell of a `Replica`: runs a {@link RaftGroup}, and performs its effects. The election's side of that is in {@link Shell}.
+ *
+ * ```text
+ * Proposals, ReplicaChannel, ReplicaLog --> StepLoop --> step() --> RaftGroup
+ *                                               |
+ *                                               +--> perform() --> ReplicaLog, ReplicaChannel, snapshots
+ *                                                        +-------> ApplyQueue --> ReplicatedState --> Proposals
+ * ```
+ */
+export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftInput> implements LogListener {
+  readonly proposals: Proposals<Result>;
+  readonly reads: Reads;
+  readonly queue: ApplyQueue;
+  readonly snapshotTaker: SnapshotTaker;
+  readonly #group: RaftGroup;
+  readonly #log: ReplicaLog;
+  readonly #channel: ReplicaChannel;
+  readonly #state: ReplicatedState<Command, Result>;
+  readonly #snapshotSender: SnapshotSender;
+  readonly #snapshotReceiver: SnapshotReceiver;
+  readonly #hardStateWrites: HardStateWrite[] = [];
+  /** Resolves when the newest of them has finished. */
+  #hardStateWritten: Promise<void> = Promise.resolve();
+  #phase: 'starting' | 'running' | 'stopped' = 'starting';
+  /** The error that has ended this replica. */
+  #failure: GraftError | undefined;
+
+  /** See `Replica.start`. */
+  static async start<Command, Result>(
+    options: ReplicaSettings<Command, Result>,
+  ): Promise<ReplicaShell<Command, Result>> {
+    const { storage, settings, voters, rng, clock, signal } = options;
+    signal?.throwIfAborted();
+    const log = new ReplicaLog({ storage, id: settings.id, voters, rng, timers: clock });
+    const shell = await log.open((content) => new ReplicaShell(options, log, content));
+    try {
+      // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
+      await untilAborted(
+        shell.queue.betweenEntries(() => undefined),
+        signal,
+      );
+      await shell.#channel.open();
+      await shell.join();
+    } catch (error) {
+      await closeSafely(() => shell.#stopServing());
+      await within(
+        clock,
+        CLOSE_TIMEOUT_MS,
+        closeSafely(() => log.close()),
+      );
+      shell.stop();
+      throw error;
+    }
+    if (shell.#failure !== undefined) {
+      await shell.close();
+      throw shell.#failure;
+    }
+    shell.#phase = 'running';
+    return shell;
+  }
+
+  private constructor(options: ReplicaSettings<Command, Result>, log: ReplicaLog, content: LogContent) {
+    const { settings, voters, rpc, clock, rng, signal, timeoutMs } = options;
+    const incarnation = drawIncarnation(rng);
+    const group = new RaftGroup({ settings, rng, incarnation, location: ownLocation(clock), log: content });
+    super(options, group.elector);
+    const { loop, reporter } = this;
+    const { id, membership } = settings;
+    const onFailure = (cause: unknown): void => this.#fail(cause);
+    const channel = new ReplicaChannel({
+      ...{ driver: rpc, cluster: membership.name, id, clock, signal, report: reporter.report, ended: onFailure },
+      peers: voters.filter((voter) => voter !== id),
+      receive: (message) => this.#receive(message),
+    });
+    const state = new ReplicatedState(options.machine, options.codec, (proposal) => this.proposals.applied(proposal));
+    const queue = new ApplyQueue({ clock, group, log, state, onFailure });
+    const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs };
+    this.#group = group;
+    this.#log = log;
+    this.#channel = channel;
+    this.#state = state;
+    this.queue = queue;
+    this.reads = new Reads(deps, options.reads);
+    this.proposals = new Proposals({ ...deps, reads: this.reads });
+    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes);
+    this.#snapshotSender = new SnapshotSender(deps);
+    this.#snapshotReceiver = new SnapshotReceiver(deps);
+    this.delay.adviseReplica();
+    this.onFailure((error) => {
+      this.#failure ??= error;
+    });
+    this.#restore(content);
+  }
+
+  override status(): NodeStatus {
+    const replicator = this.#phase === 'stopped' ? undefined : this.#group.replicator;
+    const appliedIndex = this.queue.applied;
+    const replica = {
+      counts: replicator?.configuration.isVoter === true,
+      lastIndex: replicator?.position.index ?? appliedIndex,
+      commitIndex: replicator?.commitIndex ?? appliedIndex,
+      appliedIndex,
+    };
+    return { ...super.status(), replica };
+  }
+
+  // ---------------------------------------------------------------- inputs
+
+  /** Accepts messages until the channel closes: a leader that is closing serves the others until its work has ended. */
+  #receive(message: ReplicaMessage): void {
+    if (this.#phase !== 'running') return;
+    switch (message.kind) {
+      case 'proposal':
+      case 'refusal':
+        this.proposals.receive(message);
+        return;
+      case 'readRequest':
+      case 'readAnswer':
+      case 'readRound':
+      case 'readRoundAnswer':
+        this.reads.receive(message);
+        return;
+      case 'snapshotPart':
+        void this.#snapshotReceiver.onPart(message);
+        return;
+      case 'snapshotProgress':
+        this.#snapshotSender.onProgress(message);
+        return;
+      default:
+        this.loop.post({ kind: 'logMessage', message });
+    }
+  }
+
+  logWritten(write: WriteNumber): void {
+    while ((this.#hardStateWrites[0]?.write ?? Infinity) <= write) this.#hardStateWrites.shift()?.finish(undefined);
+    this.loop.post({ kind: 'written', write, applied: this.queue.applied });
+  }
+
+  logFailed(error: GraftError): void {
+    for (const { finish } of this.#hardStateWrites.splice(0)) finish(error);
+    this.loop.post({ kind: 'logFailed' });
+    this.reporter.report(error);
+  }
+
+  logReopened(content: LogContent): void {
+    this.#restore(content);
+    this.loop.post({ kind: 'logReopened', log: content });
+  }
+
+  logCorrupt(error: GraftError): void {
+    this.#fail(error);
+  }
+
+  protected step(posted: PostedRaftInput): RaftOutcome {
+    const { nowMs, wallMs } = this.now();
+    // The spread comes last, since V8 is slow to add properties after one.
+    const input = { nowMs, wallMs, ...posted };
+    if (input.kind === 'deadline') this.observe(input);
+    else if (input.kind === 'message') this.observe({ grantVote: this.#group.grantsVote(input.message), ...input });
+    return this.#group.handle(input);
+  }
+
+  // ---------------------------------------------------------------- effects
+
+  protected perform(effect: RaftEffect): void {
+    if (this.#phase === 'stopped') return;
+    switch (effect.kind) {
+      case 'write':
+        this.#write(effect.write, effect.records);
+        return;
+      case 'sendLog':
+        this.#channel.send(effect.to, effect.message);
+        return;
+      case 'committed':
+        this.queue.commit(effect.upTo);
+        this.snapshotTaker.takeIfDue();
+        return;
+      case 'load':
+        void this.#load(effect.to, effect.from, effect.maxBytes);
+        return;
+      case 'sendSnapshot':
+        void this.#snapshotSender.begin(effect.to);
+        return;
+      case 'forgotten':
+      case 'diverged':
+        this.#fail(entriesLost(this.settings.id, effect));
+        return;
+      case 'send':
+      case 'broadcast':
+        this.send(effect);
+        return;
+      case 'held':
+        this.tracer.held(effect.message);
+        return;
+      case 'transferExpired':
+        this.leadershipTransfer.expired();
+        return;
+      case 'leaderChange':
+        this.proposals.leaderChanged();
+        this.reads.leaderChanged();
+        this.announce(effect);
+        return;
+      default:
+        this.announce(effect);
+    }
+  }
+
+  protected override afterStep(): void {
+    super.afterStep();
+    this.#channel.flush();
+    this.reads.afterStep();
+  }
+
+  #write(write: WriteNumber, records: readonly LogRecord[]): void {
+    const [first] = records;
+    // A write that is queued behind a failure never reaches the log, and so never ends.
+    if (first?.kind === 'hardState' && this.#log.isOpen) {
+      const ended = this.observeWrite(first);
+      const alarm = watchForStall(this.loop.timer, this.reporter.report);
+      this.#hardStateWritten = new Promise((resolve) => {
+        const finish = (error: GraftError | undefined): void => {
+          alarm.cancel();
+          ended(error);
+          resolve();
+        };
+        this.#hardStateWrites.push({ write, finish });
+      });
+    }
+    this.#log.write(write, records);
+  }
+
+  async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {
+    const entries = await this.#log.read(from, maxBytes).catch((cause) => {
+      this.reporter.report(toGraftError(cause, `entries for ${to} could not be read`));
+      return [];
+    });
+    this.loop.post({ kind: 'loaded', to, entries });
+  }
+
+  #restore({ snapshot }: LogContent): void {
+    if (snapshot !== undefined) void this.queue.replace(snapshot.index, () => this.#state.restore(snapshot.state));
+  }
+
+  // ---------------------------------------------------------------- shutdown
+
+  /** Closes the replica, with a leadership transfer if it leads. While it is starting, the start fails. */
+  #fail(cause: unknown): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = toGraftError(cause, `replica ${this.settings.id} cannot continue`);
+    if (this.#phase === 'starting') this.queue.close(this.#failure);
+    else {
+      this.reporter.report(this.#failure);
+      void this.close();
+    }
+  }
+
+  protected flushStorage(): Promise<void> {
+    return this.#hardStateWritten;
+  }
+
+  protected override closeDriver(): Promise<unknown> {
+    return Promise.all([this.#stopServing(), super.closeDriver()]);
+  }
+
+  protected closeStorage(): Promise<unknown> {
+    return this.#log.close();
+  }
+
+  /** Rejects the pending calls, applies and sends nothing more, and closes the channel. */
+  #stopServing(): Promise<void> {
+    this.#phase = 'stopped';
+    this.proposals.close();
+    this.reads.close();
+    this.queue.close(
+      new GraftError('NODE_CLOSED', `replica ${this.settings.id} closed before it had the newest entries`),
+    );
+    this.#snapshotSender.close();
+    return this.#channel.close();
+  }
+}
+
+function entriesLost(id: NodeId, { kind, index }: Extract<RaftEffect, { kind: 'forgotten' | 'diverged' }>): GraftError {
+  const text =
+    kind === 'forgotten'
+      ? `replica ${id} has acknowledged entry ${index}, and no longer has it: its directory is an older copy, or its disk ` +
+        'has lost a write. Move the directory away, and start the replica with an empty one'
+      : `the leader has another entry ${index} than replica ${id}, where it was committed: the logs of a majority were ` +
+        'lost, or replaced by older copies';
+  return new GraftError('ENTRIES_LOST', text);
+}

@@ -1,0 +1,141 @@
+// The rules that need both the election and the log (docs/internals/replication.md, rules 16, 18, 19, 22 and 25).
+import { expect, test } from 'vitest';
+import type { Message } from '../../../src/base/messages.js';
+import { settle } from '../../../src/core/election/options.js';
+import { encodeCandidate } from '../../../src/core/raft/candidate.js';
+import { type PostedRaftInput, type RaftEffect, RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { RecoveredLog } from '../../../src/core/replication/log-view.js';
+import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.js';
+
+const ONE_ENTRY = { ...EMPTY_LOG, positions: [{ term: 1, index: 1 }] };
+
+/** Starts `a`, and waits for longer than the wait after a start, unless its log is new. */
+function start(log: RecoveredLog = recoveredLogOf(A, ONE_ENTRY)) {
+  const settings = settle(A, { cluster: { name: 'test', voters: VOTERS }, preVote: false, firstTerm: 1 });
+  const group = new RaftGroup({ settings, rng: { next: () => 0 }, incarnation: 1, log });
+  const clock = { nowMs: 0 };
+  const step = (input: PostedRaftInput) => group.handle({ ...input, ...clock, wallMs: clock.nowMs }).effects;
+  const receive = (message: Message) => step({ kind: 'message', message });
+  step({ kind: 'start' });
+  clock.nowMs = settings.timings.electionTimeoutMinMs;
+  return { group, clock, step, receive, timings: settings.timings };
+}
+
+function voteRequest(index: number): Message {
+  const position = encodeCandidate({ position: { term: index, index }, storageIds: [1, 2, 3] });
+  const sender = { candidate: B, incarnation: 2, round: 1 };
+  return { kind: 'voteRequest', term: 2, position, transferTerm: 0, standBy: false, ...sender };
+}
+
+/** Elects `a` in term 2. Its first entry, 2, is durable, and no follower has acknowledged it. */
+function elect() {
+  const started = start();
+  const { step, receive } = started;
+  step({ kind: 'campaign' });
+  step({ kind: 'written', write: 1 });
+  const common = { term: 2, voter: B, incarnation: 2, round: 1 };
+  receive({
+    kind: 'voteResponse',
+    preVote: false,
+    granted: true,
+    standsBy: false,
+    retryAfterMs: 0,
+    leastTerm: 0,
+    ...common,
+  });
+  receive({ kind: 'heartbeatResponse', priority: 1, newLog: false, storageId: 2, ...common });
+  step({ kind: 'written', write: 2 });
+  const acknowledgement = {
+    kind: 'acknowledgement',
+    term: 2,
+    voter: B,
+    commitIndex: 0,
+    storageId: 2,
+    isSeated: true,
+  } as const;
+  const catchUp = () => step({ kind: 'logMessage', message: { ...acknowledgement, matchIndex: 2 } });
+  /** Lets time pass, in which `b` answers every heartbeat. Returns all effects. */
+  const wait = (ms: number): readonly RaftEffect[] => {
+    const effects: RaftEffect[] = [];
+    for (let round = 2; ms > 0; round++, ms -= started.timings.heartbeatIntervalMs) {
+      started.clock.nowMs += started.timings.heartbeatIntervalMs;
+      effects.push(...step({ kind: 'deadline' }));
+      receive({ kind: 'heartbeatResponse', priority: 1, newLog: false, storageId: 2, ...common, round });
+    }
+    return effects;
+  };
+  return { ...started, catchUp, wait };
+}
+
+const TIMEOUT_NOW = expect.objectContaining({ to: B, message: expect.objectContaining({ kind: 'timeoutNow' }) });
+
+test('a vote is written to the log, and is sent only when that write has finished', () => {
+  const { step, receive } = start();
+  expect(receive(voteRequest(1))).toMatchObject([
+    { kind: 'write', write: 1, records: [{ kind: 'hardState', term: 2, votedFor: B }] },
+    { kind: 'held' },
+  ]);
+  expect(step({ kind: 'written', write: 1 })).toMatchObject([{ kind: 'send', to: B, message: { granted: true } }]);
+});
+
+test('a candidate whose log lacks an entry is rejected', () => {
+  const { step, receive } = start();
+  receive(voteRequest(0));
+  expect(step({ kind: 'written', write: 1 })).toMatchObject([{ kind: 'send', message: { granted: false } }]);
+});
+
+test('a vote whose write has failed is never sent, and is written again when the log has been reopened', () => {
+  const { step, receive } = start();
+  receive(voteRequest(1));
+  expect(step({ kind: 'logFailed' })).toMatchObject([{ kind: 'report', code: 'LOG_WRITE_FAILED' }]);
+  expect(step({ kind: 'logReopened', log: recoveredLogOf(A, ONE_ENTRY) })).toEqual([
+    { kind: 'write', write: 1, records: [{ kind: 'hardState', term: 2, votedFor: B }] },
+  ]);
+  expect(step({ kind: 'written', write: 1 })).toEqual([]);
+});
+
+test.each([
+  ['is new while its directory is a learner, even with a term', 9, true],
+  ['is not new once its directory is a voter', 1, false],
+])('for the election, a log %s', (_claim, storageId, isNew) => {
+  const { receive } = start({ ...recoveredLogOf(A, ONE_ENTRY), storageId });
+  const request = { ...voteRequest(0), kind: 'preVoteRequest' } as Message;
+  // A new log waits for the longest election timeout, and any other for the shortest.
+  expect(receive(request)).toMatchObject([{ message: { retryAfterMs: isNew ? 500 : 0 } }]);
+});
+
+test('a leader whose log fails steps down in the same step', () => {
+  const { group, step } = elect();
+  expect(step({ kind: 'logFailed' })[0]).toMatchObject({ kind: 'stateChange', from: 'LEADER', reason: 'unfit' });
+  expect(group.replicator).toBeUndefined();
+});
+
+test.each<PostedRaftInput>([{ kind: 'transfer', to: B }, { kind: 'stepDown' }, { kind: 'canLead', canLead: false }])(
+  '$kind waits until the successor has the whole log',
+  (input) => {
+    const { group, step, catchUp } = elect();
+    expect([step(input), group.isTransferring]).toEqual([[], true]);
+    expect(catchUp()).toContainEqual(TIMEOUT_NOW);
+    expect([group.elector.state, group.isTransferring]).toEqual(['FOLLOWER', false]);
+  },
+);
+
+test('a transfer expires if the successor stays behind, and the leader goes on', () => {
+  const { group, step, wait, timings } = elect();
+  step({ kind: 'transfer', to: B });
+  expect(wait(timings.electionTimeoutMaxMs)).toContainEqual({ kind: 'transferExpired' });
+  expect([group.elector.state, group.isTransferring]).toEqual(['LEADER', false]);
+});
+
+test('a leader steps down when the time is up, even if the successor stays behind', () => {
+  const { group, step, wait, timings } = elect();
+  step({ kind: 'transfer', to: B });
+  step({ kind: 'stepDown' });
+  expect(wait(timings.electionTimeoutMaxMs)).not.toContainEqual({ kind: 'transferExpired' });
+  expect(group.elector.state).toBe('FOLLOWER');
+});
+
+test('a transfer to a voter that does not respond does not begin', () => {
+  const { group, step } = elect();
+  expect([step({ kind: 'transfer', to: C }), group.isTransferring]).toEqual([[], false]);
+});
