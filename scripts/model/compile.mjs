@@ -9,11 +9,18 @@ const PARTS = [
   ...['src/base', 'src/core/membership', 'src/core/election', 'test/verification/model', 'test/core/election/mutants'],
   ...['src/core/pool', 'test/verification/pool-model', 'test/core/pool/mutants'],
   ...['src/core/replication', 'test/verification/replica-model', 'test/core/replication/mutants'],
+  ...['src/core/raft', 'test/core/raft/mutants'],
 ];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [
   ...['src/base', 'src/core/election', 'test/core/election/mutants', 'src/core/pool', 'test/core/pool/mutants'],
-  ...['src/core/replication', 'test/core/replication/mutants'],
+  ...[
+    'src/core/replication',
+    'test/core/replication/mutants',
+    'src/core/membership',
+    'src/core/raft',
+    'test/core/raft/mutants',
+  ],
 ];
 
 /**

@@ -1,6 +1,8 @@
+import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { ReplicaConfiguration } from './configurations.js';
+import { RaftCluster } from './raft-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 /** The result of exploring one configuration of replicators. */
@@ -20,17 +22,22 @@ export interface CheckedReplicas extends Omit<Exploration, 'violation'> {
 
 export interface CheckReplicasOptions {
   readonly parts?: Partial<ReplicatorParts>;
+  /** A mutant, for the configurations with real elections. */
+  readonly Group?: typeof RaftGroup;
   readonly mostStates?: number | undefined;
   readonly onProgress?: (found: Found) => void;
 }
 
-/** Explores a configuration of three replicators. */
+/** Explores a configuration of three replicators, or of three RaftGroups. */
 export function checkReplicas(
   configuration: ReplicaConfiguration,
-  { parts, mostStates, onProgress }: CheckReplicasOptions = {},
+  { parts, Group = RaftGroup, mostStates, onProgress }: CheckReplicasOptions = {},
 ): CheckedReplicas {
   const beganMs = performance.now();
-  const cluster = new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }));
+  const cluster =
+    configuration.election === undefined
+      ? new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }))
+      : new RaftCluster(configuration, Group);
   let mostCommitted = 0;
   const { violation, ...exploration } = explore(cluster, {
     ...(mostStates === undefined ? {} : { states: mostStates }),
@@ -53,7 +60,12 @@ export function checkReplicas(
   const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
   const missing = [
     ...(isWhole ? [] : ['a commit of all entries']),
-    ...(configuration.snapshots === 0 || cluster.hasInstalled ? [] : ['a snapshot at a follower']),
+    ...(configuration.snapshots === 0 || (cluster instanceof ReplicaCluster && cluster.hasInstalled)
+      ? []
+      : ['a snapshot at a follower']),
+    ...(!configuration.election?.transfers || (cluster instanceof RaftCluster && cluster.hasTransferred)
+      ? []
+      : ['a transfer']),
   ];
   return {
     ...exploration,

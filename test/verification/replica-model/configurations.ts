@@ -15,6 +15,15 @@ export interface ReplicaConfiguration {
    * and its leader go on until both are silent. That leaves out many orders of events, and so reaches longer runs.
    */
   readonly step: 'message' | 'exchange';
+  /** If given, whole RaftGroups are explored with real elections, by single messages and without snapshots. */
+  readonly election?: {
+    /** The number of election timeouts. */
+    readonly campaigns: number;
+    readonly transfers: number;
+    readonly preVote: boolean;
+    /** Whether finishing a write is a step of its own. Otherwise it is part of the step that began the write. */
+    readonly slowWrites: boolean;
+  };
 }
 
 export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
@@ -47,7 +56,7 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
   },
   {
     name: 'replicas-command',
-    purpose: 'a command is under way while leaders change',
+    purpose: 'a command is in flight while leaders change',
     terms: 2,
     proposals: 1,
     crashes: 0,
@@ -71,6 +80,56 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     crashes: 1,
     snapshots: 1,
     step: 'exchange',
+  },
+  {
+    name: 'raft-two-elections',
+    purpose: 'real elections: a second candidate, at any point of the first leadership',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'message',
+    election: { campaigns: 2, transfers: 0, preVote: false, slowWrites: false },
+  },
+  {
+    name: 'raft-command',
+    purpose: 'real elections: the second candidate may lack a committed command',
+    terms: 2,
+    proposals: 1,
+    crashes: 0,
+    snapshots: 0,
+    step: 'message',
+    election: { campaigns: 2, transfers: 0, preVote: false, slowWrites: false },
+  },
+  {
+    name: 'raft-pre-vote',
+    purpose: 'real elections with pre-votes',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'message',
+    election: { campaigns: 2, transfers: 0, preVote: true, slowWrites: false },
+  },
+  {
+    name: 'raft-crash',
+    purpose: 'real elections: two candidates in one term, and a power cut while votes or entries are written',
+    terms: 1,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'message',
+    election: { campaigns: 2, transfers: 0, preVote: false, slowWrites: true },
+  },
+  {
+    name: 'raft-transfer',
+    purpose: 'real elections: a transfer while entries are in flight',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'message',
+    election: { campaigns: 1, transfers: 1, preVote: false, slowWrites: false },
   },
 ];
 

@@ -1,5 +1,5 @@
 /**
- * Exhaustive exploration of three real replicators (docs/internals/verification.md). `npm run model -- --ci` runs the larger
+ * Exhaustive exploration of three real replicators, and of three RaftGroups (docs/internals/verification.md). `npm run model -- --ci` runs the larger
  * configurations.
  */
 import { expect, test } from 'vitest';
@@ -10,8 +10,11 @@ import { replicaConfigurationNamed } from './configurations.js';
 // The explorer needs the opened core, whose private names can be read.
 const from = compiledModelDir();
 const { checkReplicas }: typeof import('./check.js') = await import(`${from}/test/verification/replica-model/check.js`);
-const twins: typeof import('../../core/replication/mutants/without.js') = await import(
+const mutants: typeof import('../../core/replication/mutants/without.js') = await import(
   `${from}/test/core/replication/mutants/without.js`
+);
+const groupMutants: typeof import('../../core/raft/mutants/without.js') = await import(
+  `${from}/test/core/raft/mutants/without.js`
 );
 
 test('in every state that two leaders can bring about, the replicas have committed the same', () => {
@@ -22,14 +25,29 @@ test('in every state that two leaders can bring about, the replicas have committ
   expect(checked.states).toBeGreaterThan(5_000);
 });
 
-test('twin: a run is found that loses an entry, if a leader counts its own copy before that is on its disk', () => {
-  const parts = { sender: (state: ReplicationState) => new twins.CountsItselfBeforeTheFlush(state) };
+test('mutant: a run is found that loses an entry, if a leader counts its own copy before that is on its disk', () => {
+  const parts = { sender: (state: ReplicationState) => new mutants.CountsItselfBeforeTheFlush(state) };
   const { story } = checkReplicas(replicaConfigurationNamed('replicas-crash'), { parts });
   expect(story?.lines.at(-1)).toMatch(/has committed another entry 1|entry 1 was committed/);
 });
 
-test('twin: the larger steps still find the harm, if an old write counts for an entry that has replaced its own', () => {
-  const parts = { flushed: (last: number) => new twins.TakesAnyWriteForAnEntry(last) };
+test('mutant: the larger steps still find the harm, if an old write counts for an entry that has replaced its own', () => {
+  const parts = { flushed: (last: number) => new mutants.TakesAnyWriteForAnEntry(last) };
   const { story } = checkReplicas(replicaConfigurationNamed('replicas-together'), { parts, mostStates: 50_000 });
   expect(story?.lines.at(-1)).toMatch(/was committed|is not on its disk/);
+});
+
+test('with real elections and a transfer, each term has one leader, and it has all committed entries', () => {
+  const checked = checkReplicas(replicaConfigurationNamed('raft-transfer'));
+  expect(checked).toMatchObject({ story: undefined, complete: true, unreached: [] });
+});
+
+test.each([
+  ['VotesWithoutComparingLogs', 'raft-two-elections', /entry 1 was committed, and . is elected without it/],
+  ['IgnoresTheLengthOfLogs', 'raft-command', /entry 2 was committed, and . is elected without it/],
+  ['VotesBeforeTheWrite', 'raft-crash', /have both won term 2/],
+  ['TransfersAtOnce', 'raft-transfer', /is asked to take over without entry 1/],
+] as const)('mutant: %s does harm in %s', (mutant, configuration, harm) => {
+  const { story } = checkReplicas(replicaConfigurationNamed(configuration), { Group: groupMutants[mutant] });
+  expect(story?.lines.at(-1)).toMatch(harm);
 });

@@ -1,0 +1,42 @@
+import type { Message } from '../../../../src/base/messages.js';
+import type { Sending } from '../../../../src/core/election/effects.js';
+import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
+import { RaftGroup, type RaftInput, type RaftOutcome } from '../../../../src/core/raft/raft-group.js';
+
+// RaftGroups that each lack one rule.
+
+/** Without rule 19 (position). */
+export class VotesWithoutComparingLogs extends RaftGroup {
+  override grantsVote(): boolean {
+    return true;
+  }
+}
+
+/** Without a part of rule 19 (position): only the term of the last entry counts. */
+export class IgnoresTheLengthOfLogs extends RaftGroup {
+  override grantsVote(message: Message): boolean {
+    const candidate = 'position' in message && message.position ? decodeCandidate(message.position) : undefined;
+    return candidate === undefined || candidate.position.term >= (this.replicator?.position.term ?? 0);
+  }
+}
+
+/** Without rule 1 (term and vote): a vote is sent while it is still being written. */
+export class VotesBeforeTheWrite extends RaftGroup {
+  #unheld: Sending[] = [];
+
+  protected override hold(sending: Sending): void {
+    this.#unheld.push(sending);
+  }
+
+  override handle(input: RaftInput): RaftOutcome {
+    const { effects, nextDeadlineMs } = super.handle(input);
+    return { effects: [...effects, ...this.#unheld.splice(0)], nextDeadlineMs };
+  }
+}
+
+/** Without rule 25 (transfer). */
+export class TransfersAtOnce extends RaftGroup {
+  protected override isCaughtUp(): boolean {
+    return true;
+  }
+}
