@@ -1,10 +1,10 @@
 // What arrives as an answer was written by somebody else: it is read once, wholly, or it is nothing.
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { parseClusterName } from '../../src/base/names.js';
-import { Round } from '../../src/client/cluster-status.js';
-import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../src/transport/control/node-report.js';
-import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../src/transport/control/protocol.js';
+import { parseClusterName } from '../../../src/base/names.js';
+import { Round } from '../../../src/client/cluster-status.js';
+import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../../src/transport/control/node-report.js';
+import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../../src/transport/control/protocol.js';
 
 const jobs = parseClusterName('jobs');
 

@@ -4,9 +4,9 @@ import { createServer } from 'node:net';
 import { connect, createServer as createTlsServer } from 'node:tls';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HandshakeBackoff, MAX_BACKOFF_MS } from '../../../src/transport/peers/handshake-backoff.js';
+import { Authority, type Identity } from '../http/certificates.js';
+import { HttpCluster } from '../http/http-cluster.js';
 import { heartbeat } from '../nats/recorder.js';
-import { Authority, type Identity } from './certificates.js';
-import { HttpCluster } from './http-cluster.js';
 
 const TIMEOUT_MS = 2_000;
 
