@@ -26,12 +26,12 @@ function status(...reports: readonly NodeReport[]) {
 const SHARED_ID = "neither votes nor leads until one is gone; another service may use the cluster's name";
 
 describe('a round of answers', () => {
-  test('is led by who says so; in a handover, by the one of the newer term', () => {
+  test('is led by the node that claims to; in a transfer, by the one with the higher term', () => {
     const round = status(report(a, leads), report(b, { ...leads, term: 2 }), report(c));
     expect(round).toMatchObject({ leader: 'b', term: 2, missing: [], troubles: [] });
   });
 
-  test("has the leader's list of voters, and names who has another, who is missing and who is no voter", () => {
+  test("has the leader's list of voters, and names nodes that have another, are missing or are not voters", () => {
     const d = parseNodeId('d');
     const round = status(report(d, { voters: [a, d] }), report(a, leads));
     expect(round).toMatchObject({ voters: ['a', 'b', 'c'], missing: ['b', 'c'], missingCount: 2 });

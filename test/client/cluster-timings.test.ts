@@ -38,7 +38,7 @@ describe('the advice for a cluster', () => {
     expect(adviseCluster(round(toldReport('a', { leads: true, measured: FAST }), web))?.verdict).toBe('fits');
   });
 
-  test('heeds former leaders too, unless they led for a moment and somebody else for long', () => {
+  test('includes former leaders, unless they led briefly and another node for long', () => {
     const leader = toldReport('a', { leads: true, measured: FAST });
     const long = toldReport('b', { measured: { roundTrip: steady(180) } });
     expect(adviseCluster(round(leader, long))?.measured.roundTrip.p99Ms).toBe(180);
@@ -46,7 +46,7 @@ describe('the advice for a cluster', () => {
     expect(adviseCluster(round(leader, moment))?.measured.roundTrip.p99Ms).toBe(1);
   });
 
-  test('is had while nobody leads, from leaders of a moment: that is when it is wanted', () => {
+  test('is available without a leader, from short-lived leaders, which is when it is needed', () => {
     const flapping = ['a', 'b', 'c'].map((id) => toldReport(id, { measured: { roundTrip: steady(440, 7) } }));
     expect(adviseCluster(round(...flapping))).toMatchObject({
       verdict: 'tooTight',
@@ -54,14 +54,14 @@ describe('the advice for a cluster', () => {
     });
   });
 
-  test('is none where no voter tells its timings, as an older version does not', () => {
+  test('is undefined if no voter reports its timings, as with an older version', () => {
     const older = { ...toldReport('a', { leads: true }), timings: undefined, measured: undefined };
     expect(adviseCluster(round(older))).toBeUndefined();
     expect(adviseCluster(round())).toBeUndefined();
   });
 });
 
-test('voters whose promises and leases are reckoned differently are named; heartbeat intervals may differ', () => {
+test('voters whose lease timings differ are named; heartbeat intervals may differ', () => {
   const leader = toldReport('b', { leads: true });
   const other = toldReport('c', {
     timings: { electionTimeoutMinMs: 400, maxClockDrift: 0.01, heartbeatIntervalMs: 50 },
@@ -71,11 +71,11 @@ test('voters whose promises and leases are reckoned differently are named; heart
     'c has electionTimeoutMinMs 400, and b 500: stop all nodes, then start them with the same timings',
     'c has maxClockDrift 0.01, and b 0.05: stop all nodes, then start them with the same timings',
   ]);
-  // Twin: the same everywhere is no trouble.
+  // Control: the same everywhere is not a problem.
   expect(round(toldReport('a'), leader, toldReport('c')).troubles).toEqual([]);
 });
 
-test('people read it with what is to be set, in the words of Node.start and of graft run', () => {
+test('is printed with the settings to use, as options of Node.start and of graft run', () => {
   const status = round(
     toldReport('a', { leads: true, measured: { ...FAST, roundTrip: steady(200) } }),
     toldReport('b', { measured: { persist: steady(3, 1) } }),

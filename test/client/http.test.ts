@@ -89,14 +89,14 @@ test('a cluster over HTTP tells who leads and who is missing, and hands over, to
   expect(await client.stepDown({ to })).toMatchObject({ from, to });
 });
 
-test('without the secret nobody answers, and that is said', async () => {
+test('without the secret no node responds, and the error says so', async () => {
   await using ports = await ReservedPorts.reserve(3);
   await using cluster = await startNodes(ports);
   await using client = new ClusterClient({ cluster: 'web', inquirer: new HttpInquirer({ peers: cluster.peers }) });
   await expect(client.status(UNENDING)).rejects.toThrow('rejects the credentials: status 401');
 });
 
-describe('a status waits for nobody who cannot answer any more', () => {
+describe('status does not wait for a node that cannot respond', () => {
   const body = statusOfLeader();
   const answering = () =>
     Served.start((socket) => socket.write(`HTTP/1.1 200 OK\r\ncontent-length: ${body.length}\r\n\r\n${body}`));
@@ -108,7 +108,7 @@ describe('a status waits for nobody who cannot answer any more', () => {
     expect(await client.status(UNENDING)).toMatchObject({ leader: 'a', missing: ['b'] });
   });
 
-  test('twin: for one that is silent it waits until the limit', async () => {
+  test('control: for one that is silent it waits until the limit', async () => {
     await using server = await answering();
     await using silent = await Served.start(() => undefined);
     const inquirer = new HttpInquirer({ peers: { a: server.url, b: silent.url } });

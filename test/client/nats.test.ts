@@ -56,7 +56,7 @@ describe('ClusterClient.status', () => {
     expect(await cluster.client({ voters: ['a', 'd'] }).status()).toMatchObject({ missing: ['d'], missingCount: 1 });
   });
 
-  test('of nobody says so after its limit, and no earlier error comes of it', async () => {
+  test('of an empty cluster resolves after its timeout, without an error', async () => {
     await using cluster = new AskedCluster(server.url);
     const status = await cluster.client({ cluster: 'empty', voters: ['a'] }).status({ limitMs: 50 });
     expect(status).toMatchObject({ leader: undefined, nodes: [], missing: ['a'], missingCount: 1, term: 0 });
@@ -190,7 +190,7 @@ describe('ClusterClient.stepDown', () => {
     await expect(cluster.client().stepDown({ to: from })).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   });
 
-  test('where nobody leads says so, with who was silent', async () => {
+  test('without a leader rejects, and names the silent voters', async () => {
     await using cluster = new AskedCluster(server.url);
     await cluster.start('a', { allowStepDown: true });
     await expect(cluster.client().stepDown()).rejects.toThrow('no answer from b, c');
@@ -208,7 +208,7 @@ describe('a node that is asked', () => {
     expect(refusal.json()).toMatchObject({ v: 1, id: 'a', error: 'malformed' });
   });
 
-  test('speaks on no subject that somebody spells for it, and reports the attempt', async () => {
+  test('does not publish to an arbitrary reply subject, and reports the attempt', async () => {
     const errors: GraftError[] = [];
     await using cluster = new AskedCluster(server.url);
     const handler = { asyncError: (error: GraftError) => void errors.push(error) };
@@ -223,7 +223,7 @@ describe('a node that is asked', () => {
     expect(withoutMachineDelays(errors).map(({ code }) => code)).toEqual(['MALFORMED_MESSAGE']);
   });
 
-  test('answers a hundred questions a second at most, so that whoever polls slows no election', async () => {
+  test('serves at most a hundred requests a second, so that polling cannot slow an election', async () => {
     await using cluster = new AskedCluster(server.url);
     await cluster.start('a', { cluster: { name: 'jobs', voters: ['a'] } });
     await using connection = await open();
@@ -240,7 +240,7 @@ describe('a node that is asked', () => {
     expect(answers).toBeLessThan(500);
   });
 
-  test('elects where a server does not let it hear questions, and says so', async () => {
+  test('elects where a server does not let it subscribe to requests, and reports that', async () => {
     const permissions = '{ publish: "graft.jobs.>", subscribe: { allow: "graft.jobs.>", deny: "graft.jobs.status" } }';
     const config = `authorization { users = [ { user: u, password: p, permissions: ${permissions} } ] }`;
     await using guarded = await NatsServer.start({ config });
@@ -264,7 +264,7 @@ describe('a node that is asked', () => {
 });
 
 describe('ClusterClient.watch', () => {
-  test('tells of a leader that is lost and of the next one, round by round, until it is aborted', async () => {
+  test('reports a lost leader and its successor, round by round, until it is aborted', async () => {
     await using cluster = new AskedCluster(server.url);
     for (const id of VOTERS) await cluster.start(id);
     await untilOneLeads(cluster);

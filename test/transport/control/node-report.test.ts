@@ -27,7 +27,7 @@ function read(answer: unknown) {
   return readArrival({ payload: new TextEncoder().encode(text), roundTripMs: 1.5 }, jobs);
 }
 
-describe('an answer', () => {
+describe('a response', () => {
   test('of a node is read whole', () => {
     const { v: _v, cluster: _cluster, vote: _vote, ...said } = LEADER;
     expect(read(LEADER)).toEqual({ ...said, roundTripMs: 1.5 });
@@ -37,7 +37,7 @@ describe('an answer', () => {
     expect(read({ ...LEADER, leaseLeftMs: null })).toMatchObject({ leaseLeftMs: Number.POSITIVE_INFINITY });
   });
 
-  test('of an older version, which tells no timings, is read all the same', () => {
+  test('of an older version, without timings, is accepted', () => {
     const { timings: _timings, measured: _measured, ...said } = LEADER;
     expect(read(said)).toMatchObject({ id: 'a', timings: undefined, measured: undefined });
   });
@@ -89,7 +89,7 @@ describe('an answer', () => {
   });
 });
 
-describe('a question', () => {
+describe('a request', () => {
   const decode = (text: string) => decodeQuestion(new TextEncoder().encode(text));
 
   test('is empty, or a JSON object that may say who is to lead next', () => {

@@ -51,7 +51,7 @@ test('messages of up to 1 MiB arrive in order; one byte more is neither sent nor
   expect(() => withChannel(a)).toThrow(expect.objectContaining({ code: 'DRIVER_IN_USE' }));
 });
 
-test('a request needs the secret, the name of a peer and whole messages; its twin with all three is taken', async () => {
+test('a request needs the secret, the name of a peer and whole messages; one with all three is accepted', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   const b = withChannel(await cluster.join('b', { ...patient, secret }));
   const [url, frame, authorization] = [`${b.url}/replica`, channelFrame(Uint8Array.of(1)), `Bearer ${secret}`];
@@ -69,7 +69,7 @@ test('a request needs the secret, the name of a peer and whole messages; its twi
   expect(b.lengths).toEqual([1]);
 });
 
-test('a certificate speaks for no other replica, in the header or in the message; twin: it does for its own', async () => {
+test('a certificate speaks for no other replica, in the header or in the message; control: it does for its own', async () => {
   await using authority = await Authority.create();
   await using cluster = await HttpCluster.of(['a', 'b', 'c'], 'https');
   const tls = await authority.issue(['a']);
@@ -96,7 +96,7 @@ test('a certificate speaks for no other replica, in the header or in the message
   expect(report.mock.calls).toMatchObject([[{ code: 'MALFORMED_MESSAGE' }]]);
 });
 
-test('the election passes entries that a peer does not take; twin: a message of the log waits behind them', async () => {
+test('the election passes entries that a peer does not take; control: a message of the log waits behind them', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   const posted: string[] = [];
   using _b = await standIn(await cluster.vacate('b'), ({ url = '', method }, response) => {
@@ -113,7 +113,7 @@ test('the election passes entries that a peer does not take; twin: a message of 
   expect(a.driver.counts.replicas).toEqual({ b: { failed: 0, dropped: 5, queuedBytes: 6 * (MIB + 4) + 5 } });
 });
 
-test('bodies of entries that are still coming leave a heartbeat its place; twin: one more of them has none', async () => {
+test('bodies of entries that are still coming leave a heartbeat its place; control: one more of them has none', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   const b = withChannel(await cluster.join('b', patient));
   const headers = { 'graft-from': 'a', 'content-type': 'application/json' };
@@ -121,7 +121,7 @@ test('bodies of entries that are still coming leave a heartbeat its place; twin:
   expect(await post(`${b.url}/appendentries`, headers, Buffer.from('{"term":1,"leader_id":"a"}'))).toBe(202);
 });
 
-test('a short request without an answer is given up as soon as one of the election; twin: a long one gets more time', async () => {
+test('a short request without an answer is aborted as soon as one of the election; control: a long one gets more time', async () => {
   await using cluster = await HttpCluster.of(['a', 'b', 'c']);
   const posted: unknown[] = [];
   const neverAnswer: RequestListener = ({ method, headers }) => method === 'POST' && posted.push(headers['graft-to']);
@@ -158,7 +158,7 @@ describe('the queue for a peer', () => {
     expect(channelPayloads(queue.take() ?? Buffer.of())?.length).toBe(1_024);
   });
 
-  test('holds a long message once; twin: it takes it again when that has left', () => {
+  test('holds a long message once; control: it takes it again when that has left', () => {
     const [queue, part] = [new ChannelQueue(), new Uint8Array(20_000)];
     queue.push(part);
     queue.push(part);

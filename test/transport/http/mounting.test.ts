@@ -110,7 +110,7 @@ describe.each(STYLES)('HttpRpcDriver mounted into $style', ({ mount, path = '' }
     }
   }
 
-  test.each(['protobuf', 'json'] as const)('it takes messages in %s and answers people', async (body) => {
+  test.each(['protobuf', 'json'] as const)('it accepts messages in %s and serves operators', async (body) => {
     await withPair(body, async ({ listener, speaker, url }) => {
       speaker.broadcast(heartbeat(1));
       await vi.waitUntil(() => listener.received.length === 1, 10_000);

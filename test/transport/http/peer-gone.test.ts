@@ -15,7 +15,7 @@ async function joinListening(cluster: HttpCluster, requestTimeoutMs = 50) {
   return { a, gone };
 }
 
-test('a node hears that a peer has closed, even if it has nothing to send to it', async () => {
+test('a node is notified that a peer has closed, even if it has nothing to send to it', async () => {
   await using cluster = await HttpCluster.of(['a', 'b', 'c']);
   const b = await cluster.join('b');
   await cluster.join('c');
@@ -27,7 +27,7 @@ test('a node hears that a peer has closed, even if it has nothing to send to it'
   expect(new Set(gone)).toEqual(new Set(['b']));
 });
 
-test('a node hears nothing more after its own driver has closed', async () => {
+test('a node is notified of nothing after its own driver has closed', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   await cluster.vacate('b');
   const { a, gone } = await joinListening(cluster);

@@ -136,7 +136,7 @@ test('a peer that is slow for a moment keeps its connection, and the next messag
   expect([...connections].filter(({ destroyed }) => destroyed)).toEqual([]);
 });
 
-test('with both connections to a peer held up, nothing more is sent until one request is given up after twelve limits; then the newest heartbeat goes first', async () => {
+test('with both connections to a peer held up, nothing more is sent until one request is aborted after twelve timeouts; then the newest heartbeat goes first', async () => {
   await using cluster = await HttpCluster.of(['a', 'b']);
   const limitMs = 50;
   const heard: { readonly round: number; readonly socket: Socket; readonly atMs: number }[] = [];

@@ -69,7 +69,7 @@ describe('A shared secret', () => {
     expect(node.received).toEqual([]);
   });
 
-  test('accepts nodes and people that know it', async () => {
+  test('accepts nodes and operators that know it', async () => {
     await using cluster = await HttpCluster.of(['a', 'b']);
     const [a, b] = [await cluster.join('a', { secret: SECRET }), await cluster.join('b', { secret: SECRET })];
     a.driver.broadcast(heartbeat(1));
@@ -108,7 +108,7 @@ describe('Mutual TLS', () => {
       dispatcher: new Agent({ connect: { ...identity, checkServerIdentity: () => undefined } }),
     });
 
-  test('nodes with certificates for their ids hear each other; in an old certificate without DNS names, the common name counts', async () => {
+  test('nodes with certificates for their ids reach each other; in an old certificate without DNS names, the common name counts', async () => {
     await using cluster = await HttpCluster.of(['a', 'b'], 'https');
     const old = await ours.issue([], { commonName: 'a' });
     const [from, to] = [await cluster.join('a', { tls: old }), await cluster.join('b', { tls: b })];
@@ -214,7 +214,7 @@ describe('Mutual TLS', () => {
       expect([statusCode, headers['access-control-allow-origin']]).toEqual([200, undefined]);
     });
 
-    test('twin: the same request without an origin does; so do the node’s own site, and a program', async () => {
+    test('control: the same request without an origin does; so do the node’s own site, and a program', async () => {
       await using cluster = await HttpCluster.of(['a', 'b'], 'https');
       const { done, driver, order, origin } = await leading(cluster);
       expect((await order({ 'content-type': 'text/plain' })).statusCode).toBe(200);

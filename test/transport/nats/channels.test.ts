@@ -58,7 +58,7 @@ describe.each<[name: string, drivers: () => () => ChannelDriver]>([
   ],
   ['NatsRpcDriver', () => () => new NatsRpcDriver({ servers: server.url, user: 'any', pass: 'x' })],
 ])('%s', (_name, drivers) => {
-  test('carries bytes to everybody who listens to the subject, and to nobody else', async () => {
+  test('carries bytes to all subscribers of the subject, and to no others', async () => {
     const create = drivers();
     const exact = await open(create(), 'x.orders.voters', 'x.all');
     const wild = await open(create(), 'x.*.voters');
@@ -148,7 +148,7 @@ describe('NatsRpcDriver', () => {
     ]);
   });
 
-  test('tells of a missing permission only where it is missing, not other pools on the same connection', async () => {
+  test('reports a missing permission only where it is missing, not other pools on the same connection', async () => {
     const driver = new NatsRpcDriver({ servers: server.url, user: 'mute', pass: 'x' });
     const orders = await open(driver, 'graft-pool.orders.member.1');
     const bills = await open(driver, 'graft-pool.bills.member.1');

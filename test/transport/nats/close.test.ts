@@ -59,7 +59,7 @@ describe.each(CLIENTS)('NatsRpcDriver.close, over $name', ({ connect }) => {
     await listening.close();
   });
 
-  it('sends, hears and reports nothing afterwards', async () => {
+  it('sends, receives and reports nothing afterwards', async () => {
     const server = ending(await NatsServer.start());
     const connection = await open(server);
     const [node, listener] = [recorder({ id: 'a' }), recorder({ id: 'b' })];

@@ -34,7 +34,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await server.stop();
   });
 
-  it('hears every kind of message on its subject in docs/reference/formats.md', async () => {
+  it('receives every kind of message on its subject in docs/reference/formats.md', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     await driver.init(node);
@@ -73,7 +73,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await Promise.all([inOrders.close(), inBilling.close(), speaker.close()]);
   });
 
-  it('reports garbage on each subject as MALFORMED_MESSAGE, and still hears afterwards', async () => {
+  it('reports garbage on each subject as MALFORMED_MESSAGE, and still receives afterwards', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     await driver.init(node);
@@ -101,7 +101,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await driver.close();
   });
 
-  it('still hears after the node has broken its promise and thrown', async () => {
+  it('still receives after the node has thrown despite its contract', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     let calls = 0;
@@ -119,7 +119,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await driver.close();
   });
 
-  it('twin: a callback that throws ends all reading on the connection', async () => {
+  it('control: a callback that throws ends all reading on the connection', async () => {
     const silenced = vi.spyOn(console, 'log').mockReturnValue();
     const connection = await open();
     let heard = 0;
@@ -157,7 +157,7 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await driver.close();
   });
 
-  it('hears a node despite 20,000 hostile messages, and reports each of them', async () => {
+  it('receives from a node despite 20,000 hostile messages, and reports each of them', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver(await open());
     let reported = 0;

@@ -42,7 +42,7 @@ describe.each(CLIENTS)('NatsRpcDriver and plain graft, over $name (rule 15)', ({
   });
   afterAll(() => server.stop());
 
-  it('hears the messages of Go graft nodes in an election in interop mode, including their answers', async () => {
+  it('receives the messages of Go graft nodes in an election in interop mode, including their answers', async () => {
     const id = '64fa41e8a60928e055e66e4ee7';
     const node = recorder({ cluster: 'orders', id, interop: true });
     const driver = new NatsRpcDriver(await open());
@@ -59,7 +59,7 @@ describe.each(CLIENTS)('NatsRpcDriver and plain graft, over $name (rule 15)', ({
     await driver.close();
   });
 
-  it('refuses a term that is no safe integer as malformed: 2^53 + 1, 2^63 and 2^64 - 1', async () => {
+  it('refuses a term that is not a safe integer as malformed: 2^53 + 1, 2^63 and 2^64 - 1', async () => {
     const stranger = await open();
     for (const cluster of ['big1', 'big2', 'big3']) {
       const node = recorder({ cluster, id: '0b908f458de2c1e26ef5b2a4df', interop: true });
@@ -74,7 +74,7 @@ describe.each(CLIENTS)('NatsRpcDriver and plain graft, over $name (rule 15)', ({
     }
   });
 
-  it('sends messages that Go graft hears in interop mode: same subjects, same reply subject', async () => {
+  it('sends messages that Go graft receives in interop mode: same subjects, same reply subject', async () => {
     const said = await sniff(await open(), 'graft.>');
     const driver = new NatsRpcDriver(await open());
     await driver.init(recorder({ cluster: 'orders', id: 'a', interop: true }));

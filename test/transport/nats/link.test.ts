@@ -52,15 +52,15 @@ describe.each(CLIENTS)('a link over a connection of $name', ({ connect }) => {
 
   test('spares a node the echo of its heartbeat, but not that of another process with its id (rule 4)', async () => {
     const { nodes, connection } = await groups((connection) => new NatsLink(connection));
-    const twin = { ...heartbeat(1), incarnation: 12 };
-    connection.publish('graft.group-0.heartbeat', encodeMessage(twin));
+    const duplicate = { ...heartbeat(1), incarnation: 12 };
+    connection.publish('graft.group-0.heartbeat', encodeMessage(duplicate));
     nodes[0]?.driver.broadcast(heartbeat(1));
     await connection.flush();
-    expect(nodes[0]?.node.received).toEqual([twin]);
+    expect(nodes[0]?.node.received).toEqual([duplicate]);
     await Promise.all(nodes.map(({ driver }) => driver.close()));
   });
 
-  test('twin: a connection that is handed over is followed by each node, with six subscriptions each', async () => {
+  test('control: a connection that is handed over is followed by each node, with six subscriptions each', async () => {
     const { nodes, calls } = await groups((connection) => connection);
     expect(calls).toEqual({ subscriptions: 6 * GROUPS, followers: GROUPS });
     await Promise.all(nodes.map(({ driver }) => driver.close()));
@@ -100,7 +100,7 @@ describe('a link that opens its connection itself', () => {
     await later.close();
   });
 
-  test('goes on dialling for the others when one gives up', async () => {
+  test('keeps dialing for the others when one aborts', async () => {
     const away = await NatsServer.start();
     onTestFinished(() => away.stop());
     await away.kill();

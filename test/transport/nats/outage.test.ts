@@ -44,7 +44,7 @@ describe.each(CLIENTS)('NatsRpcDriver in an outage, over $name', ({ connect, aut
     for (const resource of started.splice(0).reverse()) await resource[Symbol.asyncDispose]();
   });
 
-  it('reports a killed server once, and sends and hears again when it is back', async () => {
+  it('reports a killed server once, and sends and receives again when it is back', async () => {
     const server = ending(await NatsServer.start());
     const [node, other] = [recorder({ id: 'a' }), recorder({ id: 'b' })];
     const driver = new NatsRpcDriver(await open(server, eager));
@@ -84,7 +84,7 @@ describe.each(CLIENTS)('NatsRpcDriver in an outage, over $name', ({ connect, aut
     expect(node.errors.map(({ code }) => code)).toEqual(['DRIVER_DISCONNECTED']);
   });
 
-  it('twin: messages for the client during a reconnect arrive when the connection is back', async () => {
+  it('control: messages for the client during a reconnect arrive when the connection is back', async () => {
     const { proxy, connection, listener } = await startPair();
     proxy.hold();
     const dialling = untilStatus(connection, 'reconnecting');

@@ -38,7 +38,7 @@ describe('A NatsRpcDriver that opens its own connection', () => {
     await server.stop();
   });
 
-  it('sends, hears, and closes the connection together with itself', async () => {
+  it('sends, receives, and closes the connection together with itself', async () => {
     const node = recorder();
     const driver = new NatsRpcDriver({ servers: proxy.url });
     await driver.init(node);
@@ -122,7 +122,7 @@ describe('A NatsRpcDriver that opens its own connection', () => {
       await connection.flush();
       await connection.close();
     }
-    // Twin: without the credentials, the server refuses.
+    // Control: without the credentials, the server refuses.
     await expect(openWith(client, { servers: strict.url })).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
   });
 
@@ -143,7 +143,7 @@ describe('A NatsRpcDriver that opens its own connection', () => {
     expect(() => new NatsRpcDriver(both)).toThrowError(expect.objectContaining({ code: 'INVALID_OPTION' }));
   });
 
-  it('gives up a dial at its limit, and closes its connection if that still opens', async () => {
+  it('aborts a dial at its timeout, and closes its connection if that still opens', async () => {
     proxy.hold();
     const driver = new NatsRpcDriver({ servers: proxy.url }, { initTimeoutMs: 300 });
     await expect(driver.init(recorder())).rejects.toMatchObject({ message: expect.stringContaining('within 300 ms') });
@@ -153,7 +153,7 @@ describe('A NatsRpcDriver that opens its own connection', () => {
     await driver.close();
   });
 
-  it('gives up a dial when it is closed, and when the AbortSignal aborts', async () => {
+  it('aborts a dial when it is closed, and when the AbortSignal aborts', async () => {
     proxy.hold();
     const driver = new NatsRpcDriver({ servers: proxy.url }, { initTimeoutMs: 600_000 });
     const initialised = driver.init(recorder());

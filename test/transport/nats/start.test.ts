@@ -224,7 +224,7 @@ describe.each(CLIENTS)('NatsRpcDriver.init, over $name', ({ connect }) => {
     await driver.close();
   });
 
-  it('is broken off by close, and refuses a second node', async () => {
+  it('is aborted by close, and rejects a second node', async () => {
     const server = await startServer();
     const connection = await open(server);
     const driver = new NatsRpcDriver(connection);

@@ -85,7 +85,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     );
   });
 
-  it('knows the use of each subject that it hears by wildcard, and of no other that matches', () => {
+  it('knows the use of each subject that it receives by wildcard, and of no other that matches', () => {
     fc.assert(
       fc.property(cluster, id, anyUse, (cluster, id, other) => {
         const subjects = new ClusterSubjects(cluster, { interop: false });
@@ -117,7 +117,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     expect(subjects.replyTo(a, 'heartbeat')).toBeUndefined();
   });
 
-  it('hears heartbeats and vote requests of plain graft without interop mode too, so that they can be reported', () => {
+  it('receives heartbeats and vote requests of plain graft without interop mode too, so that they can be reported', () => {
     const heard = new ClusterSubjects(parseClusterName('orders'), { interop: false }).messageSubjects(parseNodeId('a'));
     expect(heard).toEqual([
       { subject: 'graft.orders.heartbeat', kind: 'heartbeat' },
@@ -129,7 +129,7 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     ]);
   });
 
-  it('answers people only in inboxes and below their own token, so that nobody can choose another subject for this node', () => {
+  it('responds only to inboxes and response subjects, so that no client can choose another subject for this node', () => {
     const subjects = new ClusterSubjects(parseClusterName('orders'), { interop: false });
     const may = (reply: string) => subjects.mayRespondTo(reply);
     const good = ['_INBOX.abc', '_INBOX.abc.1', 'graft.orders.x-1.answer'];

@@ -41,7 +41,7 @@ const REASONS = [
   ...['Unknown Protocol Operation', 'Parser Error', 'Invalid Client Protocol', 'Secure Connection - TLS Required'],
 ];
 
-describe.each(CLIENT_PACKAGES)('A node with %s is heard again', (client) => {
+describe.each(CLIENT_PACKAGES)('A node with %s reconnects', (client) => {
   it.concurrent('after the server has refused its user for a while, and the reason was reported once', async () => {
     await using server = await NatsServer.start({ config: users(user('node'), user('other')) });
     await using member = await OwnMember.join(client, { servers: server.url, ...login });
@@ -71,7 +71,7 @@ describe.each(CLIENT_PACKAGES)('A node with %s is heard again', (client) => {
     await member.untilHeard();
   });
 
-  it.concurrent('after its own authenticator has failed for a while, which makes the clients themselves give up for good', async () => {
+  it.concurrent('after its own authenticator has failed for a while, which makes the clients themselves stop reconnecting', async () => {
     await using server = await NatsServer.start({ config: users(user('node')) });
     let isVaultThere = true;
     const authenticator = () => {

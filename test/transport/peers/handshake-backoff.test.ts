@@ -113,7 +113,7 @@ describe('in simulated time', () => {
     return up;
   }
 
-  test('42 handshakes that time out together all succeed later; twins: none does without backoff, or without jitter', () => {
+  test('42 handshakes that time out together all succeed later; controls: none does without backoff, or without jitter', () => {
     let draws = 0;
     // Multiples of the golden ratio cover the window evenly, and are the same in every run.
     expect(linksUp(() => (++draws * 0.618_034) % 1)).toBe(42);
