@@ -66,8 +66,8 @@ export class ApplyQueue {
   }
 
   /**
-   * The last entry of the snapshot that is being restored; undefined if none is. The state is incomplete meanwhile, and stays
-   * so if restoring fails.
+   * The last entry of the snapshot that is being restored; undefined if none is. The state is incomplete meanwhile, and
+   * stays so if restoring fails.
    */
   get restoring(): LogIndex | undefined {
     return this.#restoring;

@@ -53,8 +53,8 @@ export function forwardToLeader({ group, channel }: RequestDeps, request: Propos
 }
 
 /**
- * The pending requests of this replica that only the leader can answer. Leaders change and messages get lost, so each request
- * is retried under the same id until it is answered or times out.
+ * The pending requests of this replica that only the leader can answer. Leaders change and messages get lost, so each
+ * request is retried under the same id until it is answered or times out.
  */
 export class LeaderRequests<Request, Response> {
   readonly #deps: RequestDeps;
@@ -69,8 +69,8 @@ export class LeaderRequests<Request, Response> {
   }
 
   /**
-   * @throws GraftError `NO_LEADER` when nobody led until the timeout; {@link RequestKind.unansweredCode}; the reason for which
-   *   the request was rejected; `NODE_CLOSED`; the reason of `signal` when that aborts.
+   * @throws GraftError `NO_LEADER` when nobody led until the timeout; {@link RequestKind.unansweredCode}; the reason for
+   *   which the request was rejected; `NODE_CLOSED`; the reason of `signal` when that aborts.
    */
   send(create: (id: RequestId) => Request, signal: AbortSignal | undefined): Promise<Response> {
     if (signal?.aborted) return Promise.reject(signal.reason);

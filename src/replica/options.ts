@@ -34,7 +34,10 @@ export interface ReplicationOptions {
   readonly cluster: { readonly name: string; readonly voters: readonly string[] };
   /** The id of this replica: one of `cluster.voters`. */
   readonly id: string;
-  /** Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one replica. */
+  /**
+   * Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one
+   * replica.
+   */
   readonly rpc: RpcDriver & (ChannelDriver | PeerChannelDriver);
   /**
    * The directory for log and votes. It is made if it is missing, but its parent must exist. It has to survive restarts,

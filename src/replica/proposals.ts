@@ -37,8 +37,8 @@ const PENDING_COMMAND_BYTES = 512;
  * Takes commands to the leader, and settles their callers when this replica has applied them. On the leader, it also accepts
  * the proposals of the others.
  *
- * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32, batches).
- * Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
+ * Commands that arrive together share one proposal, which becomes one entry (docs/internals/replication.md, rule 32,
+ * batches). Retrying, writing, sending and deduplicating an entry cost far more than applying a small command.
  */
 export class Proposals<Result> {
   readonly #deps: ProposalDeps;
@@ -196,8 +196,8 @@ const MAX_GROUP_BYTES = 128 * 1_024;
 const MAX_GROUP_PROPOSALS = 1_024;
 
 /**
- * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A leader
- * never loses its own entries, so it ignores retries of a proposal that it has accepted in its term.
+ * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A
+ * leader never loses its own entries, so it ignores retries of a proposal that it has accepted in its term.
  */
 class ProposalAppender {
   readonly #deps: ProposalDeps;

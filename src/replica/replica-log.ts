@@ -218,7 +218,9 @@ export function toGraftError(cause: unknown, what: string): GraftError {
   return cause instanceof GraftError ? cause : new GraftError('INTERNAL', `${what}: ${causeText(cause)}`, { cause });
 }
 
-/** Rejects voters other than those of the log: a majority of them might know nothing of what the old majority has committed. */
+/**
+ * Rejects voters other than those of the log: a majority of them might know nothing of what the old majority has committed.
+ */
 function checkVoters(stored: SeatList | undefined, configured: readonly NodeId[]): void {
   if (!stored?.isInForce) return;
   const former = stored.seats.map(({ voter }) => voter).sort();

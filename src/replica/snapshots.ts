@@ -34,7 +34,10 @@ const PART_BYTES = 256 * 1024;
 /** How often a part is sent before the follower is considered unreachable. */
 const MAX_ATTEMPTS = 10;
 
-/** Writes snapshots and compacts the log. The entries since the previous snapshot stay, for followers that are a little behind. */
+/**
+ * Writes snapshots and compacts the log. The entries since the previous snapshot stay, for followers that are a little
+ * behind.
+ */
 export class SnapshotTaker {
   readonly #deps: SnapshotDeps;
   readonly #afterBytes: number;
@@ -214,8 +217,8 @@ export class SnapshotReceiver {
     const { clock, group, log } = this.#deps;
     const { term, last, length, offset, data } = part;
     if (this.#isInstalling || term !== group.elector.term || group.elector.state === 'LEADER') return;
-    // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and append
-    // the entries of an earlier leader to the snapshot. The leader sends the part again.
+    // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and
+    // append the entries of an earlier leader to the snapshot. The leader sends the part again.
     if (log.durableTerm < term) return;
     if (last.index <= (group.replicator?.commitIndex ?? 0)) return this.#respond(part, length);
     if (clock.nowMs() < this.#notBeforeMs) return;

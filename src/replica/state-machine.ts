@@ -34,8 +34,8 @@ export interface StateMachine<Command, Result> {
   snapshot(): Iterable<Uint8Array>;
 
   /**
-   * Replaces the state by one that {@link snapshot} has captured, here or on another node. The chunks are the same. It may be
-   * async: commands, reads and snapshots wait for its promise. If it throws or rejects, the replica closes.
+   * Replaces the state by one that {@link snapshot} has captured, here or on another node. The chunks are the same. It
+   * may be async: commands, reads and snapshots wait for its promise. If it throws or rejects, the replica closes.
    */
   restore(chunks: Iterable<Uint8Array>): void;
 }

@@ -16,21 +16,21 @@ export class Electorate {
     this.size = size;
   }
 
-  /** Tells whether a vote of `id` counts. Where only the number of voters is known, anybody may be one. */
+  /** Whether `id` is a voter. If only the number of voters is known, any id may be one. */
   includes(id: string): boolean {
     return this.voters === undefined || (this.voters as readonly string[]).includes(id);
   }
 
   /**
-   * Tells whether these voters are a quorum, so that any other quorum has a voter in common with them (diss. 3.4, 3.6.3).
-   * @param ids each id once. Ids of others do not count.
-   * @param anonymous the number of further voters, which have not said who they are (rule 15, interop mode).
+   * Whether these voters are a quorum, which overlaps every other quorum (diss. 3.4, 3.6.3).
+   * @param ids each id once. Ids of non-voters are ignored.
+   * @param anonymous the number of further voters that did not identify themselves (rule 15, interop mode).
    */
   isQuorum(ids: readonly string[], anonymous = 0): boolean {
     return countOf(ids, this) + anonymous >= quorumSize(this.size);
   }
 
-  /** Tells whether all other voters together are a quorum. */
+  /** Whether the remaining voters are a quorum. */
   isQuorumWithout(ids: readonly string[]): boolean {
     return this.size - countOf(ids, this) >= quorumSize(this.size);
   }

@@ -285,7 +285,9 @@ export class RaftGroup {
 
   // ---------------------------------------------------------------- who may vote and lead
 
-  /** While the log is closed, the elector keeps the configuration, so a follower with a full disk still extends the lease. */
+  /**
+   * While the log is closed, the elector keeps the configuration, so a follower with a full disk still extends the lease.
+   */
   #syncConfiguration({ nowMs, wallMs }: Instant): void {
     const configuration = this.#replicator?.configuration;
     if (configuration === undefined) return;
