@@ -21,7 +21,8 @@ export async function publicFieldsOf(name: string): Promise<readonly string[]> {
   const report = await readFile(API_REPORT, 'utf8');
   const [, head, body] = new RegExp(`^interface ${name}\\b([^{]*)\\{$(.*?)^\\}`, 'ms').exec(report) ?? [];
   if (head === undefined || body === undefined) throw new Error(`the API report has no interface ${name}`);
-  const parents = /extends (.*)/.exec(head)?.[1]?.match(/\w+/g) ?? [];
+  // Type parameters, nested one level deep, can have an `extends` of their own.
+  const [, ...parents] = `${name}${head}`.replace(/<(?:[^<>]|<[^<>]*>)*>/g, '').match(/\b(?!extends\b)\w+/g) ?? [];
   const inherited = await Promise.all(parents.map(publicFieldsOf));
   return [...inherited.flat(), ...(body.match(/(?<=^ {4}readonly )\w+/gm) ?? [])];
 }

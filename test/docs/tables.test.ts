@@ -48,6 +48,7 @@ describe('docs/reference/options.md', () => {
     ['NATS driver', ['NatsDriverOptions']],
     ['HTTP driver', ['HttpDriverOptions']],
     ['Cluster client', ['ClusterClientOptions']],
+    ['State machine simulation', ['StateMachineSimulationOptions']],
   ])('lists under %j the fields of %j, and no others', async (section, types) => {
     const fields = new Set((await Promise.all(types.map(publicFieldsOf))).flat());
     expect([...(await namesIn(PAGE, section))].sort()).toEqual([...fields].sort());

@@ -80,7 +80,7 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'all nodes are down': state([]),
     'the name is mistyped': state([a, b, c], { asked: 'josb' }),
     'NATS is down': state([node('a', LOST), node('b', LOST), node('c', LOST)], { isNatsDown: true }),
-    'a node does not hear the leader': state([a, b, node('c', LOST)]),
+    'a node gets no heartbeats': state([a, b, node('c', LOST)]),
     'two nodes lead': state([a, b, node('c', { leader: 'c', isLeader: true, state: 'LEADER', term: 4 })]),
     'two processes have one id': state([a, b, c, node('c', { incarnation: 2, errors: { DUPLICATE_ID: 1 } })]),
     'the lists of voters differ': state([a, b, node('c', { voters: ['a', 'b', 'c', 'd'], size: 4 })]),
@@ -94,7 +94,7 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
   },
   replicas: {
     healthy: ofReplicas([ra, rb, rc]),
-    'a replica does not hear the leader': ofReplicas([ra, rb, replica('c', {}, LOST)]),
+    'a replica gets no heartbeats': ofReplicas([ra, rb, replica('c', {}, LOST)]),
     'a directory is new, or cannot be written': ofReplicas([ra, rb, replica('c', { counts: false })]),
     'a replica gets heartbeats but applies nothing': ofReplicas([ra, rb, replica('c', { appliedIndex: 4 })]),
     'the leader commits nothing': ofReplicas([replica('a', uncommitted), rb, rc]),
