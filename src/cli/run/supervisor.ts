@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
+import { BackOff, type BackOffOptions } from '../../base/backoff.js';
 import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
 import { pause } from '../../runtime/timeouts.js';
-import { BackOff, type BackOffOptions } from '../../runtime/work/lead-options.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
 import { GuardedProgram, type GuardProcess } from './guard/guard-process.js';

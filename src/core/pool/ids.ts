@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
+import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
 
 export type { WriteNumber } from '../../base/messages.js';
 
@@ -68,7 +68,7 @@ export function isElectionName(text: unknown): text is ElectionName {
  * session breaks a tie (rule P7, invitations). Every voter computes the same order, so they invite the same member
  * without coordinating. The order differs per election, so that no member is first everywhere.
  */
-export function placeInOrder(election: ElectionName, member: NodeId): number {
+export function placeInOrder(election: string, member: string): number {
   // FNV-1a, then MurmurHash3's finalizer, without which similar names would get adjacent ranks.
   let hash = 0x811c9dc5;
   for (let at = 0; at < member.length; at++) hash = Math.imul(hash ^ member.charCodeAt(at), 0x01000193);

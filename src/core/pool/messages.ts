@@ -1,7 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId } from './ids.js';
-import type { ShardGroup } from './shards.js';
+import type { ShardOffer } from './shards.js';
 
 /**
  * A member's heartbeat, the only message it sends. One goes to all voters and covers all of the member's elections. It
@@ -22,7 +22,9 @@ export interface Frame {
    * All shard groups in which the session wants a share (rule P12, fair share). Each heartbeat replaces the previous
    * value, so it needs no acknowledgement.
    */
-  readonly groups?: readonly ShardGroup[] | undefined;
+  readonly groups?: readonly ShardOffer[] | undefined;
+  /** The same for groups with named shards. Voters of release 03c27d7 would take them for numbered ones. */
+  readonly namedGroups?: readonly ShardOffer[] | undefined;
 }
 
 export interface VoterEpoch {
@@ -76,6 +78,10 @@ export interface Answer {
   readonly shares?: readonly GroupShare[] | undefined;
   /** Set while this voter sees another voter set, whose response may still be in flight (rule P13, voter sets). */
   readonly hearsForeignSet?: true | undefined;
+  /** Set in response to `namedGroups`, which voters of release 03c27d7 ignore. */
+  readonly readsNames?: true | undefined;
+  /** A group of which this voter does not know the session's list of names. */
+  readonly neededNames?: ElectionName | undefined;
 }
 
 export interface GroupShare {
@@ -83,6 +89,8 @@ export interface GroupShare {
   readonly share: number;
   /** The voter has no room for this many elections (rule P11, limits). */
   readonly isRefused: boolean;
+  /** The shards to hand over, if members differ in which shards they can take. Otherwise any will do. */
+  readonly movable?: readonly string[] | undefined;
 }
 
 /** A voter's response to one claim. */
@@ -118,6 +126,8 @@ export interface InvitedElection {
   readonly election: ElectionName;
   /** The highest term that the voter knows in this election. */
   readonly term: Term;
+  /** Another member refuses this shard, so a failure on it says nothing about the invited member. */
+  readonly isFailing?: boolean | undefined;
 }
 
 /** Introduces a voter to the other voters, with the list that it has stored (rule P9). */

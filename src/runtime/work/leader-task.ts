@@ -1,9 +1,9 @@
+import type { BackOff } from '../../base/backoff.js';
 import { causeText, GraftError, isError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import type { Timers } from '../clock.js';
 import { within } from '../timeouts.js';
-import type { BackOff } from './lead-options.js';
 
 /** A leadership, as the work under `lead()` receives it. */
 export interface Leadership {

@@ -3,7 +3,7 @@ import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../../core/pool/messages.js';
-import { MAX_GROUPS, MAX_SHARDS } from '../../core/pool/shards.js';
+import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../../core/pool/shards.js';
 import type { ShardSpread, VoterMembershipKind } from '../../core/pool/status.js';
 import { checkPayloadLength, refuse } from '../fields.js';
 import { readPayload, WireWriter } from '../protobuf.js';
@@ -119,10 +119,14 @@ export function decodePoolMessage(payload: Uint8Array): PoolMessage | ControlMes
   return wire.checkPoolMessage('pool message', raw);
 }
 
-function checkFrameLimits({ claims, groups }: wire.RawFrame): void {
+function checkFrameLimits({ claims, groups: numbered, namedGroups }: wire.RawFrame): void {
+  const groups = [...numbered, ...namedGroups];
   if (claims.length > MAX_CLAIMS) refuse('frame', 'number of claims', claims.length, `${MAX_CLAIMS} at most`);
   if (groups.length > MAX_GROUPS) refuse('frame', 'number of groups', groups.length, `${MAX_GROUPS} at most`);
-  for (const { shards } of groups) {
+  for (const { shards, names, refused } of groups) {
     if (shards < 1 || shards > MAX_SHARDS) refuse('frame', 'Shards', shards, `1 to ${MAX_SHARDS}`);
+    if (names.length > MAX_SHARD_NAMES) refuse('frame', 'number of names', names.length, `${MAX_SHARD_NAMES} at most`);
+    if (refused.length > MAX_REFUSED)
+      refuse('frame', 'number of refused shards', refused.length, `${MAX_REFUSED} at most`);
   }
 }

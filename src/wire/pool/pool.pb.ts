@@ -74,11 +74,11 @@ export function checkPoolMessage(what: string, m: RawPoolMessage) {
 
 export interface Frame {
   session: number; member: string; number: number; epochs: readonly VoterEpoch[]; claims: readonly Claim[];
-  groups?: readonly ShardGroup[] | undefined;
+  groups?: readonly ShardGroup[] | undefined; namedGroups?: readonly ShardGroup[] | undefined;
 }
 export interface RawFrame {
   session: WireInteger; member: string; number: WireInteger; epochs: RawVoterEpoch[]; claims: RawClaim[];
-  groups: RawShardGroup[];
+  groups: RawShardGroup[]; namedGroups: RawShardGroup[];
 }
 export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   if (m.session) w.tag(8).integer(m.session);
@@ -87,10 +87,11 @@ export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   for (const each of m.epochs) writeVoterEpoch(w.begin(34), each).ldelim();
   for (const each of m.claims) writeClaim(w.begin(42), each).ldelim();
   if (m.groups) for (const each of m.groups) writeShardGroup(w.begin(50), each).ldelim();
+  if (m.namedGroups) for (const each of m.namedGroups) writeShardGroup(w.begin(58), each).ldelim();
   return w;
 }
 export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
-  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [] };
+  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.session = r.integer();
@@ -99,6 +100,7 @@ export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
     else if (tag === 34) m.epochs.push(r.nested(readVoterEpoch, undefined));
     else if (tag === 42) m.claims.push(r.nested(readClaim, undefined));
     else if (tag === 50) m.groups.push(r.nested(readShardGroup, undefined));
+    else if (tag === 58) m.namedGroups.push(r.nested(readShardGroup, undefined));
     else r.skipField(tag);
   }
   return m;
@@ -109,24 +111,42 @@ export function checkFrame(what: string, m: RawFrame) {
     number: readPositive(what, 'Number', m.number), epochs: m.epochs.map((each) => checkVoterEpoch(what, each)),
     claims: m.claims.map((each) => checkClaim(what, each)),
     groups: m.groups.length > 0 ? m.groups.map((each) => checkShardGroup(what, each)) : undefined,
+    ...(m.namedGroups.length > 0 ? { namedGroups: m.namedGroups.map((each) => checkShardGroup(what, each)) } : undefined),
   };
 }
 
-export interface ShardGroup { group: string; shards: number; isPaused?: boolean | undefined }
-export interface RawShardGroup { group: string; shards: number; isPaused: boolean }
+export interface ShardGroup {
+  group: string; shards: number; isPaused?: boolean | undefined; isDraining?: boolean | undefined;
+  limit?: number | undefined; refused?: readonly string[] | undefined; digest?: number | undefined;
+  names?: readonly string[] | undefined;
+}
+export interface RawShardGroup {
+  group: string; shards: number; isPaused: boolean; isDraining: boolean; limit: number; refused: string[];
+  digest: WireInteger; names: string[];
+}
 export function writeShardGroup(w: WireWriter, m: ShardGroup): WireWriter {
   if (m.group) w.tag(10).string(m.group);
   if (m.shards) w.tag(16).uint32(m.shards);
   if (m.isPaused) w.tag(24).bool(m.isPaused);
+  if (m.isDraining) w.tag(32).bool(m.isDraining);
+  if (m.limit) w.tag(40).uint32(m.limit);
+  if (m.refused) for (const each of m.refused) w.tag(50).string(each);
+  if (m.digest) w.tag(56).integer(m.digest);
+  if (m.names) for (const each of m.names) w.tag(66).string(each);
   return w;
 }
 export function readShardGroup(r: WireReader, m?: RawShardGroup): RawShardGroup {
-  m ??= { group: '', shards: 0, isPaused: false };
+  m ??= { group: '', shards: 0, isPaused: false, isDraining: false, limit: 0, refused: [], digest: 0, names: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.group = r.text();
     else if (tag === 16) m.shards = r.uint32();
     else if (tag === 24) m.isPaused = r.bool();
+    else if (tag === 32) m.isDraining = r.bool();
+    else if (tag === 40) m.limit = r.uint32();
+    else if (tag === 50) m.refused.push(r.text());
+    else if (tag === 56) m.digest = r.integer();
+    else if (tag === 66) m.names.push(r.text());
     else r.skipField(tag);
   }
   return m;
@@ -135,6 +155,10 @@ export function checkShardGroup(what: string, m: RawShardGroup) {
   return {
     group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
     shards: m.shards, ...(m.isPaused ? { isPaused: m.isPaused } : undefined),
+    ...(m.isDraining ? { isDraining: m.isDraining } : undefined), ...(m.limit ? { limit: m.limit } : undefined),
+    ...(m.refused.length > 0 ? { refused: m.refused.map((each) => readId(what, 'Refused', each)) } : undefined),
+    ...(m.digest ? { digest: readInteger(what, 'Digest', m.digest) } : undefined),
+    ...(m.names.length > 0 ? { names: m.names.map((each) => readId(what, 'Names', each)) } : undefined),
   };
 }
 
@@ -188,10 +212,12 @@ export function checkClaim(what: string, m: RawClaim) {
 export interface Answer {
   voter: string; session: number; frame: number; epoch: number; list: VoterList; promiseMs: number; idleMs: number;
   stances: readonly Stance[]; shares?: readonly GroupShare[] | undefined; hearsForeignSet?: boolean | undefined;
+  readsNames?: boolean | undefined; neededNames?: string | undefined;
 }
 export interface RawAnswer {
   voter: string; session: WireInteger; frame: WireInteger; epoch: WireInteger; list: RawVoterList | undefined;
   promiseMs: number; idleMs: number; stances: RawStance[]; shares: RawGroupShare[]; hearsForeignSet: boolean;
+  readsNames: boolean; neededNames: string;
 }
 export function writeAnswer(w: WireWriter, m: Answer): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
@@ -204,12 +230,14 @@ export function writeAnswer(w: WireWriter, m: Answer): WireWriter {
   for (const each of m.stances) writeStance(w.begin(74), each).ldelim();
   if (m.shares) for (const each of m.shares) writeGroupShare(w.begin(82), each).ldelim();
   if (m.hearsForeignSet) w.tag(88).bool(m.hearsForeignSet);
+  if (m.readsNames) w.tag(96).bool(m.readsNames);
+  if (m.neededNames) w.tag(106).string(m.neededNames);
   return w;
 }
 export function readAnswer(r: WireReader, m?: RawAnswer): RawAnswer {
   m ??= {
     voter: '', session: 0, frame: 0, epoch: 0, list: undefined, promiseMs: 0, idleMs: 0, stances: [], shares: [],
-    hearsForeignSet: false,
+    hearsForeignSet: false, readsNames: false, neededNames: '',
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -223,6 +251,8 @@ export function readAnswer(r: WireReader, m?: RawAnswer): RawAnswer {
     else if (tag === 74) m.stances.push(r.nested(readStance, undefined));
     else if (tag === 82) m.shares.push(r.nested(readGroupShare, undefined));
     else if (tag === 88) m.hearsForeignSet = r.bool();
+    else if (tag === 96) m.readsNames = r.bool();
+    else if (tag === 106) m.neededNames = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -235,24 +265,30 @@ export function checkAnswer(what: string, m: RawAnswer) {
     idleMs: m.idleMs, stances: m.stances.map((each) => checkStance(what, each)),
     shares: m.shares.length > 0 ? m.shares.map((each) => checkGroupShare(what, each)) : undefined,
     hearsForeignSet: m.hearsForeignSet ? m.hearsForeignSet : undefined,
+    ...(m.readsNames ? { readsNames: m.readsNames } : undefined),
+    ...(m.neededNames ? { neededNames: (isElectionName(m.neededNames) ? m.neededNames : refuse(what, 'NeededNames', m.neededNames, 'the name of an election')) } : undefined),
   };
 }
 
-export interface GroupShare { group: string; share: number; isRefused: boolean }
-export interface RawGroupShare { group: string; share: number; isRefused: boolean }
+export interface GroupShare {
+  group: string; share: number; isRefused: boolean; movable?: readonly string[] | undefined;
+}
+export interface RawGroupShare { group: string; share: number; isRefused: boolean; movable: string[] }
 export function writeGroupShare(w: WireWriter, m: GroupShare): WireWriter {
   if (m.group) w.tag(10).string(m.group);
   if (m.share) w.tag(16).uint32(m.share);
   if (m.isRefused) w.tag(24).bool(m.isRefused);
+  if (m.movable) for (const each of m.movable) w.tag(34).string(each);
   return w;
 }
 export function readGroupShare(r: WireReader, m?: RawGroupShare): RawGroupShare {
-  m ??= { group: '', share: 0, isRefused: false };
+  m ??= { group: '', share: 0, isRefused: false, movable: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.group = r.text();
     else if (tag === 16) m.share = r.uint32();
     else if (tag === 24) m.isRefused = r.bool();
+    else if (tag === 34) m.movable.push(r.text());
     else r.skipField(tag);
   }
   return m;
@@ -261,6 +297,7 @@ export function checkGroupShare(what: string, m: RawGroupShare) {
   return {
     group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
     share: m.share, isRefused: m.isRefused,
+    ...(m.movable.length > 0 ? { movable: m.movable.map((each) => readId(what, 'Movable', each)) } : undefined),
   };
 }
 
@@ -317,19 +354,21 @@ export function checkInvitation(what: string, m: RawInvitation) {
   };
 }
 
-export interface InvitedElection { election: string; term: number }
-export interface RawInvitedElection { election: string; term: WireInteger }
+export interface InvitedElection { election: string; term: number; isFailing?: boolean | undefined }
+export interface RawInvitedElection { election: string; term: WireInteger; isFailing: boolean }
 export function writeInvitedElection(w: WireWriter, m: InvitedElection): WireWriter {
   if (m.election) w.tag(10).string(m.election);
   if (m.term) w.tag(16).integer(m.term);
+  if (m.isFailing) w.tag(24).bool(m.isFailing);
   return w;
 }
 export function readInvitedElection(r: WireReader, m?: RawInvitedElection): RawInvitedElection {
-  m ??= { election: '', term: 0 };
+  m ??= { election: '', term: 0, isFailing: false };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.election = r.text();
     else if (tag === 16) m.term = r.integer();
+    else if (tag === 24) m.isFailing = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -337,7 +376,7 @@ export function readInvitedElection(r: WireReader, m?: RawInvitedElection): RawI
 export function checkInvitedElection(what: string, m: RawInvitedElection) {
   return {
     election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
-    term: readInteger(what, 'Term', m.term),
+    term: readInteger(what, 'Term', m.term), ...(m.isFailing ? { isFailing: m.isFailing } : undefined),
   };
 }
 

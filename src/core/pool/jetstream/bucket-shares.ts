@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
-import { type ShardGroup, shardOf } from '../shards.js';
+import { type ShardGroup, type ShardOffer, shardOf } from '../shards.js';
 
 interface OwnGroup {
   readonly shards: number;
@@ -17,7 +17,7 @@ export interface Sharer {
 export class BucketShares {
   readonly #groups = new Map<ElectionName, OwnGroup>();
 
-  get groups(): readonly ShardGroup[] {
+  get groups(): readonly ShardOffer[] {
     return [...this.#groups].map(([group, { shards, refused }]) => ({ group, shards, isPaused: refused.size > 0 }));
   }
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName } from '../ids.js';
 import type { GroupShare } from '../messages.js';
-import type { ShardGroup } from '../shards.js';
+import type { ShardGroup, ShardOffer } from '../shards.js';
 
 interface OwnGroup {
   readonly group: ElectionName;
@@ -29,7 +29,7 @@ export class Shares {
   }
 
   /** The groups as they appear in heartbeats. */
-  get claims(): readonly ShardGroup[] | undefined {
+  get claims(): readonly ShardOffer[] | undefined {
     if (this.#groups.size === 0) return undefined;
     return [...this.#groups.values()].map(({ group, shards, refused }) => {
       return refused.size === 0 ? { group, shards } : { group, shards, isPaused: true };

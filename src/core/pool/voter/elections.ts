@@ -2,7 +2,7 @@ import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
 import type { GroupShare } from '../messages.js';
 import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
-import { electionOf, type ShardGroup } from '../shards.js';
+import { electionOf, type ShardOffer } from '../shards.js';
 import type { ShardSpread } from '../status.js';
 import { FreeElections, type KnownElection } from './free-elections.js';
 import { KnownGroup, type ShardChoice, type SharingMember } from './known-group.js';
@@ -106,7 +106,7 @@ export class Elections {
   // ------------------------------------------------------------ shard groups
 
   /** Sets the groups in which the session wants a share (rule P12). Returns those for which there is no room. */
-  setGroups(session: KnownSession, groups: readonly ShardGroup[], nowMs: number): readonly ElectionName[] {
+  setGroups(session: KnownSession, groups: readonly ShardOffer[], nowMs: number): readonly ElectionName[] {
     const refused: ElectionName[] = [];
     for (const group of session.groups) {
       if (!groups.some((each) => each.group === group)) this.#leaveGroup(session, group);
