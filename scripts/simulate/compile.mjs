@@ -5,7 +5,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledOnce, madeOnce } from '../compiled-once.mjs';
 
-const TWINS = [
+const MUTANTS = [
   'test/core/election/mutants',
   'test/core/pool/mutants',
   'test/core/replication/mutants',
@@ -17,10 +17,15 @@ const PARTS = [
   'test/verification/simulation/bugs',
   'test/verification/simulation/replicas',
   'test/verification/simulation/pools',
-  ...TWINS,
+  'test/verification/simulation/cores',
+  'test/core/election/world',
+  'test/core/pool/world',
+  'test/core/pool/jetstream/world',
+  'test/support',
+  ...MUTANTS,
 ];
 /** Code that needs the real classes, also in a copy with a bug. */
-const NEEDING_REAL_CLASSES = ['test/verification/simulation/bugs', ...TWINS];
+const NEEDING_REAL_CLASSES = ['test/verification/simulation/bugs', ...MUTANTS];
 
 /**
  * Compiles the simulation.

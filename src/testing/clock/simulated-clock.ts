@@ -90,11 +90,36 @@ export class SimulatedClock implements Clock {
     });
   }
 
-  #advanceTo(endMs: number, condition: () => boolean): Promise<boolean> {
+  /**
+   * Runs the events up to `endMs` without yielding, or until `isDone` returns true after one. No promise can settle
+   * between two events, so this is only for code that has none.
+   * @throws GraftError `INVALID_OPTION` if `endMs` is in the past, or while time is already being advanced.
+   */
+  advanceToSync(endMs: number, isDone: () => boolean = () => false): void {
+    duration('the time until endMs', endMs - this.#nowMs);
+    this.#beginAdvancing();
+    try {
+      for (let event = this.#queue.peek(); event !== undefined && event.atMs <= endMs; event = this.#queue.peek()) {
+        this.#queue.remove(event);
+        this.#nowMs = event.atMs;
+        event.run();
+        if (isDone()) return;
+      }
+      this.#nowMs = endMs;
+    } finally {
+      this.#isAdvancing = false;
+    }
+  }
+
+  #beginAdvancing(): void {
     if (this.#isAdvancing) {
       throw new GraftError('INVALID_OPTION', 'the clock is being advanced already: await one advance before the next');
     }
     this.#isAdvancing = true;
+  }
+
+  #advanceTo(endMs: number, condition: () => boolean): Promise<boolean> {
+    this.#beginAdvancing();
     let eventsAtThisInstant = 0;
     /**
      * Runs the next event.

@@ -62,6 +62,8 @@ export function instant(ms: number): string {
 
 /** How a scenario prints its plans. */
 export interface PlanFormat<Plan extends { readonly schedule: readonly unknown[] }> {
+  /** The generator behind the seed. Default `sfc32`. */
+  readonly prng?: string;
   /** One line, without the schedule. */
   describePlan(plan: Plan): string;
   describeFault(item: Plan['schedule'][number]): string;
@@ -110,7 +112,7 @@ export function describeRun<Plan extends { readonly seed: number; readonly sched
     `FAILED  ${invariant} (${source})   step ${step}, t = ${atMs.toFixed(3)} ms`,
     `        ${text}`,
     `kind    ${verdict}`,
-    `seed    ${plan.seed}    build ${build}    prng sfc32    overrides ${overrides}`,
+    `seed    ${plan.seed}    build ${build}    prng ${format.prng ?? 'sfc32'}    overrides ${overrides}`,
     `world   ${format.describePlan(plan)}`,
     ...(plan.schedule.length > 0 ? ['faults'] : []),
     ...faults.map((line) => `        ${line}`),

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { CandidateRole } from '../../../src/core/election/candidate-role.js';
 import type { Elector, ElectorOptions } from '../../../src/core/election/elector.js';
 import { rounds } from '../../support/rounds.js';
+import { describeCoreFailure } from '../../verification/simulation/cores/core-world.js';
 import {
   electorWith,
   WithLeaseDuringTransfer,
@@ -12,9 +13,9 @@ import {
   WithSendsBeforePersist,
   WithVotesFromMemory,
 } from './mutants/without.js';
-import { FAULTS } from './world/faults.js';
 import type { MakeElector } from './world/machine.js';
-import { describeFailure, firstViolation, World, type WorldOptions } from './world/world.js';
+import { FAULTS } from './world/plan.js';
+import { ELECTOR_COVERAGE, firstViolation, World, type WorldOptions } from './world/world.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
@@ -32,7 +33,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
       for (let seed = from; seed <= to; seed++) {
         const report = new World({ seed }).run();
         for (const [what, times] of report.seen) seen.set(what, (seen.get(what) ?? 0) + times);
-        expect.soft(report.violation, describeFailure(report)).toBeUndefined();
+        expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
       }
     });
   }
@@ -40,23 +41,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
   test.skipIf(asked)(
     'and none of them was idle: every fault and every way to gain and lose leadership was there',
     () => {
-      const happened = [...seen.keys()];
-      // Loss and delay happen to single messages, and are part of the plan.
-      expect(happened).toEqual(expect.arrayContaining(FAULTS.filter((fault) => fault !== 'persistFailure')));
-      expect(happened).toEqual(
-        expect.arrayContaining([
-          'write failed',
-          'transfer of a leader',
-          'LEADER won',
-          'FOLLOWER leaseExpired',
-          'FOLLOWER newerTerm',
-          'FOLLOWER steppedDown',
-          'CANDIDATE asked',
-          'PRE_CANDIDATE lostElection',
-          'PRE_CANDIDATE newerTerm',
-          'FOLLOWER persistFailed',
-        ]),
-      );
+      expect([...seen.keys()]).toEqual(expect.arrayContaining(ELECTOR_COVERAGE));
       expect(seen.get('LEADER won')).toBeGreaterThan(count * 5);
     },
   );
@@ -102,8 +87,8 @@ describe('a world sees', () => {
 
   test('and says how to see it again', () => {
     const report = firstViolation(1, { makeElector: without(Undecided) });
-    expect(report === undefined ? '' : describeFailure(report)).toMatch(
-      /^FAILED {2}liveness.*\nseed {4}1, .*\nworld {3}.*\nreplay {2}GRAFT_SEED=1 npx vitest run test\/core\/election\/worlds.test.ts$/,
+    expect(report === undefined ? '' : describeCoreFailure(report)).toMatch(
+      /^FAILED {2}liveness.*\n.*\nkind {4}liveness\nseed {4}1 .*\nworld {3}.*\nreplay {2}GRAFT_SEED=1 npx vitest run test\/core\/election\/worlds.test.ts$/,
     );
   });
 });

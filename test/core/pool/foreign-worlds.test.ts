@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../support/rounds.js';
 import { WithForeignAnswersTaken, WithForeignListsTaken } from './mutants/without.js';
-import { POOL_FAULTS } from './world/faults.js';
+import { POOL_FAULTS } from './world/plan.js';
 import { firstViolation, PoolWorld } from './world/world.js';
 
 const seeds = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 2, all: 40 }));

@@ -3,8 +3,8 @@
 //   GRAFT_SEED=1 GRAFT_SEEDS=20000 npx vitest run test/core/pool/worlds.test.ts   many
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../support/rounds.js';
-import { POOL_FAULTS } from './world/faults.js';
-import { describeFailure, PoolWorld } from './world/world.js';
+import { describeCoreFailure } from '../../verification/simulation/cores/core-world.js';
+import { POOL_CORE_COVERAGE, PoolWorld } from './world/world.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
@@ -22,7 +22,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, and wi
       for (let seed = from; seed <= to; seed++) {
         const report = new PoolWorld({ seed }).run();
         for (const [what, times] of report.seen) seen.set(what, (seen.get(what) ?? 0) + times);
-        expect.soft(report.violation, describeFailure(report)).toBeUndefined();
+        expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
       }
     });
   }
@@ -30,8 +30,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, and wi
   test.skipIf(asked)(
     'and in all of them together, every fault happened, and every way to gain and lose leadership',
     () => {
-      expect([...seen.keys()]).toEqual(expect.arrayContaining([...POOL_FAULTS]));
-      expect([...seen.keys()]).toEqual(expect.arrayContaining(['won', 'lost: leaseExpired', 'lost: gaveUp', 'closed']));
+      expect([...seen.keys()]).toEqual(expect.arrayContaining(POOL_CORE_COVERAGE));
       expect(seen.get('won')).toBeGreaterThan(count * 5);
     },
   );

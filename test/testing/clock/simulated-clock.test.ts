@@ -176,3 +176,14 @@ test('of 200,000 timers, each set by the one before, none is lost and none is ea
   await clock.advance(200_000);
   expect([ran, clock.nowMs(), clock.pendingTimers]).toEqual([200_000, 200_000, 0]);
 });
+
+test('advanceToSync runs events in order without yielding, stops when told to, and never goes back', () => {
+  const clock = new SimulatedClock();
+  const fired: number[] = [];
+  for (const ms of [30, 10, 20, 50]) clock.setTimer(ms, () => fired.push(clock.nowMs()));
+  clock.advanceToSync(40, () => fired.length === 2);
+  expect([fired, clock.nowMs()]).toEqual([[10, 20], 20]);
+  clock.advanceToSync(40);
+  expect([fired, clock.nowMs()]).toEqual([[10, 20, 30], 40]);
+  expect(() => clock.advanceToSync(39)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
+});

@@ -6,12 +6,11 @@ import { Elector, type ElectorOptions } from '../../../../src/core/election/elec
 import type { Input } from '../../../../src/core/election/inputs.js';
 import { type Settings, settle } from '../../../../src/core/election/options.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
+import type { Links, Weather } from '../../../verification/simulation/cores/links.js';
 import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 import { Disk, type Stored, type WriteFate } from './disk.js';
-import type { Weather } from './faults.js';
 import type { Invariants } from './invariants.js';
-import type { Network } from './network.js';
-import type { MachinePlan, WorldPlan } from './plan.js';
+import type { Fault, MachinePlan, WorldPlan } from './plan.js';
 
 /** Makes one elector: the real class, or one with a rule taken away. */
 export type MakeElector = (start: ElectorOptions) => Elector;
@@ -19,8 +18,10 @@ export type MakeElector = (start: ElectorOptions) => Elector;
 /** The parts of a world that its machines share. */
 export interface Surroundings {
   readonly timeline: Timeline;
-  readonly network: Network;
-  readonly weather: Weather;
+  readonly links: Links;
+  /** All machines, including this one. */
+  readonly machines: readonly Machine[];
+  readonly weather: Weather<Fault>;
   readonly random: () => number;
   readonly makeElector: MakeElector | undefined;
   /** Term and vote do not survive a restart: the harm of rule 1. */
@@ -195,9 +196,11 @@ export class Machine {
   }
 
   #carry(sending: Sending): void {
-    const { network } = this.#surroundings;
+    const { links, machines } = this.#surroundings;
     this.#invariants?.onSend(this, sending);
-    if (sending.kind === 'send') network.send(this, sending.to, sending.message);
-    else network.broadcast(this, sending.message);
+    for (const peer of machines) {
+      if (peer === this || (sending.kind === 'send' && peer.id !== sending.to)) continue;
+      links.carry(this.id, peer.id, () => peer.arrive(sending.message));
+    }
   }
 }

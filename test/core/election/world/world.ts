@@ -1,142 +1,140 @@
-import { seededRandom } from '../../../support/seeded-random.js';
+import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.js';
 import { Links } from '../../../verification/simulation/cores/links.js';
-import { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import { Chaos } from './chaos.js';
-import { FAULTS, type Fault, Weather } from './faults.js';
 import { Invariants } from './invariants.js';
 import { Machine, type MakeElector } from './machine.js';
-import { Network } from './network.js';
-import { describePlan, drawPlan, type PlanOptions } from './plan.js';
+import { describePlan, drawPlan, FAULTS, type Fault, type PlanOptions } from './plan.js';
 
-export interface WorldOptions extends PlanOptions {
-  /** Decides everything. */
-  readonly seed: number;
+export interface WorldOptions extends PlanOptions, CoreWorldOptions<Fault> {
   readonly makeElector?: MakeElector;
-  /** True time under faults, in milliseconds. Default 30 s. */
-  readonly faultyMs?: number;
-  /** The faults that may happen. Default: all. */
-  readonly faults?: readonly Fault[];
   readonly forgetsDisk?: boolean;
 }
 
-/** The result of a world. */
-export interface WorldReport {
-  readonly seed: number;
-  /** The first breach of an invariant, and when. */
-  readonly violation: string | undefined;
-  readonly plan: string;
-  /** The number of times that each event has happened. */
-  readonly seen: ReadonlyMap<string, number>;
-  readonly events: number;
-}
+/** Every fault, and every way to gain and lose leadership. A long run must see them all. */
+export const ELECTOR_COVERAGE = [
+  ...FAULTS.filter((fault) => fault !== 'persistFailure'),
+  ...['write failed', 'transfer of a leader', 'LEADER won', 'CANDIDATE asked'],
+  ...['FOLLOWER leaseExpired', 'FOLLOWER newerTerm', 'FOLLOWER steppedDown', 'FOLLOWER persistFailed'],
+  ...['PRE_CANDIDATE lostElection', 'PRE_CANDIDATE newerTerm'],
+];
 
-/** The time that a healed world has to find its leader. Messages from before may be under way for 5 s of it. */
+/** How long a healed world has to elect a leader. Delayed messages may be in flight for 5 s of that. */
 const HEALING_MS = 15_000;
-/** The shortest time that this leader must last. */
+/** How long that leader must have lasted at the end. */
 const STEADY_MS = 2_000;
-/** A world of five voters at full chatter stays far below. */
-const MOST_EVENTS = 600_000;
 
-/**
- * Bare electors with clocks, disks and a network that go wrong, in true time, which is known here and nowhere else.
- * First safety under faults; then everything heals, and a leader is demanded.
- */
-export class World {
-  readonly #seed: number;
-  readonly #plan: string;
-  readonly #faultyMs: number;
-  readonly #timeline = new Timeline();
-  readonly #weather: Weather;
-  readonly #network: Network;
-  readonly #machines: readonly Machine[];
-  readonly #invariants: Invariants;
-  readonly #chaos: Chaos;
+/** Bare electors with faulty clocks, disks and links. */
+export class World extends CoreWorld<Fault> {
+  readonly description: string;
+  protected readonly replay: string;
+  protected readonly checks: Invariants;
+  protected readonly links: Links;
+  protected readonly machines: Machine[] = [];
 
   constructor(options: WorldOptions) {
     const { seed, makeElector, faults = FAULTS, faultyMs = 30_000, forgetsDisk = false } = options;
-    const random = seededRandom(seed);
+    super({ seed, faults, faultyMs, maxGapMs: 600, maxEvents: 600_000 });
+    const { timeline, weather, random, machines } = this;
     const plan = drawPlan(random, options);
-    const { lossRate, lateRate } = plan;
-    const timeline = this.#timeline;
-    const weather = new Weather(faults);
-    const network = new Network(new Links({ timeline, weather, random, lossRate, lateRate }));
-    const surroundings = { timeline, network, weather, random, makeElector, forgetsDisk };
-    const machines = plan.machines.map((machine) => new Machine(machine, plan, surroundings));
-    const invariants = new Invariants(machines);
-    network.connect(machines);
+    this.description = describePlan(plan);
+    this.replay = `GRAFT_SEED=${seed} npx vitest run test/core/election/worlds.test.ts`;
+    this.links = new Links({ timeline, weather, random, lossRate: plan.lossRate, lateRate: plan.lateRate });
+    this.checks = new Invariants(machines, timeline, options.observers);
+    const surroundings = { timeline, links: this.links, machines, weather, random, makeElector, forgetsDisk };
+    machines.push(...plan.machines.map((machine) => new Machine(machine, plan, surroundings)));
     for (const machine of machines) {
-      machine.watch(invariants);
+      machine.watch(this.checks);
       timeline.in(random() * 200, () => machine.start());
     }
-    this.#seed = seed;
-    this.#plan = describePlan(plan);
-    this.#faultyMs = faultyMs;
-    this.#weather = weather;
-    this.#network = network;
-    this.#machines = machines;
-    this.#invariants = invariants;
-    this.#chaos = new Chaos({ timeline, network, weather, machines, invariants, random });
   }
 
-  run(): WorldReport {
-    this.#chaos.begin();
-    this.#runUntil(this.#faultyMs);
-    this.#heal();
-    this.#runUntil(this.#faultyMs + HEALING_MS - STEADY_MS);
-    const term = this.#leaderTerm();
-    this.#runUntil(this.#faultyMs + HEALING_MS);
-    if (term === undefined || this.#leaderTerm() !== term) {
-      this.#invariants.fail(`liveness: no lasting leader within ${HEALING_MS} ms after healing`);
+  protected recover(): void {
+    const leaderTerm = () => this.machines.find((machine) => machine.leads)?.elector?.term;
+    for (const machine of this.machines) machine.start();
+    this.advance(HEALING_MS - STEADY_MS);
+    const term = leaderTerm();
+    this.advance(STEADY_MS);
+    if (term !== undefined && leaderTerm() === term) return;
+    this.checks.fail('liveness', `no stable leader within ${HEALING_MS} ms after healing`);
+  }
+
+  protected inject(fault: Fault): void {
+    const machine = this.pick(this.machines);
+    const { machines, random } = this;
+    switch (fault) {
+      case 'cut':
+        this.#cut(machine);
+        break;
+      case 'restart':
+        if (!machine.asleep) this.#restart(machine, random() * random() * 1500);
+        break;
+      case 'pause':
+        machine.block(random() * 1500);
+        break;
+      case 'suspend':
+        machine.suspend(random() * 3000);
+        break;
+      case 'wallStep':
+        machine.stepWallClock((random() - (this.weather.kinds.includes('suspend') ? 0 : 0.5)) * 20_000);
+        break;
+      case 'transfer':
+        this.#transfer();
+        break;
+      case 'campaign':
+        machine.command({ kind: 'campaign' });
+        break;
+      case 'falseHint':
+        for (const peer of machines) if (random() < 0.8) peer.command({ kind: 'peerGone', id: machine.id });
+        break;
+      case 'loss':
+      case 'delay':
+      case 'persistFailure':
+      case 'lateWrite':
+        // These faults happen to single messages and writes.
+        break;
     }
-    const { violation, seen } = this.#invariants;
-    const at = `t = ${this.#timeline.nowMs.toFixed(1)} ms`;
-    return {
-      seed: this.#seed,
-      violation: violation === undefined ? undefined : `${violation} (${at})`,
-      plan: this.#plan,
-      seen,
-      events: this.#timeline.count,
-    };
   }
 
-  #runUntil(limitMs: number): void {
-    if (this.#invariants.violation !== undefined) return;
-    this.#timeline.runUntil(limitMs, () => {
-      if (this.#timeline.count > MOST_EVENTS) this.#invariants.fail(`rest: more than ${MOST_EVENTS} events`);
-      return this.#invariants.violation !== undefined;
-    });
+  /** Dies; its peers' connections to it are refused, which some of them notice. */
+  #kill(machine: Machine): void {
+    const { timeline, machines, random } = this;
+    machine.kill();
+    for (const peer of machines) {
+      if (random() < 0.5) timeline.in(random() * 20, () => peer.command({ kind: 'peerGone', id: machine.id }));
+    }
   }
 
-  #heal(): void {
-    this.#weather.calmDown();
-    this.#network.healAll();
-    for (const machine of this.#machines) machine.start();
+  /** Cuts one direction of one link, or most of a machine's links; or heals everything. */
+  #cut(machine: Machine): void {
+    const { links, machines, random } = this;
+    if (random() < 0.4) {
+      links.healAll();
+    } else if (random() < 0.5) {
+      links.cut(machine.id, this.pick(machines).id);
+    } else {
+      for (const peer of machines) {
+        if (random() < 0.8) links.cut(peer.id, machine.id);
+        if (random() < 0.8) links.cut(machine.id, peer.id);
+      }
+    }
   }
 
-  #leaderTerm(): number | undefined {
-    return this.#machines.find((machine) => machine.leads)?.elector?.term;
+  #restart(machine: Machine, afterMs: number): void {
+    this.#kill(machine);
+    this.timeline.in(afterMs, () => machine.start());
+  }
+
+  #transfer(): void {
+    const { machines, checks, random } = this;
+    const leader = machines.find((machine) => machine.leads);
+    if (leader === undefined) return;
+    checks.note('transfer of a leader');
+    const heirs = leader.elector?.heirs() ?? [];
+    const to = heirs[Math.floor(random() * heirs.length)];
+    leader.command(random() < 0.5 ? { kind: 'stepDown' } : { kind: 'transfer', to });
+    if (random() < 0.3) this.#restart(leader, random() * 500);
   }
 }
 
-/** Runs worlds from `firstSeed` on, until one breaks an invariant or `seeds` have run. */
-export function firstViolation(
-  seeds: number,
-  options: Omit<WorldOptions, 'seed'>,
-  firstSeed = 1,
-): WorldReport | undefined {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-    const report = new World({ ...options, seed }).run();
-    if (report.violation !== undefined) return report;
-  }
-  return undefined;
-}
-
-/** A failure as it is shown, with the command that repeats it. */
-export function describeFailure({ seed, violation, plan, events }: WorldReport): string {
-  return [
-    `FAILED  ${violation}`,
-    `seed    ${seed}, after ${events} events`,
-    `world   ${plan}`,
-    `replay  GRAFT_SEED=${seed} npx vitest run test/core/election/worlds.test.ts`,
-  ].join('\n');
+export function firstViolation(seeds: number, options: Omit<WorldOptions, 'seed'>, firstSeed = 1) {
+  return firstFailure(seeds, firstSeed, (seed) => new World({ ...options, seed }).run());
 }

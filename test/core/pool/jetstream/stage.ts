@@ -3,8 +3,8 @@ import { type ElectionName, parseElectionName } from '../../../../src/core/pool/
 import type { IdentityRecord } from '../../../../src/core/pool/jetstream/records.js';
 import { electionOf, type ShardGroup } from '../../../../src/core/pool/shards.js';
 import { seededRandom } from '../../../support/seeded-random.js';
+import { Weather } from '../../../verification/simulation/cores/links.js';
 import { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import { Weather } from '../../election/world/faults.js';
 import { PoolInvariants } from '../world/invariants.js';
 import {
   type BucketCommand,
@@ -77,7 +77,7 @@ export class BucketStage {
   readonly bucket: SimulatedBucket;
   readonly promiseMs: number;
   readonly #options: BucketStageOptions;
-  readonly #invariants = new PoolInvariants();
+  readonly #invariants = new PoolInvariants(this.timeline);
   readonly #machines: BucketMachine[] = [];
   readonly #elections: readonly ElectionName[];
   readonly #random = seededRandom(1);

@@ -5,8 +5,8 @@
 //   GRAFT_SEED=1 GRAFT_SEEDS=20000 npx vitest run test/core/pool/jetstream/worlds.test.ts   many
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../../support/rounds.js';
-import { BucketWorld, describeBucketFailure } from './world/bucket-world.js';
-import { BUCKET_FAULTS } from './world/faults.js';
+import { describeCoreFailure } from '../../../verification/simulation/cores/core-world.js';
+import { BUCKET_COVERAGE, BucketWorld } from './world/bucket-world.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
@@ -25,7 +25,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
       for (let seed = from; seed <= to; seed++) {
         const report = new BucketWorld({ seed, shards }).run();
         for (const [what, times] of report.seen) seen.set(what, (seen.get(what) ?? 0) + times);
-        expect.soft(report.violation, describeBucketFailure(report)).toBeUndefined();
+        expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
       }
     });
   }
@@ -33,8 +33,7 @@ describe(`worlds ${first} to ${first + count - 1}: safe under all faults, led wh
   test.skipIf(asked)(
     'and none of them was idle: every fault was there, and every way to gain and lose leadership',
     () => {
-      expect([...seen.keys()]).toEqual(expect.arrayContaining([...BUCKET_FAULTS]));
-      expect([...seen.keys()]).toEqual(expect.arrayContaining(['won', 'lost: leaseExpired', 'lost: gaveUp', 'closed']));
+      expect([...seen.keys()]).toEqual(expect.arrayContaining(BUCKET_COVERAGE));
       expect(seen.get('won')).toBeGreaterThan(count * 5);
     },
   );
@@ -44,7 +43,7 @@ test('shards are led when healed, evenly within one', () => {
   const worlds = asked ? 0 : rounds({ quick: 4, all: 100 });
   for (let seed = 1; seed <= worlds; seed++) {
     const report = new BucketWorld({ seed, shards: 12 }).run();
-    expect.soft(report.violation, describeBucketFailure(report)).toBeUndefined();
+    expect.soft(report.violation, describeCoreFailure(report)).toBeUndefined();
   }
 });
 

@@ -1,6 +1,6 @@
 import { parseNodeId } from '../../../../src/base/names.js';
 import type { VoterSettings } from '../../../../src/core/pool/options.js';
-import type { Surroundings } from './surroundings.js';
+import type { Surroundings } from './network.js';
 import type { VoterGroup } from './voter-group.js';
 import { VoterMachine } from './voter-machine.js';
 

@@ -1,6 +1,12 @@
 import type { Term } from '../../../../src/base/messages.js';
 import type { ElectionName } from '../../../../src/core/pool/ids.js';
 import type { MemberEffect } from '../../../../src/core/pool/member-io.js';
+import {
+  Checks,
+  type CoreWorldOptions,
+  type InvariantTable,
+} from '../../../verification/simulation/cores/core-world.js';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
 
 /** A member that can be asked at any instant of true time. */
 export interface WatchedMachine {
@@ -8,12 +14,23 @@ export interface WatchedMachine {
   leads(election: ElectionName): boolean;
 }
 
-/** Checks the invariants of a world of pools, in true time. The first violation is kept. */
-export class PoolInvariants {
-  violation: string | undefined;
-  /** The number of times that each event has happened. A world in which nothing happens proves nothing. */
-  readonly seen = new Map<string, number>();
+const INVARIANTS: InvariantTable = {
+  'one leader at any instant': { kind: 'safety', source: 'rules P5, J2' },
+  'nobody leads without a lease': { kind: 'safety', source: 'rules P5, J2' },
+  'no loss without a gain': { kind: 'safety', source: 'rule P5' },
+  'no gain without a loss': { kind: 'safety', source: 'rule P5' },
+  'tokens rise': { kind: 'safety', source: 'rules P1, P2' },
+  'nothing to report': { kind: 'safety', source: 'docs/internals/pools.md' },
+  liveness: { kind: 'liveness', source: 'docs/internals/pools.md' },
+  'no voter is missing for good': { kind: 'liveness', source: 'rule P6' },
+  'fair share': { kind: 'liveness', source: 'rule J9' },
+};
 
+/** Every way to gain and lose leadership. A long run must see them all. */
+export const LEADERSHIP_COVERAGE = ['won', 'lost: leaseExpired', 'lost: gaveUp', 'closed'];
+
+/** The invariants of pools on voters and on JetStream, in true time. */
+export class PoolInvariants extends Checks {
   /** True once a voter of another set has run. */
   hasForeignSet = false;
 
@@ -23,6 +40,10 @@ export class PoolInvariants {
   /** The elections that each process leads, by its events. */
   readonly #told = new Map<WatchedMachine, Map<ElectionName, Term>>();
 
+  constructor(timeline: Timeline, observers?: CoreWorldOptions<never>['observers']) {
+    super(INVARIANTS, timeline, observers);
+  }
+
   watch(elections: readonly ElectionName[], members: readonly WatchedMachine[]): void {
     this.#elections = elections;
     this.#members = members;
@@ -31,14 +52,6 @@ export class PoolInvariants {
   /** Tells whether a report with this code is justified. */
   expects(code: string): boolean {
     return code === 'FOREIGN_VOTER' && this.hasForeignSet;
-  }
-
-  fail(text: string): void {
-    this.violation ??= text;
-  }
-
-  note(what: string): void {
-    this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
   onStart(machine: WatchedMachine): void {
@@ -51,16 +64,16 @@ export class PoolInvariants {
     const told = this.#told.get(machine) ?? new Map<ElectionName, Term>();
     if (kind === 'lost') {
       if (told.get(election) !== term)
-        this.fail(`no loss without a gain: ${machine.name} loses ${election} in ${term}`);
+        this.fail('no loss without a gain', `${machine.name} loses ${election} in ${term}`);
       told.delete(election);
       return;
     }
-    if (told.has(election)) this.fail(`no gain without a loss: ${machine.name} gains ${election} twice`);
+    if (told.has(election)) this.fail('no gain without a loss', `${machine.name} gains ${election} twice`);
     told.set(election, term);
     const before = this.#tokens.get(election) ?? 0;
-    if (term <= before) this.fail(`tokens rise: ${machine.name} leads ${election} with ${term} after ${before}`);
+    if (term <= before) this.fail('tokens rise', `${machine.name} leads ${election} with ${term} after ${before}`);
     this.#tokens.set(election, term);
-    if (!machine.leads(election)) this.fail(`nobody leads without a lease: ${machine.name} in ${election}`);
+    if (!machine.leads(election)) this.fail('nobody leads without a lease', `${machine.name} in ${election}`);
   }
 
   /** Checks that no election has two leases at one instant of true time (rule P5, lease). */
@@ -70,7 +83,7 @@ export class PoolInvariants {
       for (const member of this.#members) {
         if (!member.leads(election)) continue;
         if (leader !== undefined) {
-          this.fail(`one leader at any instant: ${leader.name} and ${member.name} lead ${election}`);
+          this.fail('one leader at any instant', `${leader.name} and ${member.name} lead ${election}`);
         }
         leader = member;
       }

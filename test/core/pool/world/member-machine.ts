@@ -4,7 +4,7 @@ import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
 import type { MemberEffect, MemberRulesOptions } from '../../../../src/core/pool/member-io.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
 import type { MemberCommand } from '../commands.js';
-import type { Surroundings } from './surroundings.js';
+import type { Surroundings } from './network.js';
 
 export type MakeMember = (start: MemberRulesOptions) => MemberRules;
 
@@ -116,7 +116,7 @@ export class MemberMachine {
         break;
       case 'report':
         if (invariants.expects(effect.code)) invariants.note(`member: ${effect.code}`);
-        else invariants.fail(`nothing to report: ${this.name} says ${effect.code}, ${effect.text}`);
+        else invariants.fail('nothing to report', `${this.name} says ${effect.code}, ${effect.text}`);
         break;
       case 'broadcast':
         network.toVoters(this, { kind: 'frame', pool: this.pool, frame: effect.frame });

@@ -7,9 +7,12 @@ import type {
   ListMessage,
   ListReply,
 } from '../../../../src/core/pool/messages.js';
-import type { Links } from '../../../verification/simulation/cores/links.js';
-import type { MemberMachine } from './member-machine.js';
-import type { VoterMachine } from './voter-machine.js';
+import type { Links, Weather } from '../../../verification/simulation/cores/links.js';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
+import type { PoolInvariants } from './invariants.js';
+import type { MakeMember, MemberMachine } from './member-machine.js';
+import type { PoolFault } from './plan.js';
+import type { MakeVoter, VoterMachine } from './voter-machine.js';
 
 type ToVoters =
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }
@@ -64,4 +67,15 @@ export class PoolNetwork {
       });
     }
   }
+}
+
+/** The parts that all machines of one world share. */
+export interface Surroundings {
+  readonly timeline: Timeline;
+  readonly network: PoolNetwork;
+  readonly weather: Weather<PoolFault>;
+  readonly random: () => number;
+  readonly invariants: PoolInvariants;
+  readonly makeVoter: MakeVoter | undefined;
+  readonly makeMember: MakeMember | undefined;
 }

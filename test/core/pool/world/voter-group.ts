@@ -1,7 +1,7 @@
 import type { ListReply, VoterList } from '../../../../src/core/pool/messages.js';
 import type { VoterSettings } from '../../../../src/core/pool/options.js';
 import { ListChange, type ListEdit } from '../../../../src/core/pool/reconfiguration/list-change.js';
-import type { Surroundings } from './surroundings.js';
+import type { Surroundings } from './network.js';
 import { VoterMachine } from './voter-machine.js';
 
 /** The most voters that a world grows to. */

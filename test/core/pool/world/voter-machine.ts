@@ -7,7 +7,7 @@ import type { VoterEffect, VoterRulesOptions } from '../../../../src/core/pool/v
 import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
 import { Host } from '../../../verification/simulation/cores/host.js';
 import type { VoterCommand } from '../commands.js';
-import type { Surroundings } from './surroundings.js';
+import type { Surroundings } from './network.js';
 
 type VoterMessage =
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }
@@ -139,7 +139,7 @@ export class VoterMachine {
       case 'report':
         invariants.note(effect.code);
         if (effect.code === 'VOTER_REPLACED' || invariants.expects(effect.code)) break;
-        invariants.fail(`nothing to report: ${this.id} says ${effect.code}, ${effect.text}`);
+        invariants.fail('nothing to report', `${this.id} says ${effect.code}, ${effect.text}`);
         break;
       case 'write':
         this.#waiting.push(effect);

@@ -1,77 +1,48 @@
 import { parsePoolName } from '../../../../src/core/pool/ids.js';
 import { parseVoterSettings } from '../../../../src/core/pool/options.js';
-import { seededRandom } from '../../../support/seeded-random.js';
+import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.js';
 import { Links } from '../../../verification/simulation/cores/links.js';
-import { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import { Weather } from '../../election/world/faults.js';
-import { PoolChaos } from './chaos.js';
-import { POOL_FAULTS, type PoolFault } from './faults.js';
 import { ForeignSet, type ForeignVoters } from './foreign-set.js';
-import { PoolInvariants } from './invariants.js';
+import { LEADERSHIP_COVERAGE, PoolInvariants } from './invariants.js';
 import { type MakeMember, MemberMachine } from './member-machine.js';
 import { PoolNetwork } from './network.js';
-import { describePlan, drawPlan, type PoolPlan, type PoolPlanOptions } from './plan.js';
+import { describePlan, drawPlan, POOL_FAULTS, type PoolFault, type PoolPlan, type PoolPlanOptions } from './plan.js';
 import { VoterGroup } from './voter-group.js';
-import type { MakeVoter } from './voter-machine.js';
+import type { MakeVoter, VoterMachine } from './voter-machine.js';
 
-export interface PoolWorldOptions extends PoolPlanOptions {
-  /** Decides everything that is random. */
-  readonly seed: number;
+export interface PoolWorldOptions extends PoolPlanOptions, CoreWorldOptions<PoolFault> {
   readonly makeVoter?: MakeVoter;
   readonly makeMember?: MakeMember;
-  /** The true time with faults, in milliseconds. Default 20 s. */
-  readonly faultyMs?: number;
-  /** The faults that may happen. Default: all. */
-  readonly faults?: readonly PoolFault[];
-  /** The voters of another set that come and go until the world heals. Default: none. */
+  /** The voters of another set, which come and go until the world heals. Default: none. */
   readonly foreign?: ForeignVoters;
 }
 
-/** The result of a world. */
-export interface PoolWorldReport {
-  readonly seed: number;
-  /** The first violation of an invariant, with its time. */
-  readonly violation: string | undefined;
-  readonly plan: string;
-  /** The number of times that each event has happened. */
-  readonly seen: ReadonlyMap<string, number>;
-  readonly events: number;
-}
+export const POOL_CORE_COVERAGE = [...POOL_FAULTS, ...LEADERSHIP_COVERAGE];
 
-/** The time in which a healed world has to recover. Old messages may be under way for 5 s of it. */
+/** How long a healed world has to recover. Delayed messages may be in flight for 5 s of that. */
 const HEALING_MS = 12_000;
-/** The least time for which it has to stay well. */
+/** How long the leaders must have lasted at the end. */
 const STEADY_MS = 2_000;
-/** A limit that a world of five voters and five members never comes close to. */
-const MOST_EVENTS = 400_000;
 
-/**
- * Bare voters and members, with faulty clocks, disks and networks. Only the world itself knows the true time. First,
- * all invariants must hold under faults. Then everything heals, and every election must have a leader that all voters
- * stand by.
- */
-export class PoolWorld {
-  readonly #seed: number;
+/** Bare voters and members with faulty clocks, disks and links. */
+export class PoolWorld extends CoreWorld<PoolFault> {
+  readonly description: string;
+  protected readonly replay: string;
+  protected readonly checks: PoolInvariants;
+  protected readonly links: Links;
+  protected readonly voters: VoterGroup;
+  protected readonly members: readonly MemberMachine[];
   readonly #plan: PoolPlan;
-  readonly #faultyMs: number;
-  readonly #timeline = new Timeline();
-  readonly #weather: Weather<PoolFault>;
-  readonly #links: Links;
-  readonly #voters: VoterGroup;
-  readonly #members: readonly MemberMachine[];
-  readonly #invariants = new PoolInvariants();
-  readonly #chaos: PoolChaos;
 
   constructor(options: PoolWorldOptions) {
     const { seed, makeVoter, makeMember, faults = POOL_FAULTS, faultyMs = 20_000 } = options;
-    const random = seededRandom(seed);
+    super({ seed, faults, faultyMs, maxGapMs: 600, maxEvents: 400_000 });
+    const { timeline, weather, random } = this;
     const plan = drawPlan(random, options);
     const { lossRate, lateRate, elections, promiseMs, forgetAfterMs } = plan;
-    const timeline = this.#timeline;
-    const invariants = this.#invariants;
-    const weather = new Weather(faults);
-    const links = new Links({ timeline, weather, random, lossRate, lateRate });
-    const network = new PoolNetwork(links);
+    const invariants = new PoolInvariants(timeline, options.observers);
+    this.links = new Links({ timeline, weather, random, lossRate, lateRate });
+    const network = new PoolNetwork(this.links);
     const surroundings = { timeline, network, weather, random, invariants, makeVoter, makeMember };
     const pool = parsePoolName('orders');
     const rateOf = (index: number) => plan.rates[index] ?? 1;
@@ -89,94 +60,125 @@ export class PoolWorld {
     network.connect(voters.machines, members);
     for (const machine of [...voters.machines, ...members]) timeline.in(random() * 200, () => machine.start());
     if (options.foreign !== undefined) new ForeignSet(options.foreign, { ...surroundings, voters, settingsOf }).begin();
-    this.#seed = seed;
+    this.description = describePlan(plan);
+    this.replay = `GRAFT_SEED=${seed} npx vitest run test/core/pool/worlds.test.ts`;
+    this.checks = invariants;
+    this.voters = voters;
+    this.members = members;
     this.#plan = plan;
-    this.#faultyMs = faultyMs;
-    this.#weather = weather;
-    this.#links = links;
-    this.#voters = voters;
-    this.#members = members;
-    this.#chaos = new PoolChaos({ ...surroundings, links, voters, members, elections });
   }
 
-  run(): PoolWorldReport {
-    this.#chaos.begin();
-    this.#runUntil(this.#faultyMs);
-    this.#heal();
-    this.#runUntil(this.#faultyMs + HEALING_MS - STEADY_MS);
+  protected inject(fault: PoolFault): void {
+    const { timeline, weather, random, members } = this;
+    const [voter, member, election] = [
+      this.pick(this.voters.machines),
+      this.pick(members),
+      this.pick(this.#plan.elections),
+    ];
+    const leader = members.find((one) => one.leads(election)) ?? member;
+    const victim = random() < 0.5 ? leader : member;
+    const machine = random() < 0.5 ? voter : victim;
+    switch (fault) {
+      case 'cut':
+        this.#cut(machine);
+        break;
+      case 'memberCrash':
+        victim.kill();
+        timeline.in(random() * random() * 1_500, () => victim.start());
+        break;
+      case 'voterCrash':
+        voter.kill();
+        timeline.in(random() * random() * 1_500, () => voter.start());
+        break;
+      case 'lostDisk':
+        this.voters.loseDisk(voter);
+        break;
+      case 'movedVoter':
+        this.voters.move(voter);
+        break;
+      case 'otherNumber':
+        this.voters.resize(voter);
+        break;
+      case 'pause':
+        machine.block(random() * 1_500);
+        break;
+      case 'suspend':
+        machine.suspend(random() * 3_000);
+        break;
+      case 'wallStep':
+        victim.stepWallClock((random() - (weather.kinds.includes('suspend') ? 0 : 0.5)) * 20_000);
+        break;
+      case 'stepDown':
+        leader.take({ kind: 'stepDown', election });
+        break;
+      case 'comeAndGo':
+        if (victim.wants.has(election)) victim.leave(election);
+        else victim.join(election);
+        break;
+      case 'close':
+        victim.take({ kind: 'close' });
+        break;
+      case 'loss':
+      case 'delay':
+      case 'slowDisk':
+        // These faults happen to single messages and writes.
+        break;
+    }
+  }
+
+  /** Cuts one direction of one link, or most links of a machine, or heals everything. */
+  #cut(machine: VoterMachine | MemberMachine): void {
+    const { links, voters, members, random } = this;
+    const { name } = machine;
+    const others = [...voters.machines, ...members].map((other) => other.name);
+    if (random() < 0.4) {
+      links.healAll();
+    } else if (random() < 0.5) {
+      const other = this.pick(others);
+      if (random() < 0.5) links.cut(name, other);
+      else links.cut(other, name);
+    } else {
+      for (const other of others) {
+        if (random() < 0.8) links.cut(other, name);
+        if (random() < 0.8) links.cut(name, other);
+      }
+    }
+  }
+
+  protected recover(): void {
+    for (const machine of [...this.voters.machines, ...this.members]) machine.start();
+    this.advance(HEALING_MS - STEADY_MS);
     const before = this.#leaders();
-    this.#runUntil(this.#faultyMs + HEALING_MS);
-    this.#demandThatAllIsWell(before);
-    const { violation, seen } = this.#invariants;
-    const at = `t = ${this.#timeline.nowMs.toFixed(1)} ms`;
-    return {
-      seed: this.#seed,
-      violation: violation === undefined ? undefined : `${violation} (${at})`,
-      plan: describePlan(this.#plan),
-      seen,
-      events: this.#timeline.count,
-    };
-  }
-
-  #runUntil(limitMs: number): void {
-    if (this.#invariants.violation !== undefined) return;
-    this.#timeline.runUntil(limitMs, () => {
-      if (this.#timeline.count > MOST_EVENTS) this.#invariants.fail(`rest: more than ${MOST_EVENTS} events`);
-      return this.#invariants.violation !== undefined;
-    });
-  }
-
-  #heal(): void {
-    this.#weather.calmDown();
-    this.#links.healAll();
-    for (const machine of [...this.#voters.machines, ...this.#members]) machine.start();
+    this.advance(STEADY_MS);
+    this.#checkRecovered(before);
   }
 
   #leaders(): readonly (MemberMachine | undefined)[] {
-    return this.#plan.elections.map((election) => this.#members.find((member) => member.leads(election)));
+    return this.#plan.elections.map((election) => this.members.find((member) => member.leads(election)));
   }
 
   /**
    * Checks that every wanted election has the same leader all the time, and that every voter stands by that leader and
    * by nobody else (rule P6, both sides know the same).
    */
-  #demandThatAllIsWell(before: readonly (MemberMachine | undefined)[]): void {
+  #checkRecovered(before: readonly (MemberMachine | undefined)[]): void {
     const leaders = this.#leaders();
     for (const [index, election] of this.#plan.elections.entries()) {
       const leader = leaders[index];
-      const isWanted = this.#members.some((member) => member.wants.has(election));
+      const isWanted = this.members.some((member) => member.wants.has(election));
       if (isWanted && (leader === undefined || leader !== before[index])) {
-        this.#invariants.fail(`liveness: no lasting leader of ${election} within ${HEALING_MS} ms after healing`);
+        this.checks.fail('liveness', `no lasting leader of ${election} within ${HEALING_MS} ms after healing`);
       }
-      for (const voter of this.#voters.present) {
+      for (const voter of this.voters.present) {
         const known = voter.status()?.pools[0]?.elections.find((one) => one.election === election);
         if (known?.standsBy?.session === leader?.session) continue;
         const other = known?.standsBy?.member ?? 'nobody';
-        this.#invariants.fail(`no voter is missing for good: ${voter.id} stands by ${other} in ${election}`);
+        this.checks.fail('no voter is missing for good', `${voter.id} stands by ${other} in ${election}`);
       }
     }
   }
 }
 
-/** Runs worlds from `firstSeed` on, until one violates an invariant or `seeds` of them have run. */
-export function firstViolation(
-  seeds: number,
-  options: Omit<PoolWorldOptions, 'seed'>,
-  firstSeed = 1,
-): PoolWorldReport | undefined {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-    const report = new PoolWorld({ ...options, seed }).run();
-    if (report.violation !== undefined) return report;
-  }
-  return undefined;
-}
-
-/** Describes a failure, with the command that repeats it. */
-export function describeFailure({ seed, violation, plan, events }: PoolWorldReport): string {
-  return [
-    `FAILED  ${violation}`,
-    `seed    ${seed}, after ${events} events`,
-    `world   ${plan}`,
-    `replay  GRAFT_SEED=${seed} npx vitest run test/core/pool/worlds.test.ts`,
-  ].join('\n');
+export function firstViolation(seeds: number, options: Omit<PoolWorldOptions, 'seed'>, firstSeed = 1) {
+  return firstFailure(seeds, firstSeed, (seed) => new PoolWorld({ ...options, seed }).run());
 }

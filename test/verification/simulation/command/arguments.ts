@@ -37,14 +37,19 @@ const FLAGS = {
   ci: { type: 'boolean' },
   pools: { type: 'boolean' },
   replicas: { type: 'boolean' },
+  jetstream: { type: 'boolean' },
+  'election-core': { type: 'boolean' },
+  'pool-core': { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
+
+const SCENARIO_FLAGS = ['pools', 'replicas', 'jetstream', 'election-core', 'pool-core'] as const;
 
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {
   const values = parsed(args);
   const workers = whole('workers', values.workers, 1) ?? availableParallelism();
-  const worlds = values.pools ? 'pools' : values.replicas ? 'replicas' : 'nodes';
+  const worlds = SCENARIO_FLAGS.find((name) => values[name]) ?? 'nodes';
   if (values.help) return { worlds, kind: 'help' };
   if (values.ci) return { worlds, kind: 'ci', workers };
   if (values.bugs || values.bug !== undefined) return { worlds, kind: 'bugs', only: values.bug, workers };

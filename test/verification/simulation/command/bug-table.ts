@@ -1,6 +1,6 @@
 import type { SoughtBug } from '../bugs/bugs.js';
 import { type Command, EXIT, UsageError } from './arguments.js';
-import { scenarioOf } from './scenarios.js';
+import { SCENARIOS } from './scenarios.js';
 import { type SweepOptions, sweep } from './sweep.js';
 import type { Failure } from './tally.js';
 
@@ -21,7 +21,8 @@ export async function bugTable(
   { worlds, only, workers }: Extract<Command, { kind: 'bugs' }>,
   { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },
 ): Promise<number> {
-  const all = scenarioOf(worlds).mutants;
+  const all = SCENARIOS[worlds].mutants;
+  if (all.length === 0) throw new UsageError(`--${worlds} has its mutants in test/core: run them with npm test`);
   const bugs = all.filter(({ name, by }) => only === undefined || name === only || by.className === only);
   if (bugs.length === 0) {
     throw new UsageError(`--bug is ${only}: one of ${all.map(({ by }) => by.className).join(', ')}`);

@@ -1,8 +1,8 @@
 import { describeItems, describeRun } from '../../../../src/testing/engine/report.js';
-import { digestOf, runScenario, shrinkRun } from '../../../../src/testing/engine/runner.js';
+import { digestOf, shrinkRun } from '../../../../src/testing/engine/runner.js';
 import { type Command, EXIT, parseCommand, UsageError } from './arguments.js';
 import { type BugHomes, bugTable } from './bug-table.js';
-import { COMMAND, type ScenarioName, scenarioOf } from './scenarios.js';
+import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.js';
 import { ciSeeds, commitId } from './seeds.js';
 import { sweep } from './sweep.js';
 import { neverHappened, progressLine, summary, type Tally } from './tally.js';
@@ -15,6 +15,9 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 
 --pools          simulates pools on voters instead of nodes
 --replicas       simulates the replicas of a map
+--jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
+--election-core  simulates bare electors
+--pool-core      simulates the cores of pool voters and members
 --workers N      the number of processes; default: one per core
 
 Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,
@@ -38,7 +41,7 @@ export interface CommandDeps {
 export async function main(args: readonly string[], deps: CommandDeps): Promise<number> {
   const { print } = deps;
   try {
-    return await run(parseCommand(args), deps);
+    return await dispatch(parseCommand(args), deps);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     print(`${error.message}\n\n${HELP}`);
@@ -46,7 +49,7 @@ export async function main(args: readonly string[], deps: CommandDeps): Promise<
   }
 }
 
-async function run(command: Command, deps: CommandDeps): Promise<number> {
+async function dispatch(command: Command, deps: CommandDeps): Promise<number> {
   switch (command.kind) {
     case 'help':
       deps.print(HELP);
@@ -73,15 +76,15 @@ async function runOne(
   const part = { keep, untilStep: until };
   if (isToShrink) return await printShrunk(worlds, seed, part, print);
   print(`seed    ${seed}    build ${build()}`);
-  const { scenario, command } = scenarioOf(worlds);
-  const report = await runScenario(scenario, seed, { ...part, trace: trace ? print : undefined });
+  const { run, format, command } = SCENARIOS[worlds];
+  const report = await run(seed, { ...part, trace: trace ? print : undefined });
   const { plan, verdict, steps, simulatedMs } = report;
   if (verdict === 'passed') {
-    print(`world   ${scenario.describePlan(plan)}`);
-    for (const line of describeItems(plan.schedule, (item) => scenario.describeFault(item), keep))
+    print(`world   ${format.describePlan(plan)}`);
+    for (const line of describeItems(plan.schedule, (item) => format.describeFault(item), keep))
       print(`        ${line}`);
     print(`${until === undefined ? 'passed ' : 'so far '} ${steps} steps, ${simulatedMs.toFixed(0)} ms`);
-  } else print(describeRun(scenario, report, { command, build: build(), keep }));
+  } else print(describeRun(format, report, { command, build: build(), keep }));
   return EXIT[verdict];
 }
 
@@ -141,11 +144,11 @@ async function printShrunk(
   part: { readonly keep?: readonly number[] | undefined; readonly untilStep?: number | undefined },
   print: (text: string) => void,
 ): Promise<number> {
-  const { scenario, command } = scenarioOf(worlds);
-  const { keep, report, runs } = await shrinkRun((keep) => runScenario(scenario, seed, { ...part, keep }), part.keep);
+  const { run, format, command } = SCENARIOS[worlds];
+  const { keep, report, runs } = await shrinkRun((keep) => run(seed, { ...part, keep }), part.keep);
   if (report.verdict === 'passed') print(`seed ${seed} passes: there is nothing to shrink`);
   else {
-    print(`\n${describeRun(scenario, report, { command, build: build(), keep })}`);
+    print(`\n${describeRun(format, report, { command, build: build(), keep })}`);
     print(`shrunk  from ${report.plan.schedule.length} faults to ${keep.length}, in ${runs} runs\n`);
   }
   return EXIT[report.verdict];
@@ -153,8 +156,8 @@ async function printShrunk(
 
 /** Checks determinism: two runs of a seed must have the same trace, byte for byte. */
 async function compareRuns(worlds: ScenarioName, { print }: CommandDeps): Promise<number> {
-  const { scenario } = scenarioOf(worlds);
-  const digest = async (seed: number) => (await digestOf((trace) => runScenario(scenario, seed, { trace }))).digest;
+  const { run } = SCENARIOS[worlds];
+  const digest = async (seed: number) => (await digestOf((trace) => run(seed, { trace }))).digest;
   for (let seed = 1; seed <= COMPARED_SEEDS; seed++) {
     const [one, other] = [await digest(seed), await digest(seed)];
     if (one === other) continue;

@@ -1,32 +1,74 @@
+import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
 import type { Occurrence } from '../../../../src/testing/engine/monitor.js';
-import type { Scenario, ScheduledPlan } from '../../../../src/testing/engine/runner.js';
+import type { PlanFormat } from '../../../../src/testing/engine/report.js';
+import {
+  type RunReport,
+  runScenario,
+  type Scenario,
+  type ScenarioOptions,
+  type ScheduledPlan,
+} from '../../../../src/testing/engine/runner.js';
 import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
+import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../core/election/world/world.js';
+import { BUCKET_COVERAGE, BucketWorld } from '../../../core/pool/jetstream/world/bucket-world.js';
+import { POOL_CORE_COVERAGE, PoolWorld as PoolCoreWorld } from '../../../core/pool/world/world.js';
 import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
+import { coreScenario } from '../cores/core-world.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { MAP_SCENARIO } from '../replicas/map-world.js';
 
+type CommandPlan = ScheduledPlan & { readonly harm?: string };
+
 /** A scenario as the command runs it, with the types of its plans and events erased. */
 export interface CommandScenario {
-  readonly scenario: Scenario<ScheduledPlan & { readonly harm?: string }, Occurrence, { readonly nowMs: number }>;
   /** The command line that selects it. */
   readonly command: string;
+  readonly format: PlanFormat<CommandPlan>;
   readonly mutants: readonly SoughtBug[];
   /** The number of seeds that a worker gets at a time. They take about a second. */
   readonly chunk: number;
+  /** Runs a seed, and counts the coverage conditions that it meets. */
+  run(
+    seed: number,
+    options?: Pick<ScenarioOptions<never, never, never>, 'keep' | 'untilStep' | 'trace'>,
+  ): Promise<RunReport<CommandPlan> & { readonly happened: Readonly<Record<string, number>> }>;
 }
 
 export const COMMAND = 'npm run simulate --';
 
+function entry<Plan extends ScheduledPlan, Event extends Occurrence, View extends { readonly nowMs: number }>(
+  flag: string,
+  scenario: Scenario<Plan, Event, View>,
+  chunk: number,
+  mutants: readonly SoughtBug[] = [],
+): CommandScenario {
+  return {
+    command: `${COMMAND} ${flag}`.trim(),
+    format: scenario,
+    mutants,
+    chunk,
+    async run(seed, options) {
+      const counters = scenario.coverage.map((condition) => new CoverageCounter(condition));
+      const report = await runScenario(scenario, seed, { ...options, hearers: counters });
+      return { ...report, happened: Object.fromEntries(counters.map(({ name, count }) => [name, count])) };
+    },
+  };
+}
+
+const jetStream = coreScenario((options) => new BucketWorld(options), BUCKET_COVERAGE);
+const electionCore = coreScenario((options) => new ElectorWorld(options), ELECTOR_COVERAGE);
+const poolCore = coreScenario((options) => new PoolCoreWorld(options), POOL_CORE_COVERAGE);
+
+/** The scenarios of pure cores have no mutants here: the tests in test/core pass theirs to the worlds directly. */
 export const SCENARIOS = {
-  nodes: { scenario: nodeScenario(), command: COMMAND, mutants: BUGS, chunk: 50 },
-  pools: { scenario: POOL_SCENARIO, command: `${COMMAND} --pools`, mutants: POOL_BUGS, chunk: 50 },
-  replicas: { scenario: MAP_SCENARIO, command: `${COMMAND} --replicas`, mutants: REPLICA_BUGS, chunk: 10 },
+  nodes: entry('', nodeScenario(), 50, BUGS),
+  pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
+  replicas: entry('--replicas', MAP_SCENARIO, 10, REPLICA_BUGS),
+  jetstream: entry('--jetstream', jetStream, 20),
+  'election-core': entry('--election-core', electionCore, 20),
+  'pool-core': entry('--pool-core', poolCore, 20),
 };
 
 export type ScenarioName = keyof typeof SCENARIOS;
-
-export function scenarioOf(name: ScenarioName): CommandScenario {
-  return SCENARIOS[name];
-}

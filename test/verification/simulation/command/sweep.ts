@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { type ScenarioName, scenarioOf } from './scenarios.js';
+import { SCENARIOS, type ScenarioName } from './scenarios.js';
 import { addTallies, EMPTY_TALLY, type Tally } from './tally.js';
 import type { Job } from './worker.js';
 
@@ -47,7 +47,7 @@ export async function sweep(options: SweepOptions): Promise<Tally> {
 }
 
 function chunksOf(kind: ScenarioName, ranges: SweepOptions['ranges']): Job[] {
-  const { chunk } = scenarioOf(kind);
+  const { chunk } = SCENARIOS[kind];
   return ranges.flatMap(({ from, count }) =>
     Array.from({ length: Math.ceil(count / chunk) }, (_, index) => ({
       kind,

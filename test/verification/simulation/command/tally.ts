@@ -1,6 +1,5 @@
-import { CoverageCounter } from '../../../../src/testing/engine/coverage.js';
-import { runScenario, type Verdict } from '../../../../src/testing/engine/runner.js';
-import { type ScenarioName, scenarioOf } from './scenarios.js';
+import type { Verdict } from '../../../../src/testing/engine/runner.js';
+import { SCENARIOS, type ScenarioName } from './scenarios.js';
 
 /** The results of a range of seeds. It is plain data, since worker processes send it. */
 export interface Tally {
@@ -34,11 +33,8 @@ export const EMPTY_TALLY: Tally = Object.freeze({
 
 /** Runs the world of one seed, and says what it adds. */
 export async function tallyOf(name: ScenarioName, seed: number): Promise<Tally> {
-  const { scenario } = scenarioOf(name);
-  const counters = scenario.coverage.map((condition) => new CoverageCounter(condition));
-  const { plan, verdict, breach, harms, steps, simulatedMs } = await runScenario(scenario, seed, { hearers: counters });
+  const { plan, verdict, breach, harms, steps, simulatedMs, happened } = await SCENARIOS[name].run(seed);
   const { harm = 'none' } = plan;
-  const happened = Object.fromEntries(counters.map(({ name, count }) => [name, count]));
   const counts: Record<string, number> = {};
   for (const { kind } of plan.schedule) counts[kind] = (counts[kind] ?? 0) + 1;
   const invariant = breach?.invariant ?? 'none';

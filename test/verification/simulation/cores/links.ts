@@ -42,3 +42,26 @@ export class Links {
     }
   }
 }
+
+/** The faults that may happen, until the world is calm. */
+export class Weather<Kind extends string> {
+  readonly kinds: readonly Kind[];
+  #calm = false;
+
+  constructor(kinds: readonly Kind[]) {
+    this.kinds = kinds;
+  }
+
+  get calm(): boolean {
+    return this.#calm;
+  }
+
+  calmDown(): void {
+    this.#calm = true;
+  }
+
+  /** Tells whether this fault may happen now. */
+  brings(fault: Kind): boolean {
+    return !this.#calm && this.kinds.includes(fault);
+  }
+}

@@ -155,7 +155,7 @@ export class BucketMachine {
       case 'report':
         this.reported.push(effect.code);
         if (this.#surroundings.mayReport?.includes(effect.code)) invariants.note(effect.code);
-        else invariants.fail(`nothing to report: ${name} says ${effect.code}, ${effect.text}`);
+        else invariants.fail('nothing to report', `${name} says ${effect.code}, ${effect.text}`);
         break;
       case 'request': {
         const { action, number } = effect;

@@ -6,8 +6,8 @@ import type {
   Revision,
   SessionRecord,
 } from '../../../../../src/core/pool/jetstream/records.js';
+import type { Weather } from '../../../../verification/simulation/cores/links.js';
 import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
-import type { Weather } from '../../../election/world/faults.js';
 import type { BucketFault } from './faults.js';
 
 type StoredRecord = IdentityRecord | SessionRecord | ElectionRecord;
