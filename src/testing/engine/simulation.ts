@@ -64,9 +64,13 @@ export abstract class Simulation<
   #isDirty = false;
   #aborted: { readonly cause: unknown } | undefined;
 
-  protected constructor(plan: Plan, observers: Observers<Event | EngineEvent<Fault | CommonFault>, View>) {
+  protected constructor(
+    plan: Plan,
+    observers: Observers<Event | EngineEvent<Fault | CommonFault>, View>,
+    networkRng = derivedRng(plan.seed, 'network'),
+  ) {
     const { clock } = this;
-    const network = new MemoryNetwork({ clock, rng: derivedRng(plan.seed, 'network') });
+    const network = new MemoryNetwork({ clock, rng: networkRng });
     this.plan = plan;
     this.network = network;
     this.deps = { plan, clock, network, emit: (event) => this.emit(event), abort: (cause) => this.abort(cause) };

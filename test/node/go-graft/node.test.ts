@@ -156,7 +156,7 @@ test('network split: leader and one follower of five are cut off: one leader on 
     const next = await cluster.untilAgreed({ among: ['c', 'd', 'e'], withinMs: 2 * MAX + 3 * BEAT });
     expect(cluster.leaders()).toEqual([next]);
     expect(old.state).not.toBe('LEADER');
-    cluster.heal();
+    cluster.reconnect();
     await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
     expect(cluster.nodes.filter(({ state }) => state === 'FOLLOWER')).toHaveLength(4);
   })();

@@ -1,8 +1,9 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { Replica } from '../../../src/replica/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { SimulatedClock, seededRng } from '../../../src/testing/index.js';
+import { seededRng } from '../../../src/testing/index.js';
 import { decodeFrame, encodeFrame } from '../../../src/wire/election/codec.js';
+import { StoryWorld } from '../simulation/story-world.js';
 import { Tally } from './simulated-replicas.js';
 
 const VOTERS = ['a', 'b', 'c'];
@@ -12,14 +13,17 @@ const EVERYTHING = ['election', 'log'];
  * Replicas on a simulated clock, with links between processes. `MemoryNetwork` cuts links between ids, so it cannot put
  * two processes with one id on different sides of a partition.
  */
-export class ReplicaProcesses {
-  readonly clock = new SimulatedClock();
+export class ReplicaProcesses extends StoryWorld {
   readonly processes = [];
   /** The largest number of processes that were leader at one instant. */
   mostLeaders = 0;
   /** Changes each election message on its way, as a driver or a release that lacks a field does. */
   rewrite = (message) => message;
   readonly #cuts = new Set<string>();
+
+  constructor() {
+    super(1, [1, 1], 20_000);
+  }
 
   /** Starts three replicas, and waits until a command is applied by all of them. */
   static async start(more = {}) {
@@ -63,25 +67,11 @@ export class ReplicaProcesses {
   }
 
   /** Lets time pass, and counts the leaders every 10 ms. */
-  async run(ms: number): Promise<void> {
+  override async run(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs += 10) {
       await this.clock.advance(10);
       this.mostLeaders = Math.max(this.mostLeaders, this.leaders.length);
     }
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    await this.clock.advanceUntil(condition, 20_000);
-  }
-
-  async settled<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    const settle = () => {
-      isSettled = true;
-    };
-    promise.then(settle, settle);
-    await this.until(() => isSettled);
-    return await promise;
   }
 
   #driver(self) {

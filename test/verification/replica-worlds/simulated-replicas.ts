@@ -3,7 +3,8 @@ import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
 import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
+import { MockRpcDriver, NodeClock, seededRng } from '../../../src/testing/index.js';
+import { StoryWorld } from '../simulation/story-world.js';
 
 /** Counts the commands that it is given, and their bytes. */
 export class Tally implements StateMachine<string, number> {
@@ -45,13 +46,15 @@ const VOTERS = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;
 
 /** Three whole replicas on a simulated clock and network, for stories that a test tells step by step. */
-export class SimulatedReplicas {
-  readonly clock = new SimulatedClock();
-  readonly network = new MemoryNetwork({ clock: this.clock, rng: seededRng(1), delayMs: [1, 3] });
+export class SimulatedReplicas extends StoryWorld {
   readonly replicas: SimulatedReplica[] = [];
   readonly #storages = new Map<string, SimulatedLogStorage>();
   #starts = 0;
   #more: Partial<ReplicationOptions> = {};
+
+  constructor() {
+    super(1, [1, 3], LIMIT_MS);
+  }
 
   static async start(more: Partial<ReplicationOptions> = {}): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
@@ -65,22 +68,6 @@ export class SimulatedReplicas {
 
   get leader(): SimulatedReplica | undefined {
     return this.replicas.find(({ replica }) => replica.election.isLeader());
-  }
-
-  /** Lets simulated time pass until the condition holds. Throws an error if it does not within 20 seconds. */
-  async until(condition: () => boolean): Promise<void> {
-    await this.clock.advanceUntil(condition, LIMIT_MS);
-  }
-
-  /** Waits for a promise in simulated time. */
-  async settled<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    const settle = (): void => {
-      isSettled = true;
-    };
-    promise.then(settle, settle);
-    await this.until(() => isSettled);
-    return await promise;
   }
 
   /** Closes a replica, and starts it again on its disk. `meanwhile` is called in between. */

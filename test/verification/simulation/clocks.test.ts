@@ -40,7 +40,7 @@ describe('a leader that is cut off has lost its lease before another gains one',
       await isolateLeader(cluster);
       const { lostMs, gainedMs } = lossAndGain(cluster, 'a');
       expect(gainedMs).toBeGreaterThan(lostMs);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: 2 * BEAT });
     })();
   });

@@ -1,13 +1,20 @@
 import { AssertionError } from 'node:assert';
 import type { Rng } from '../../../src/base/random.js';
-import type { GraftError, StateChange, TermLog, Timings } from '../../../src/index.js';
-import { DEFAULT_TIMINGS, Node } from '../../../src/index.js';
+import {
+  DEFAULT_TIMINGS,
+  type GraftError,
+  Node,
+  type StateChange,
+  type TermLog,
+  type Timings,
+} from '../../../src/index.js';
 import { type Clock, steplessClock } from '../../../src/runtime/clock.js';
 import { UPTIME_STEP_MS } from '../../../src/runtime/machine-clocks.js';
-import type { LinkConditions } from '../../../src/testing/index.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
+import { Machine, type MachineDeps, type SimulatedProcess } from '../../../src/testing/engine/machine.js';
+import { type LinkConditions, type NodeClock, seededRng } from '../../../src/testing/index.js';
 import { Disk } from './disk.js';
 import { Invariants, type LeadershipChange } from './invariants.js';
+import { StoryWorld } from './story-world.js';
 
 export const { electionTimeoutMinMs: MIN, electionTimeoutMaxMs: MAX, heartbeatIntervalMs: BEAT } = DEFAULT_TIMINGS;
 const { maxClockDrift } = DEFAULT_TIMINGS;
@@ -42,34 +49,37 @@ export interface ClusterOptions {
   readonly started?: readonly string[];
 }
 
-/** One machine: its disk outlives the processes that run on it. */
-interface Machine {
-  readonly id: string;
+/** A machine whose node the cluster starts. */
+class ClusterMachine extends Machine<Node, { readonly seed: number }, never> {
   readonly disk: Disk;
-  process: Process | undefined;
-}
+  readonly #cluster: Cluster;
 
-interface Process {
-  readonly node: Node;
-  readonly clock: NodeClock;
-  readonly driver: MockRpcDriver;
+  constructor(
+    spec: { readonly id: string; readonly rate: number; readonly disk: Disk },
+    cluster: Cluster,
+    deps: MachineDeps<{ readonly seed: number }, never>,
+  ) {
+    super(spec, deps);
+    this.disk = spec.disk;
+    this.#cluster = cluster;
+  }
+
+  protected async run(process: SimulatedProcess<Node>): Promise<void> {
+    process.program = await this.#cluster.startNode(this.id, process);
+  }
 }
 
 /**
- * N real nodes with the real codec on a simulated network and clock: one seed decides everything that happens. The
- * invariants are looked at after every single event, and what a node reports fails the run unless it was expected.
+ * Real nodes for scripted tests, which need what `World` keeps private: a process's clock, its log, and its uptime. The
+ * invariants are checked after every event, and any error that a node reports fails the run unless it was expected.
  */
-export class Cluster {
-  readonly seed: number;
-  readonly clock = new SimulatedClock();
-  readonly network: MemoryNetwork;
+export class Cluster extends StoryWorld {
   readonly rng: Rng;
   readonly errors: GraftError[] = [];
   readonly #options: ClusterOptions;
   readonly #invariants = new Invariants();
-  readonly #machines = new Map<string, Machine>();
+  readonly #machines = new Map<string, ClusterMachine>();
   readonly #voters: readonly string[];
-  #violation: unknown;
 
   static async start(seed: number, options: ClusterOptions): Promise<Cluster> {
     const cluster = new Cluster(seed, options);
@@ -79,22 +89,26 @@ export class Cluster {
   }
 
   private constructor(seed: number, options: ClusterOptions) {
-    this.seed = seed;
+    super(seed, [0.2, ONE_WAY]);
     this.rng = seededRng(seed);
     this.#options = options;
-    const conditions = { delayMs: [0.2, ONE_WAY] as const, ...options.network };
-    this.network = new MemoryNetwork({ clock: this.clock, rng: this.rng, ...conditions });
+    this.network.setConditions(options.network ?? {});
     this.#voters = Array.from({ length: options.voters }, (_, index) => String.fromCharCode(97 + index));
-    for (const id of [...this.#voters, ...(options.observers ?? [])]) {
-      this.#machines.set(id, { id, disk: new Disk(this.rng), process: undefined });
-    }
+    for (const id of [...this.#voters, ...(options.observers ?? [])]) this.#add(id, new Disk(this.rng));
+  }
+
+  #add(id: string, disk: Disk): void {
+    const machine = new ClusterMachine({ id, rate: this.#options.rates?.[id] ?? 1, disk }, this, this.deps);
+    machine.life = this.#machines.get(id)?.life ?? 0;
+    this.#machines.set(id, machine);
+    this.addMachine(machine);
   }
 
   // ---------------------------------------------------------------- nodes
 
   /** Every process that runs. */
   get nodes(): Node[] {
-    return [...this.#machines.values()].flatMap(({ process }) => (process === undefined ? [] : [process.node]));
+    return [...this.#machines.values()].flatMap(({ program }) => program ?? []);
   }
 
   get ids(): string[] {
@@ -102,7 +116,7 @@ export class Cluster {
   }
 
   node(id: string): Node {
-    return this.#running(id).node;
+    return this.#running(id).program ?? this.#fail(`${id} has not started`);
   }
 
   clockOf(id: string): NodeClock {
@@ -134,36 +148,12 @@ export class Cluster {
 
   // ---------------------------------------------------------------- time
 
-  get nowMs(): number {
-    return this.clock.nowMs();
-  }
-
-  /** Lets `ms` pass. */
-  async run(ms: number): Promise<void> {
-    const endMs = this.nowMs + ms;
-    await this.until(() => this.nowMs >= endMs, ms);
-  }
-
-  /** Lets time pass until `condition` holds, for `limitMs` at most; resolves with the milliseconds that it took. */
-  async until(condition: () => boolean, limitMs: number): Promise<number> {
-    const watched = (): boolean => {
-      if (this.#violation !== undefined) throw this.#violation;
-      this.#invariants.look(this.nodes, this.nowMs);
+  override until(condition: () => boolean, limitMs?: number): Promise<number> {
+    const checked = (): boolean => {
+      this.#invariants.check(this.nodes, this.nowMs);
       return condition();
     };
-    // The clock's complaint at the limit quotes its condition: let it quote the test's.
-    return await this.clock.advanceUntil(Object.assign(watched, { toString: () => String(condition) }), limitMs);
-  }
-
-  /** Lets time pass until `promise` settles, for `limitMs` at most. */
-  async settled<T>(promise: Promise<T>, limitMs: number): Promise<T> {
-    let isSettled = false;
-    const mark = (): void => {
-      isSettled = true;
-    };
-    promise.then(mark, mark);
-    await this.until(() => isSettled, limitMs);
-    return await promise;
+    return super.until(Object.assign(checked, { toString: () => String(condition) }), limitMs);
   }
 
   /** Runs until somebody leads, one of `among` if given, and resolves with it. */
@@ -237,28 +227,30 @@ export class Cluster {
     this.network.cut({ from: other, to: one });
   }
 
-  heal(): void {
+  /** Undoes all splits and cuts. */
+  reconnect(): void {
     this.network.heal();
   }
 
   /** The process is gone at once: it says nothing, and what it was writing may be lost. */
   async crash(id: string): Promise<void> {
-    const { driver, clock } = this.#running(id);
-    clock.kill();
-    this.#machine(id).process = undefined;
+    this.#running(id);
+    this.#machine(id).crash('kill');
     this.#invariants.died(id, { forgets: this.#options.observers?.includes(id) ?? false });
-    await driver.close();
   }
 
-  /** A new process on the disk of the old. */
+  /** Starts a new process on the old one's disk. */
   async restart(id: string): Promise<void> {
     const machine = this.#machine(id);
-    const { rates = {}, priorities = {}, observers = [], brokenLog, preVote, timings } = this.#options;
-    // Each process has a monotonic time of its own, as after a reboot.
-    const clock = new NodeClock(this.clock, { rate: rates[id] ?? 1, offsetMs: 1e6 * this.rng.next() });
-    const driver = new MockRpcDriver(this.network, { clock });
+    machine.start();
+    await this.until(() => machine.isReady, 1_000);
+  }
+
+  startNode(id: string, { clock, driver, rng }: SimulatedProcess<Node>): Promise<Node> {
+    const machine = this.#machine(id);
+    const { priorities = {}, observers = [], brokenLog, preVote, timings } = this.#options;
     const log = brokenLog?.(machine.disk.logFor(clock)) ?? machine.disk.logFor(clock);
-    const starting = Node.start({
+    return Node.start({
       cluster: { name: 'simulated', voters: this.#voters },
       id,
       rpc: driver,
@@ -268,13 +260,12 @@ export class Cluster {
       },
       log,
       clock: this.#clockFor(clock),
-      rng: this.rng,
+      rng,
       observer: observers.includes(id),
       priority: priorities[id],
       preVote,
       timings,
     });
-    machine.process = { node: await this.settled(starting, 1_000), driver, clock };
   }
 
   /** The clock that a node makes out of its machine's clocks. */
@@ -292,22 +283,21 @@ export class Cluster {
 
   /** Leaves the cluster as a well-behaved process does: hands over first (rule 9). */
   async close(id: string): Promise<void> {
-    const { node } = this.#running(id);
     // The last one that leads waits for a successor that nobody can be any more.
-    await this.settled(node.close(), 10 * (this.#options.timings?.electionTimeoutMaxMs ?? MAX));
-    this.#machine(id).process = undefined;
+    await this.settled(this.node(id).close(), 10 * (this.#options.timings?.electionTimeoutMaxMs ?? MAX));
+    // Ending the process would cancel any timer that the node has leaked, so the machine is replaced instead.
+    this.#add(id, this.diskOf(id));
   }
 
   /** Closes everything; then no timer may be left, and nothing unexpected may have been reported. */
   async finish(): Promise<void> {
-    this.heal();
+    this.reconnect();
     this.network.release();
     for (const { id, process } of this.#machines.values()) {
       process?.clock.resume();
       if (process !== undefined) await this.close(id);
     }
-    await this.until(() => this.network.inFlight === 0, 60_000);
-    if (this.clock.pendingTimers > 0) this.#fail(`${this.clock.pendingTimers} timers are left after closing all nodes`);
+    await this.endClosed();
     if (this.changes.length === 0) this.#fail('nobody ever led: the run shows nothing');
     const { mayReport = [] } = this.#options;
     for (const error of this.errors) if (!mayReport.includes(error.code)) throw error;
@@ -319,15 +309,15 @@ export class Cluster {
       this.#invariants.change({ kind: to === 'LEADER' ? 'gained' : 'lost', id, term, atMs: this.nowMs });
     } catch (error) {
       // A node survives a handler that throws, so this must be thrown to the test elsewhere.
-      this.#violation ??= error;
+      this.abort(error);
     }
   }
 
-  #machine(id: string): Machine {
+  #machine(id: string): ClusterMachine {
     return this.#machines.get(id) ?? this.#fail(`there is no machine ${id}`);
   }
 
-  #running(id: string): Process {
+  #running(id: string): SimulatedProcess<Node> {
     return this.#machine(id).process ?? this.#fail(`${id} is not running`);
   }
 

@@ -37,7 +37,7 @@ describe.each([3, 5])('one direction is cut, %i voters', (voters) => {
       cluster.network.cut({ from: 'a', to: 'b' });
       await cluster.runStable(leader, 5_000);
       expect(cluster.node('b').state).toBe('PRE_CANDIDATE');
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(leader, 3_000);
     })();
@@ -71,7 +71,7 @@ describe.each([3, 5])('one direction is cut, %i voters', (voters) => {
       const next = await cluster.untilAgreed({ among: cluster.othersThan('a'), withinMs: ELECTED });
       await cluster.runStable(next, 5_000);
       expect(old.leader).toBeUndefined();
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(next, 3_000);
     })();
@@ -82,7 +82,7 @@ describe.each([3, 5])('one direction is cut, %i voters', (voters) => {
       const leader = await cluster.lead('a');
       deafen(cluster, 'b');
       await cluster.runStable(leader, 5_000);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.run(3 * BEAT);
       mute(cluster, 'b');
       await cluster.runStable(leader, 5_000);
@@ -98,7 +98,7 @@ describe('some pairs are cut', () => {
       cluster.cutLink('a', 'd');
       cluster.cutLink('a', 'e');
       await cluster.runStable(leader, 10_000);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(leader, 3_000);
     })();

@@ -22,14 +22,14 @@ function lost(id: string, term: number) {
 
 describe('the invariants refuse a world in which', () => {
   test('two lead at one instant, be it in different terms', () => {
-    const look = () => new Invariants().look([view('a', 3, true), view('b', 4, true)], 7);
+    const look = () => new Invariants().check([view('a', 3, true), view('b', 4, true)], 7);
     expect(look).toThrow('a leads term 3 and b leads term 4, both at 7 ms');
   });
 
   test('two led one term, one after the other', () => {
     const invariants = new Invariants();
-    invariants.look([view('a', 3, true), view('b', 3)], 1);
-    expect(() => invariants.look([view('a', 3), view('b', 3, true)], 2)).toThrow('term 3 is led by a and by b');
+    invariants.check([view('a', 3, true), view('b', 3)], 1);
+    expect(() => invariants.check([view('a', 3), view('b', 3, true)], 2)).toThrow('term 3 is led by a and by b');
   });
 
   test('two told of the same term, though nobody saw them lead', () => {
@@ -41,15 +41,15 @@ describe('the invariants refuse a world in which', () => {
 
   test('a term goes back, be it over a restart', () => {
     const invariants = new Invariants();
-    invariants.look([view('a', 3)], 1);
+    invariants.check([view('a', 3)], 1);
     invariants.died('a');
-    expect(() => invariants.look([view('a', 2)], 2)).toThrow('term of a went back from 3 to 2');
+    expect(() => invariants.check([view('a', 2)], 2)).toThrow('term of a went back from 3 to 2');
   });
 
   test('a new leader has a lower term than an old one had: its fencing token would be refused', () => {
     const invariants = new Invariants();
-    invariants.look([view('a', 3, true), view('b', 2)], 1);
-    expect(() => invariants.look([view('a', 3), view('b', 2, true)], 2)).toThrow(
+    invariants.check([view('a', 3, true), view('b', 2)], 1);
+    expect(() => invariants.check([view('a', 3), view('b', 2, true)], 2)).toThrow(
       'b leads term 2 at 2 ms, after term 3',
     );
   });
@@ -68,13 +68,13 @@ describe('the invariants refuse a world in which', () => {
 
 test('and accept one in which leaders take turns, also the same one twice and over its own death', () => {
   const invariants = new Invariants();
-  invariants.look([view('a', 1, true), view('b', 1)], 1);
+  invariants.check([view('a', 1, true), view('b', 1)], 1);
   invariants.change(gained('a', 1));
   invariants.change(lost('a', 1));
   invariants.change(gained('a', 2));
   invariants.died('a');
   invariants.change(gained('a', 3));
-  invariants.look([view('a', 3, true), view('b', 3)], 2);
+  invariants.check([view('a', 3, true), view('b', 3)], 2);
   expect(invariants.changes).toHaveLength(4);
 });
 

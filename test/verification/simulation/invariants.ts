@@ -30,7 +30,7 @@ export class Invariants {
   readonly #leading = new Set<string>();
 
   /** @throws InvariantViolation unless at most one node leads, and no node's term is lower than it was. */
-  look(views: Iterable<View>, atMs: number): void {
+  check(views: Iterable<View>, atMs: number): void {
     let leader: View | undefined;
     for (const view of views) {
       const before = this.#newestTerm.get(view.id) ?? 0;

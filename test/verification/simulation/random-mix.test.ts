@@ -37,8 +37,8 @@ const FAULTS: readonly ((cluster: Cluster, id: string, other: string) => Promise
   (cluster, id) => cluster.split([id]),
   (cluster, id, other) => cluster.split([id, other].filter((each, index, all) => all.indexOf(each) === index)),
   (cluster, id, other) => cluster.network.cut({ from: id, to: other }),
-  (cluster) => cluster.heal(),
-  (cluster) => cluster.heal(),
+  (cluster) => cluster.reconnect(),
+  (cluster) => cluster.reconnect(),
   (cluster) => cluster.network.hold(),
   (cluster) => cluster.network.release(),
   async (cluster, id) => {
@@ -85,7 +85,7 @@ test.each(seeds({ quick: 10, all: 50 }))(
         await cluster.run(20 + 700 * cluster.rng.next());
         await pick(cluster, FAULTS)(cluster, pick(cluster, cluster.ids), pick(cluster, cluster.ids));
       }
-      cluster.heal();
+      cluster.reconnect();
       cluster.network.release();
       resumeAll(cluster);
       cluster.network.setConditions({ delayMs: 1, dropProbability: 0, repeatProbability: 0 });

@@ -36,7 +36,7 @@ describe.each([
       expect(cluster.nowMs - splitMs).toBeLessThanOrEqual(ELECTED_WITHOUT_HEIR);
       await cluster.runStable(next, 5_000);
       for (const id of minority) expect(cluster.node(id).term).toBe(term);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(next, 5_000);
       expect(old.state).toBe('FOLLOWER');
@@ -50,7 +50,7 @@ describe.each([
       cluster.split(majority, minority);
       await cluster.runStable(leader, 5_000);
       for (const id of minority) expect(cluster.node(id).state).toBe('PRE_CANDIDATE');
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(leader, 5_000);
     })();
@@ -75,7 +75,7 @@ describe('no group has a majority', () => {
         await cluster.until(() => !old.isLeader(), LEASE);
         await cluster.runLeaderless(5_000);
         for (const node of cluster.nodes) expect(node.term).toBe(term);
-        cluster.heal();
+        cluster.reconnect();
         // They have been asking all along, every few tens of milliseconds (rule 6).
         const next = await cluster.untilAgreed({ withinMs: 2 * BEAT });
         await cluster.runStable(next, 5_000);
@@ -91,7 +91,7 @@ describe('a side that comes back', () => {
       cluster.split(['c']);
       await cluster.runStable(leader, 60_000);
       expect(cluster.node('c').term).toBe(leader.term);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.untilAgreed({ withinMs: BEAT + ONE_WAY });
       await cluster.runStable(leader, 5_000);
     })();
@@ -105,7 +105,7 @@ describe('a side that comes back', () => {
       await cluster.runStable(leader, 60_000);
       const ahead = cluster.node('c').term;
       expect(ahead).toBeGreaterThan(term + 30);
-      cluster.heal();
+      cluster.reconnect();
       await cluster.until(() => !leader.isLeader(), BEAT + 2 * ONE_WAY);
       const next = await cluster.untilAgreed({ withinMs: 2 * MAX + 2 * BEAT });
       expect(next.term).toBeGreaterThanOrEqual(ahead);
@@ -137,7 +137,7 @@ describe('a side that comes back', () => {
         if (cluster.node(cutOff).isLeader()) cutsOfLeaders += 1;
         cluster.split([cutOff]);
         await cluster.run(1_000);
-        cluster.heal();
+        cluster.reconnect();
         await cluster.run(1_000);
       }
       const gains = cluster.changes.filter(({ kind }) => kind === 'gained').length - gainsBefore;

@@ -1,0 +1,55 @@
+import type { Note } from '../../../src/testing/engine/coverage.js';
+import type { EndOfFault } from '../../../src/testing/engine/fault-injector.js';
+import {
+  CALM_NETWORK,
+  type CommonFault,
+  describeCommonFault,
+  type NetworkPlan,
+} from '../../../src/testing/engine/plan.js';
+import { DEFAULT_LIMIT_MS, Simulation } from '../../../src/testing/engine/simulation.js';
+import type { FrameFacts } from '../../../src/testing/network/memory-network.js';
+import { seededRng } from '../../../src/testing/random.js';
+
+interface StoryPlan {
+  readonly seed: number;
+  readonly network: NetworkPlan;
+}
+
+/** The engine without a drawn plan, for tests that script every fault themselves. */
+export abstract class StoryWorld extends Simulation<StoryPlan, never, Note, { readonly nowMs: number }> {
+  readonly #limitMs: number;
+
+  /** @param limitMs the default timeout of `until` and `settled`. */
+  constructor(seed: number, delayMs: NetworkPlan['delayMs'], limitMs = DEFAULT_LIMIT_MS) {
+    super({ seed, network: { ...CALM_NETWORK, delayMs } }, {}, seededRng(seed));
+    this.#limitMs = limitMs;
+  }
+
+  override until(condition: () => boolean, limitMs = this.#limitMs): Promise<number> {
+    return super.until(condition, limitMs);
+  }
+
+  override settled<T>(promise: Promise<T>, limitMs = this.#limitMs): Promise<T> {
+    return super.settled(promise, limitMs);
+  }
+
+  protected get view(): this {
+    return this;
+  }
+
+  protected resolveRole(): undefined {
+    return undefined;
+  }
+
+  protected describeFault(fault: CommonFault): string {
+    return describeCommonFault(fault);
+  }
+
+  protected inject(fault: CommonFault): EndOfFault {
+    return this.injectCommon(fault);
+  }
+
+  protected frameEvent(kind: string, from: string, { to }: FrameFacts): Note {
+    return { kind: 'note', text: `${from} -> ${to} ${kind}` };
+  }
+}
