@@ -1,4 +1,4 @@
-// Compiles src and the command of `npm run simulate`. For a deliberate bug (test/verification/simulation/bugs/bugs.ts), it makes a
+// Compiles src and the command of `npm run simulate`. For a mutant (test/verification/simulation/bugs/bugs.ts), it makes a
 // copy in which a subclass with that bug takes the place of the real class, so that whole nodes run with it.
 import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -37,7 +37,7 @@ export function compiledSimulation({ bug } = {}) {
   const version = readFileSync(fileURLToPath(import.meta.url), 'utf8');
   const real = compiledOnce('graft-election-simulation', PARTS, { version });
   if (bug === undefined) return real;
-  // Nodes and pools have deliberate bugs of the same name.
+  // Nodes and pools have mutants of the same name.
   const place = bug.replaces.module.replaceAll('/', '-');
   return madeOnce(`${real}-${place}-${bug.by.className}`, (draft) => insertBug(draft, real, bug));
 }

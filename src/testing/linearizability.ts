@@ -1,21 +1,21 @@
 import { GraftError } from '../base/errors.js';
 
-/** A call that a client made, with the time for which it lasted. All times come from one clock, in any unit. */
+/** A call that a client made, with its start and end. All times come from one clock, in any unit. */
 export interface HistoryOperation {
   readonly calledAt: number;
   /**
-   * The time of the answer. Undefined if there was none, or one that leaves the outcome open. Such an operation may
+   * The time of the response. Undefined if there was none, or one that leaves the outcome open. Such an operation may
    * have taken effect at any time since the call, or never.
    */
   readonly returnedAt: number | undefined;
 }
 
-/** Describes a process that carries out one operation after the other. */
+/** The sequential specification of the service. */
 export interface HistoryModel<State, Operation extends HistoryOperation> {
   readonly initial: State;
   /**
    * Returns the states that can follow. There are none if the operation cannot have had its result in this state.
-   * States are compared as the keys of a Map are, so make a text of an object. Must not change its arguments.
+   * States are compared as the keys of a Map are, so serialize an object to a string. Must not change its arguments.
    */
   readonly apply: (state: State, operation: Operation) => readonly State[];
 }
@@ -29,7 +29,7 @@ export interface HistoryViolation<State, Operation> {
 }
 
 /**
- * Tells whether a history is linearizable: whether there is an order of all operations that explains every result, in
+ * Checks whether a history is linearizable: whether there is an order of all operations that explains every result, in
  * which each operation takes effect at one instant between its call and its return (Herlihy and Wing, 1990).
  *
  * The time that it takes grows in proportion to the history. It grows much faster with the number of operations that
@@ -185,19 +185,17 @@ export type RegisterOperation = HistoryOperation & { readonly key: string } & (
         readonly kind: 'compareAndSet';
         readonly expected: unknown;
         readonly value: unknown;
-        /** Tells whether the expected value was there. Ignored where the operation did not return. */
+        /** Whether the key had the expected value. Ignored where the operation did not return. */
         readonly succeeded: boolean;
       }
   );
 
 /**
- * Tells whether the history of a map is linearizable (see `checkHistory`). At first, no key is there.
+ * Checks whether the history of a map is linearizable (see `checkHistory`). The map starts empty.
  *
- * @example
- * checkRegisters([
- *   { kind: 'write', key: 'a', value: 1, calledAt: 0, returnedAt: 2 },
- *   { kind: 'read', key: 'a', value: undefined, calledAt: 3, returnedAt: 4 }, // too late: 1 was there
- * ]); // { operation: the read, possible: [1] }
+ * @example checkRegisters([ { kind: 'write', key: 'a', value: 1, calledAt: 0, returnedAt: 2 }, { kind: 'read', key:
+ *   'a', value: undefined, calledAt: 3, returnedAt: 4 }, // too late: 1 was there ]); // { operation: the read,
+ *   possible: [1] }
  *
  * @returns undefined if it is linearizable; otherwise an operation that cannot be explained, and the values that were
  *   possible at that time.

@@ -2,10 +2,10 @@ import { GraftError } from '../base/errors.js';
 import type { Rng } from '../base/random.js';
 
 /**
- * Makes a random generator whose numbers depend on the seed alone (sfc32 of Doty-Humphrey's PractRand, seeded by
- * splitmix32). A test holds its first numbers, so that a seed that has found a bug finds it in later releases too.
+ * Creates a deterministic random generator (sfc32 of Doty-Humphrey's PractRand, seeded by splitmix32). A test pins its
+ * first numbers, so that a seed that found a bug reproduces it in later releases.
  *
- * @param seed any integer. Its low 32 bits count.
+ * @param seed any integer. Only its low 32 bits are used.
  */
 export function seededRng(seed: number): Rng {
   let mix = seed | 0;
@@ -33,8 +33,8 @@ export function seededRng(seed: number): Rng {
 }
 
 /**
- * Makes a random generator for one purpose out of the seed. Drawing more or fewer numbers for one purpose does not
- * change those of another. So a schedule without one of its faults leaves the rest of the world as it was.
+ * Derives an independent generator for one purpose. Drawing more or fewer numbers for one purpose does not affect
+ * another, so removing a fault from a schedule leaves the rest of the world unchanged.
  */
 export function derivedRng(seed: number, purpose: string): Rng {
   let hash = 0x811c9dc5 ^ (seed | 0);

@@ -4,7 +4,7 @@ import { pause } from '../../runtime/timeouts.js';
 
 /** Options of a {@link NodeClock}. */
 export interface NodeClockOptions {
-  /** The speed of both clocks, compared with the clock below: 1.05 runs 5 % fast. Above 0. Default 1. */
+  /** The speed of both clocks, relative to the base clock: 1.05 runs 5 % fast. Above 0. Default 1. */
   readonly rate?: number;
   /** Added to monotonic time at the start, in milliseconds. Default 0. */
   readonly offsetMs?: number;
@@ -31,12 +31,12 @@ const SERVED: Record<Pending['kind'], number> = { timer: 0, input: 1, afterInput
 /**
  * The clock of one process. It can run fast or slow, and the process can be stopped.
  *
- * - {@link pause} is like SIGSTOP or a blocked event loop: time goes on, and nothing runs. After {@link resume},
+ * - {@link pause} is like SIGSTOP or a blocked event loop: time advances, and nothing runs. After {@link resume},
  *   overdue timers run first, and the input that has arrived meanwhile runs after them. Real event loops do the same
  *   (libuv: timers, then poll). A node whose timer acts at once, without looking at that input, starts a needless
  *   election.
- * - {@link suspend} is like a machine that is put to sleep. Monotonic time stands still too, and wall time goes on
- *   (rule 8, lease).
+ * - {@link suspend} is like a machine that is put to sleep. Monotonic time stops too, and wall time advances (rule 8,
+ *   lease).
  */
 export class NodeClock implements Clock {
   readonly #base: Clock;
@@ -46,9 +46,9 @@ export class NodeClock implements Clock {
   #rate: number;
   #wallOffsetMs: number;
   #state: 'running' | 'paused' | 'suspended' | 'dead' = 'running';
-  /** The time of the clock below at which the present rate began. */
+  /** The time of the base clock at which the current rate began. */
   #rateSinceBaseMs: number;
-  /** Local time was `#anchorLocalMs` when the clock below showed `#anchorBaseMs`. */
+  /** Local time was `#anchorLocalMs` when the base clock showed `#anchorBaseMs`. */
   #anchorBaseMs: number;
   #anchorLocalMs: number;
 
@@ -69,7 +69,7 @@ export class NodeClock implements Clock {
     return this.#anchorLocalMs + (this.#base.nowMs() - this.#anchorBaseMs) * this.#rate;
   }
 
-  /** Wall time runs at the same rate, since both clocks of a machine go by one quartz. */
+  /** Wall time runs at the same rate, since both clocks of a machine share one oscillator. */
   wallMs(): number {
     const sinceRateMs = this.#base.nowMs() - this.#rateSinceBaseMs;
     return this.#base.wallMs() + this.#wallOffsetMs + sinceRateMs * (this.#rate - 1);
@@ -89,7 +89,7 @@ export class NodeClock implements Clock {
   }
 
   /**
-   * Hands input to the process. `receive` is called now, or, if the process is stopped, in order after it has been
+   * Delivers input to the process. `receive` is called now, or, if the process is stopped, in order after it has been
    * resumed.
    */
   admit(receive: () => void): void {
@@ -104,17 +104,17 @@ export class NodeClock implements Clock {
     }
   }
 
-  /** Stops the process. Monotonic and wall time go on. */
+  /** Stops the process. Monotonic and wall time keep advancing. */
   pause(): void {
     this.#stop('paused');
   }
 
-  /** Puts the machine to sleep. The process and monotonic time stop, and wall time goes on. */
+  /** Puts the machine to sleep. The process and monotonic time stop, and wall time keeps advancing. */
   suspend(): void {
     this.#stop('suspended');
   }
 
-  /** Lets the process go on. Does nothing if it runs, or was killed. */
+  /** Resumes the process. Does nothing if it is running or was killed. */
   resume(): void {
     if (this.#state !== 'paused' && this.#state !== 'suspended') return;
     this.#anchor();
@@ -122,7 +122,7 @@ export class NodeClock implements Clock {
     this.#armAll();
   }
 
-  /** Kills the process. No timer and no input of it is served any more. */
+  /** Kills the process. Its timers never fire, and it receives no more input. */
   kill(): void {
     this.#disarmAll();
     this.#pending.clear();
@@ -130,7 +130,7 @@ export class NodeClock implements Clock {
     this.#state = 'dead';
   }
 
-  /** Changes the speed of the clock. Timers that wait are moved accordingly. */
+  /** Changes the speed of the clock. Pending timers are rescheduled accordingly. */
   setRate(rate: number): void {
     const checked = checkedRate(rate);
     this.#disarmAll();
@@ -185,7 +185,7 @@ export class NodeClock implements Clock {
   #run(pending: Pending): void {
     this.#pending.delete(pending);
     // With a rate, times are fractions and get rounded. A timer could find itself 1e-13 ms early. It would be set again
-    // for a delay that is too small to move the clock below, and so for ever.
+    // for a delay that is too small to move the base clock, and so on forever.
     if (this.nowMs() < pending.dueMs) {
       this.#anchorLocalMs = pending.dueMs;
       this.#anchorBaseMs = this.#base.nowMs();

@@ -3,22 +3,22 @@ import { GraftError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { EventQueue } from '../../runtime/event-queue.js';
 
-/** The most events at one instant. More are taken for an endless loop. */
+/** More events than this at one instant are treated as an infinite loop. */
 const MAX_EVENTS_PER_INSTANT = 1_000_000;
 
 /** Options of a {@link SimulatedClock}. */
 export interface SimulatedClockOptions {
-  /** The first value of monotonic time, in milliseconds. Default 0. */
+  /** The initial value of monotonic time, in milliseconds. Default 0. */
   readonly startMs?: number;
-  /** The first value of wall time, in milliseconds since 1970. Default 2024-01-01T00:00:00Z. */
+  /** The initial value of wall time, in milliseconds since 1970. Default 2024-01-01T00:00:00Z. */
   readonly wallStartMs?: number;
 }
 
 /**
- * A clock that stands still until the test advances it.
+ * A clock that only advances when the test advances it.
  *
- * Events run one by one, by time and then in the order in which they were set. After each event, all promises that it
- * has settled run to their end before the next event. So one seed always gives the same run.
+ * Events run one by one, by time and then in the order in which they were set. After each event, the microtask queue is
+ * drained before the next one. So one seed always gives the same run.
  *
  * Nothing waits for the real world, such as a file or a socket. Simulate these too, or await them between two calls of
  * {@link advance}. A process whose clock drifts, or that can be stopped, gets a `NodeClock` on top of this one.
@@ -43,7 +43,7 @@ export class SimulatedClock implements Clock {
     return this.#nowMs + this.#wallMinusMonotonicMs;
   }
 
-  /** The number of timers that wait. After everything has been closed, it should be 0. */
+  /** The number of pending timers. After everything has been closed, it should be 0. */
   get pendingTimers(): number {
     return this.#queue.size;
   }
@@ -65,9 +65,9 @@ export class SimulatedClock implements Clock {
   }
 
   /**
-   * Lets `ms` milliseconds pass, and runs the events of that time, those at its end included.
+   * Advances time by `ms` milliseconds, and runs all events up to and including that instant.
    *
-   * Rejects with the error that an event throws. Time then stands at that event, and can be advanced again.
+   * Rejects with the error that an event throws. Time then stays at that event, and can be advanced again.
    * @throws GraftError `INVALID_OPTION` when `ms` is negative or not finite, or while time is being advanced already.
    */
   async advance(ms: number): Promise<void> {
@@ -75,9 +75,9 @@ export class SimulatedClock implements Clock {
   }
 
   /**
-   * Lets time pass until `condition` is true. Checks it after each event.
+   * Advances time until `condition` is true. Checks it after each event.
    *
-   * @returns the milliseconds that it took.
+   * @returns the elapsed milliseconds.
    * @throws AssertionError when `condition` is still false after `limitMs` milliseconds.
    * @throws GraftError `INVALID_OPTION` as {@link advance} does.
    */
@@ -143,23 +143,23 @@ export class SimulatedClock implements Clock {
       event.run();
       return undefined;
     };
-    // This is no async function, since an additional promise would cost more than most events do.
+    // Not an async function, because an additional promise would cost more than most events do.
     return new Promise<boolean>((resolve, reject) => {
-      const go = (): void => {
+      const next = (): void => {
         try {
-          const held = step();
-          if (held === undefined) {
-            whenSettled(go);
+          const result = step();
+          if (result === undefined) {
+            whenSettled(next);
             return;
           }
           this.#isAdvancing = false;
-          resolve(held);
+          resolve(result);
         } catch (error) {
           this.#isAdvancing = false;
           reject(error);
         }
       };
-      whenSettled(go);
+      whenSettled(next);
     });
   }
 }
@@ -183,7 +183,7 @@ export function whenSettled(callback: () => void): void {
   process.nextTick(inMicrotask, callback);
 }
 
-/** Does what `queueMicrotask` does, in a third of the time: nobody has to know later which code has asked. */
+/** Like `queueMicrotask`, but cheaper, because it does not track the async context. */
 function inMicrotask(callback: () => void): void {
   void SETTLED.then(callback);
 }

@@ -14,11 +14,11 @@ interface Inode {
   isDirty: boolean;
 }
 
-/** Lets a step of a write pass: at once, late or never, or fails it. `apply` carries out its effect on the disk. */
+/** Intercepts a step of a write, to delay it, block it or fail it. `apply` performs the step on the disk. */
 export type Passage = (step: WriteStep, apply: () => void) => Promise<void>;
 
 /**
- * The steps of a write, in order. The first six make a new file, `overwrite` and `syncData` write over an old one.
+ * The steps of a write, in order. The first six create a file; `overwrite` and `syncData` update one in place.
  * `cleanUp` and `close` follow a failure or the end.
  */
 export type WriteStep =
@@ -39,9 +39,8 @@ const ROOT = '/';
 const SECTOR_BYTES = 512;
 
 /**
- * The disk of one machine. It is a single directory that keeps the promises of POSIX and no others. Unsynced bytes, and
- * names in an unsynced directory, survive the death of a process. After a power cut they may be there, missing, or
- * there in part.
+ * The disk of one machine. It is a single directory with the guarantees of POSIX and no more. Unsynced bytes, and names
+ * in an unsynced directory, survive a process crash. After a power cut they may be present, missing or torn.
  */
 export class SimulatedDisk {
   readonly #rng: Rng;
@@ -72,7 +71,7 @@ export class SimulatedDisk {
     this.#durable.set(path, inode);
   }
 
-  /** The file system as one process sees it. `passage` decides when each step is carried out, if at all. */
+  /** The file system as one process sees it. `passage` decides when each step is performed, if at all. */
   mount(passage: Passage): SegmentFileSystem {
     return {
       open: async (path, flags) => {
@@ -135,8 +134,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * A part of the unsynced bytes. Of a new file, that is its beginning. Of a file that was written over, it is any of
-   * its sectors, one of them in part.
+   * A torn write: a prefix of a new file, or any subset of the sectors of an overwritten one, with one sector cut
+   * short.
    */
   #torn({ cached, synced }: Inode): Uint8Array {
     const cut = Math.floor(cached.length * this.#rng.next());
@@ -156,7 +155,7 @@ export class SimulatedDisk {
       readFile: async () => inode.cached,
       writeFile: (bytes) =>
         passage('write', () => {
-          // The caller may use its memory again.
+          // The caller may reuse its buffer.
           change(inode, new Uint8Array(bytes));
         }),
       overwrite: (bytes, position) => overwrite(inode, { bytes, position }, passage),
@@ -191,7 +190,7 @@ function change(inode: Inode, bytes: Uint8Array): void {
 }
 
 /**
- * Writes over a file in two steps: first into the cache, then from there to the disk. A system may have one call for
+ * Overwrites a file in two steps: first into the cache, then from there to the disk. A system may have one call for
  * both.
  */
 async function overwrite(inode: Inode, { bytes, position }: Overwrite, passage: Passage): Promise<void> {

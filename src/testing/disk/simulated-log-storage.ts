@@ -5,20 +5,19 @@ import { SegmentedLog } from '../../storage/segments/segmented-log.js';
 import { type Passage, SimulatedDisk } from './simulated-disk.js';
 import { never } from './write-faults.js';
 
-/** The arguments of {@link SimulatedLogStorage}. */
 export interface SimulatedLogStorageOptions {
   readonly owner: LogOwner;
   /** Decides what a power cut leaves of the bytes that were not synced. */
   readonly rng: Rng;
   /** The length of a segment, in bytes. Default: 16 KiB, so that even short tests need several. */
   readonly segmentBytes?: number;
-  /** Lets each step of a write pass, late or never, or fails it. Default: each step takes effect at once. */
+  /** Intercepts each step of a write. Default: no delays and no failures. */
   readonly passage?: Passage;
 }
 
 /**
- * A replicated log on a simulated disk, which loses what was not synced when the power is cut. The bytes and the steps
- * of a write are those of a `DirectoryLogStorage`, by the same code.
+ * A replicated log on a simulated disk, which loses what was not synced when the power is cut. It writes with the same
+ * code as `DirectoryLogStorage`.
  */
 export class SimulatedLogStorage implements LogStorage {
   readonly disk: SimulatedDisk;
@@ -55,7 +54,7 @@ export class SimulatedLogStorage implements LogStorage {
 }
 
 async function atOnce(_step: unknown, land: () => void): Promise<void> {
-  // A call that ends takes at least a turn. So a test can cut the power between two steps.
+  // Every step takes at least a microtask, so that a test can cut the power between two steps.
   await Promise.resolve();
   land();
 }

@@ -3,10 +3,7 @@ import type { Clock } from '../../runtime/clock.js';
 import { type DiskPlan, WRITE_STEPS } from '../engine/plan.js';
 import type { Passage, WriteStep } from './simulated-disk.js';
 
-/**
- * The steps of a write, by number. Writing over a file has only two steps, and each stands for three steps of a new
- * file.
- */
+/** The steps of a write, by number. An overwrite has only two steps, and each stands for three steps of a new file. */
 const STEPS: readonly (readonly WriteStep[])[] = [
   ['open', 'overwrite'],
   ['chmod', 'overwrite'],
@@ -33,17 +30,17 @@ interface PlannedCrash {
   readonly die: () => void;
 }
 
-/** Makes the writes to a simulated disk slow, lets them fail or hang, or ends the process in the middle of one. */
+/** Delays, fails or stalls the writes to a simulated disk, or kills the process in the middle of one. */
 export class WriteFaults implements DiskFaults {
   readonly #plan: DiskPlan;
   readonly #rng: Rng;
-  /** The steps at which every write fails, one for each fault in force. */
+  /** The steps at which every write fails, one for each active fault. */
   readonly #failing: number[] = [];
   readonly #waiting: (() => void)[] = [];
   #hangs = 0;
   #death: PlannedCrash | undefined;
   #isWriting = false;
-  /** The step at which the present write fails by chance, if it does. */
+  /** The step at which the current write fails at random, if it does. */
   #unlucky: number | undefined;
   #failed = false;
   #isHealed = false;
@@ -81,7 +78,7 @@ export class WriteFaults implements DiskFaults {
     this.#isHealed = true;
   }
 
-  /** Notes that a write begins. */
+  /** Call when a write begins. */
   begin(): void {
     this.#isWriting = true;
     this.#failed = false;
@@ -90,7 +87,7 @@ export class WriteFaults implements DiskFaults {
     this.#unlucky = isUnlucky ? Math.floor(this.#rng.next() * WRITE_STEPS) : undefined;
   }
 
-  /** Notes that all steps have succeeded. */
+  /** Call when all steps of a write have succeeded. */
   async end(): Promise<void> {
     this.#isWriting = false;
     if (this.#death?.step === WRITE_STEPS) await this.#die(this.#death);
@@ -102,7 +99,7 @@ export class WriteFaults implements DiskFaults {
     this.#waiting.length = 0;
   }
 
-  /** Makes the function that each step of a process passes through. */
+  /** Creates the interceptor for the write steps of one process. */
   passageFor(clock: Clock, died: () => boolean): Passage {
     return async (step, apply) => {
       const isAt = (place: number): boolean => this.#isWriting && (STEPS[place]?.includes(step) ?? false);

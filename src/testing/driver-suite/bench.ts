@@ -18,7 +18,7 @@ export interface Joining {
   readonly interop?: boolean;
 }
 
-/** The network of one test, and the peers on it. Every wait has a limit. */
+/** The network of one test, and the peers on it. Every wait has a timeout. */
 export class Bench {
   readonly network: SuiteNetwork;
   readonly capabilities: DriverCapabilities;
@@ -32,7 +32,7 @@ export class Bench {
     this.limits = limits;
   }
 
-  /** Makes a peer whose driver has not been started. */
+  /** Creates a peer whose driver has not been started. */
   async newcomer({ id, cluster = 'suite', interop = false }: Joining): Promise<RecordingPeer> {
     const peer = new RecordingPeer({
       driver: await this.network.createDriver(),
@@ -40,14 +40,14 @@ export class Bench {
       id: parseNodeId(id),
       interop,
       onEvent: () => {
-        for (const look of this.#watchers) look();
+        for (const check of this.#watchers) check();
       },
     });
     this.#peers.push(peer);
     return peer;
   }
 
-  /** Makes a peer that listens. */
+  /** Creates a peer and starts its driver. */
   async join(joining: Joining): Promise<RecordingPeer> {
     const peer = await this.newcomer(joining);
     await this.within(peer.driver.init(peer.context), `init of ${peer.id}`);
@@ -73,20 +73,20 @@ export class Bench {
   async until(condition: () => boolean, what: string): Promise<void> {
     if (condition()) return;
     const { promise, resolve } = withResolvers();
-    const look = () => {
+    const check = () => {
       if (condition()) resolve();
     };
-    this.#watchers.add(look);
+    this.#watchers.add(check);
     try {
       await this.within(promise, what);
     } finally {
-      this.#watchers.delete(look);
+      this.#watchers.delete(check);
     }
   }
 
   /**
-   * Lets `from` send `message`, by broadcast or to each of `to`, and waits until all of `to` have received it. A driver
-   * that claims to be reliable has one attempt. With any other, the message is sent again and again, as nodes do.
+   * Sends `message` from `from`, by broadcast or to each of `to`, and waits until all of `to` have received it. A
+   * driver that claims to be reliable has one attempt. With any other, the message is resent periodically, as nodes do.
    */
   async deliver(
     message: Message,
@@ -101,7 +101,7 @@ export class Bench {
     const again = this.capabilities.reliable ? undefined : setInterval(attempt, RESEND_MS);
     try {
       await this.until(
-        () => to.every((peer) => peer.hasHeard(message)),
+        () => to.every((peer) => peer.hasReceived(message)),
         `${message.kind} from ${from.id} to ${to.map((peer) => peer.id).join(', ')}`,
       );
     } finally {
@@ -129,13 +129,13 @@ function withResolvers(): { readonly promise: Promise<void>; readonly resolve: (
   return { promise, resolve };
 }
 
-/** Takes the place of a node, and records everything that the driver tells it. */
+/** Stands in for a node, and records everything that the driver delivers or reports. */
 export class RecordingPeer {
   readonly driver: RpcDriver;
   readonly context: DriverContext;
   readonly received: Message[] = [];
   readonly reported: GraftError[] = [];
-  readonly #roundsHeard = new Map<MessageKind, Set<number>>();
+  readonly #roundsReceived = new Map<MessageKind, Set<number>>();
 
   constructor(options: {
     readonly driver: RpcDriver;
@@ -166,39 +166,39 @@ export class RecordingPeer {
     return this.context.id;
   }
 
-  hasHeard(message: Message): boolean {
+  hasReceived(message: Message): boolean {
     return this.received.some((one) => isSame(one, message));
   }
 
   /** The rounds of all received messages of this kind. Their number shows whether a long series is complete. */
-  roundsHeard(kind: MessageKind): ReadonlySet<number> {
-    return this.#roundsHeard.get(kind) ?? new Set();
+  roundsReceived(kind: MessageKind): ReadonlySet<number> {
+    return this.#roundsReceived.get(kind) ?? new Set();
   }
 
   #note(message: Message): void {
     this.received.push(message);
     const round = roundOf(message);
     if (round === undefined) return;
-    const rounds = this.#roundsHeard.get(message.kind) ?? new Set();
-    this.#roundsHeard.set(message.kind, rounds.add(round));
+    const rounds = this.#roundsReceived.get(message.kind) ?? new Set();
+    this.#roundsReceived.set(message.kind, rounds.add(round));
   }
 }
 
 /** The network for one test of the suite. */
 export interface SuiteNetwork {
   /**
-   * Makes a new driver without starting it. If several drivers can share a connection, let them share it. The suite
+   * Creates a new driver without starting it. If several drivers can share a connection, let them share it. The suite
    * then shows that closing one leaves the others working.
    */
   createDriver(): RpcDriver | Promise<RpcDriver>;
-  /** Sends bytes that are no message to the driver of the node `to`. Needed for the capability `injectable`. */
+  /** Sends malformed bytes to the driver of the node `to`. Needed for the capability `injectable`. */
   injectGarbage?(garbage: { readonly cluster: ClusterName; readonly to: NodeId; readonly bytes: Uint8Array }): unknown;
   /** Frees everything. Called when the drivers have been closed. */
   close(): Promise<void>;
 }
 
 /**
- * The promises of a driver beyond `RpcDriver`. They need to hold on a healthy network and at the speed of the suite.
+ * The guarantees of a driver beyond `RpcDriver`. They need to hold on a healthy network and at the speed of the suite.
  * All are false by default.
  */
 export interface DriverCapabilities {
@@ -221,7 +221,7 @@ export interface DriverCapabilities {
   readonly injectable: boolean;
 }
 
-/** The capabilities of a driver that promises only the contract. */
+/** The capabilities of a driver that guarantees only the contract. */
 export const NO_CAPABILITIES: DriverCapabilities = {
   reliable: false,
   ordered: false,
@@ -231,7 +231,7 @@ export const NO_CAPABILITIES: DriverCapabilities = {
   injectable: false,
 };
 
-/** Limits for the waiting and for the messages of the suite. */
+/** Timeouts and message sizes of the suite. */
 export interface SuiteLimits {
   /** The longest time to wait for something that should happen, in milliseconds. Default 5,000. */
   readonly timeoutMs: number;
@@ -253,7 +253,7 @@ export const DEFAULT_LIMITS: SuiteLimits = { timeoutMs: 5_000, quietMs: 50, larg
 export interface DriverCase {
   /** The claim, and the situation in which it is tested. */
   readonly title: string;
-  /** Tells whether a driver with these capabilities makes this claim. Default: every driver does. */
+  /** Whether the test applies to a driver with these capabilities. Default: to every driver. */
   readonly claimedBy?: (capabilities: DriverCapabilities) => boolean;
   /** Rejects when the claim is false. */
   readonly run: (bench: Bench) => Promise<void>;

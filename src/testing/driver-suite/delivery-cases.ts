@@ -7,7 +7,7 @@ import { heartbeat, isSame, roundOf, SAMPLES, voteRequest, voteResponse } from '
 const MANY = 2_000;
 const SERIES = 200;
 
-/** Messages reach the right nodes, and as often and in the order that the driver promises. */
+/** Messages reach the right nodes, and as often and in the order that the driver guarantees. */
 export const DELIVERY_CASES: readonly DriverCase[] = [
   {
     title: 'a broadcast reaches every other node of the cluster: 1 to 4',
@@ -62,7 +62,7 @@ export const DELIVERY_CASES: readonly DriverCase[] = [
           if (kind === 'heartbeat') from.driver.broadcast(make(round));
           else from.driver.send(to.id, make(round));
         }
-        await bench.until(() => to.roundsHeard(kind).size === MANY, `all of ${MANY} messages of kind ${kind}`);
+        await bench.until(() => to.roundsReceived(kind).size === MANY, `all of ${MANY} messages of kind ${kind}`);
       }
     },
   },
@@ -86,7 +86,7 @@ export const DELIVERY_CASES: readonly DriverCase[] = [
       const [from, to] = [await bench.join({ id: 'sender' }), await bench.join({ id: 'receiver' })];
       await sendSeries(bench, { from, to });
       await bench.quiet();
-      const rounds = seriesHeard(to);
+      const rounds = seriesReceived(to);
       assert.equal(rounds.length, new Set(rounds).size, `messages arrived more than once: ${rounds}`);
     },
   },
@@ -95,17 +95,17 @@ export const DELIVERY_CASES: readonly DriverCase[] = [
     claimedBy: ({ sharedIds }) => sharedIds,
     async run(bench) {
       const from = await bench.join({ id: 'sender' });
-      const twins = [await bench.join({ id: 'twin' }), await bench.join({ id: 'twin' })] as const;
-      await bench.deliver(voteResponse(1), { from, to: twins });
-      await bench.deliver(heartbeat(2), { from, to: twins });
-      await bench.deliver(heartbeat(3), { from: twins[0], to: [twins[1]] });
-      await bench.deliver(voteResponse(4), { from: twins[0], to: [twins[1]] });
+      const clones = [await bench.join({ id: 'twin' }), await bench.join({ id: 'twin' })] as const;
+      await bench.deliver(voteResponse(1), { from, to: clones });
+      await bench.deliver(heartbeat(2), { from, to: clones });
+      await bench.deliver(heartbeat(3), { from: clones[0], to: [clones[1]] });
+      await bench.deliver(voteResponse(4), { from: clones[0], to: [clones[1]] });
     },
   },
 ];
 
 /**
- * Sends a series of broadcasts and answers by turns, with ascending rounds. Waits for all of them, or for one more
+ * Sends a series of alternating broadcasts and responses, with ascending rounds. Waits for all of them, or for one more
  * message if the driver may lose some.
  */
 async function sendSeries(
@@ -118,7 +118,7 @@ async function sendSeries(
   }
   if (bench.capabilities.reliable) {
     await bench.until(
-      () => to.roundsHeard('heartbeat').size + to.roundsHeard('voteResponse').size === SERIES,
+      () => to.roundsReceived('heartbeat').size + to.roundsReceived('voteResponse').size === SERIES,
       `all of ${SERIES} messages`,
     );
   } else {
@@ -127,7 +127,7 @@ async function sendSeries(
 }
 
 /** The rounds of the series in the order of their arrival. */
-function seriesHeard(to: RecordingPeer): readonly number[] {
+function seriesReceived(to: RecordingPeer): readonly number[] {
   return to.received.flatMap((message) => roundOf(message) ?? []).filter((round) => round <= SERIES);
 }
 
@@ -200,22 +200,19 @@ export const CONTENT_CASES: readonly DriverCase[] = [
 export const CLUSTER_CASES: readonly DriverCase[] = [
   {
     title: 'two clusters in one process with the same ids never hear each other',
-    run: (bench) => neverHearEachOther(bench, { one: 'orders', other: 'billing' }),
+    run: (bench) => areIsolated(bench, { one: 'orders', other: 'billing' }),
   },
   {
     title: 'clusters whose names begin alike never hear each other: x and x.b, where x has a node b',
-    run: (bench) => neverHearEachOther(bench, { one: 'x', other: 'x.b' }),
+    run: (bench) => areIsolated(bench, { one: 'x', other: 'x.b' }),
   },
   {
     title: 'clusters whose names differ in case never hear each other',
-    run: (bench) => neverHearEachOther(bench, { one: 'shard', other: 'SHARD' }),
+    run: (bench) => areIsolated(bench, { one: 'shard', other: 'SHARD' }),
   },
 ];
 
-async function neverHearEachOther(
-  bench: Bench,
-  names: { readonly one: string; readonly other: string },
-): Promise<void> {
+async function areIsolated(bench: Bench, names: { readonly one: string; readonly other: string }): Promise<void> {
   const members = async (cluster: string) =>
     [await bench.join({ cluster, id: 'a' }), await bench.join({ cluster, id: 'b' })] as const;
   const one = await members(names.one);

@@ -8,7 +8,7 @@ import { heartbeat, PLAIN_SAMPLES, voteResponse } from './samples.js';
  */
 const NEWCOMERS = 20;
 
-/** The duties of `init`. */
+/** The contract of `init`. */
 export const START_CASES: readonly DriverCase[] = [
   {
     title: 'init resolves only once messages sent from then on arrive: 20 newcomers, each addressed at once',
@@ -21,7 +21,7 @@ export const START_CASES: readonly DriverCase[] = [
         greeter.driver.send(newcomer.id, voteResponse(round));
         greeter.driver.broadcast(heartbeat(round));
         await bench.until(
-          () => newcomer.hasHeard(voteResponse(round)) && newcomer.hasHeard(heartbeat(round)),
+          () => newcomer.hasReceived(voteResponse(round)) && newcomer.hasReceived(heartbeat(round)),
           `the first messages after init of ${newcomer.id}`,
         );
       }
@@ -45,7 +45,7 @@ export const START_CASES: readonly DriverCase[] = [
       const [witness, sender] = [await bench.join({ id: 'witness' }), await bench.join({ id: 'sender' })];
       const aborted = await bench.newcomer({ id: 'aborted' });
       await assert.rejects(bench.within(aborted.driver.init(aborted.context, AbortSignal.abort()), 'the aborted init'));
-      await hearsNothing(bench, { aborted, witness, sender });
+      await receivesNothing(bench, { aborted, witness, sender });
     },
   },
   {
@@ -57,7 +57,7 @@ export const START_CASES: readonly DriverCase[] = [
       const starting = aborted.driver.init(aborted.context, abort.signal);
       abort.abort();
       const [outcome] = await bench.within(Promise.allSettled([starting]), 'the init that was aborted');
-      if (outcome?.status === 'rejected') await hearsNothing(bench, { aborted, witness, sender });
+      if (outcome?.status === 'rejected') await receivesNothing(bench, { aborted, witness, sender });
       else await bench.deliver(voteResponse(1), { from: sender, to: [aborted] });
     },
   },
@@ -88,7 +88,7 @@ export const START_CASES: readonly DriverCase[] = [
   },
 ];
 
-async function hearsNothing(
+async function receivesNothing(
   bench: Bench,
   {
     aborted,
@@ -102,9 +102,9 @@ async function hearsNothing(
   assert.deepEqual(aborted.received, [], 'a driver whose init rejected still listens');
 }
 
-const LAST_WORDS = 100;
+const FINAL_MESSAGES = 100;
 
-/** The duties of `close`. */
+/** The contract of `close`. */
 export const CLOSE_CASES: readonly DriverCase[] = [
   {
     title: 'closing twice resolves twice, one after the other and both at once',
@@ -142,9 +142,12 @@ export const CLOSE_CASES: readonly DriverCase[] = [
     claimedBy: ({ reliable }) => reliable,
     async run(bench) {
       const [leaving, staying] = [await bench.join({ id: 'leaving' }), await bench.join({ id: 'staying' })];
-      for (let round = 1; round <= LAST_WORDS; round += 1) leaving.driver.send(staying.id, voteResponse(round));
+      for (let round = 1; round <= FINAL_MESSAGES; round += 1) leaving.driver.send(staying.id, voteResponse(round));
       await bench.within(leaving.driver.close(), 'close');
-      await bench.until(() => staying.roundsHeard('voteResponse').size === LAST_WORDS, 'what was sent before close');
+      await bench.until(
+        () => staying.roundsReceived('voteResponse').size === FINAL_MESSAGES,
+        'what was sent before close',
+      );
     },
   },
   {
@@ -152,13 +155,13 @@ export const CLOSE_CASES: readonly DriverCase[] = [
     async run(bench) {
       const [closing, witness] = [await bench.join({ id: 'closing' }), await bench.join({ id: 'witness' })];
       const sender = await bench.join({ id: 'sender' });
-      for (let round = 1; round <= LAST_WORDS; round += 1) sender.driver.send(closing.id, voteResponse(round));
+      for (let round = 1; round <= FINAL_MESSAGES; round += 1) sender.driver.send(closing.id, voteResponse(round));
       await bench.within(closing.driver.close(), 'close');
-      const heardBefore = closing.received.length;
-      sender.driver.send(closing.id, voteResponse(LAST_WORDS + 1));
+      const receivedBefore = closing.received.length;
+      sender.driver.send(closing.id, voteResponse(FINAL_MESSAGES + 1));
       await bench.deliver(heartbeat(1), { from: sender, to: [witness] });
       await bench.quiet();
-      assert.equal(closing.received.length, heardBefore, 'a closed driver still receives');
+      assert.equal(closing.received.length, receivedBefore, 'a closed driver still receives');
     },
   },
   {
@@ -182,7 +185,7 @@ export const CLOSE_CASES: readonly DriverCase[] = [
       await bench.deliver(voteResponse(2), { from: c, to: [b] });
       const successor = await bench.join({ id: 'a' });
       await bench.deliver(voteResponse(3), { from: b, to: [successor] });
-      assert.ok(!a.hasHeard(voteResponse(3)), 'a closed driver hears what is sent to its successor');
+      assert.ok(!a.hasReceived(voteResponse(3)), 'a closed driver hears what is sent to its successor');
     },
   },
 ];

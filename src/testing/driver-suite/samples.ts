@@ -3,16 +3,16 @@ import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from 
 import { type NodeId, parseNodeId } from '../../base/names.js';
 
 const SENDER = parseNodeId('sender');
-const LONGEST_ID = parseNodeId('x'.repeat(128));
-const GREATEST_INCARNATION = 2 ** 48 - 1;
-const GREATEST_UINT32 = 2 ** 32 - 1;
+const MAX_LENGTH_ID = parseNodeId('x'.repeat(128));
+const MAX_INCARNATION = 2 ** 48 - 1;
+const MAX_UINT32 = 2 ** 32 - 1;
 
-/** Makes a heartbeat. Tests tell heartbeats apart by their round. */
+/** Tests distinguish heartbeats by their round. */
 export function heartbeat(round: number, leader: NodeId = SENDER): Heartbeat {
   return { kind: 'heartbeat', term: 7, leader, round, heir: undefined, incarnation: 1234 };
 }
 
-/** Makes a vote response. Tests tell vote responses apart by their round. */
+/** Tests distinguish vote responses by their round. */
 export function voteResponse(round: number, voter: NodeId = SENDER): VoteResponse {
   return {
     kind: 'voteResponse',
@@ -48,7 +48,7 @@ export function voteRequest(position: Uint8Array | undefined): VoteRequest {
 
 /**
  * Samples of every kind of message: one with a different value in each field, one without the optional fields, and one
- * with the greatest numbers.
+ * with the maximum values.
  */
 export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message, { kind: Kind }>[] } = {
   voteRequest: [
@@ -57,11 +57,11 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     {
       kind: 'voteRequest',
       term: Number.MAX_SAFE_INTEGER,
-      candidate: LONGEST_ID,
+      candidate: MAX_LENGTH_ID,
       position: undefined,
       transferTerm: Number.MAX_SAFE_INTEGER - 1,
       standBy: false,
-      incarnation: GREATEST_INCARNATION,
+      incarnation: MAX_INCARNATION,
       round: Number.MAX_SAFE_INTEGER,
     },
   ],
@@ -77,9 +77,9 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     {
       kind: 'preVoteRequest',
       term: Number.MAX_SAFE_INTEGER,
-      candidate: LONGEST_ID,
+      candidate: MAX_LENGTH_ID,
       position: undefined,
-      incarnation: GREATEST_INCARNATION,
+      incarnation: MAX_INCARNATION,
       round: Number.MAX_SAFE_INTEGER,
     },
   ],
@@ -104,10 +104,10 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
       term: Number.MAX_SAFE_INTEGER,
       granted: true,
       standsBy: false,
-      voter: LONGEST_ID,
-      incarnation: GREATEST_INCARNATION,
+      voter: MAX_LENGTH_ID,
+      incarnation: MAX_INCARNATION,
       round: Number.MAX_SAFE_INTEGER,
-      retryAfterMs: GREATEST_UINT32,
+      retryAfterMs: MAX_UINT32,
       leastTerm: Number.MAX_SAFE_INTEGER,
     },
   ],
@@ -117,11 +117,11 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
       term: 9,
       voter: SENDER,
       incarnation: 31,
-      heard: GREATEST_INCARNATION,
+      heard: MAX_INCARNATION,
       host: 'b1.example',
-      pid: GREATEST_UINT32,
+      pid: MAX_UINT32,
     },
-    { kind: 'presence', term: 0, voter: LONGEST_ID, incarnation: 1, heard: 0, host: undefined, pid: undefined },
+    { kind: 'presence', term: 0, voter: MAX_LENGTH_ID, incarnation: 1, heard: 0, host: undefined, pid: undefined },
   ],
   heartbeat: [
     { ...heartbeat(12), heir: parseNodeId('heir') },
@@ -129,10 +129,10 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     {
       kind: 'heartbeat',
       term: Number.MAX_SAFE_INTEGER,
-      leader: LONGEST_ID,
+      leader: MAX_LENGTH_ID,
       round: Number.MAX_SAFE_INTEGER,
-      heir: LONGEST_ID,
-      incarnation: GREATEST_INCARNATION,
+      heir: MAX_LENGTH_ID,
+      incarnation: MAX_INCARNATION,
     },
   ],
   heartbeatResponse: [
@@ -141,9 +141,9 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     {
       kind: 'heartbeatResponse',
       term: Number.MAX_SAFE_INTEGER,
-      voter: LONGEST_ID,
+      voter: MAX_LENGTH_ID,
       round: Number.MAX_SAFE_INTEGER,
-      incarnation: GREATEST_INCARNATION,
+      incarnation: MAX_INCARNATION,
       priority: 255,
       newLog: true,
     },
@@ -153,7 +153,7 @@ export const SAMPLES: { readonly [Kind in MessageKind]: readonly Extract<Message
     {
       kind: 'timeoutNow',
       term: Number.MAX_SAFE_INTEGER,
-      leader: LONGEST_ID,
+      leader: MAX_LENGTH_ID,
     },
   ],
 };
@@ -166,8 +166,8 @@ export const PLAIN_SAMPLES = {
 } as const satisfies Partial<Record<MessageKind, Message>>;
 
 /**
- * The method by which nodes send each kind of message. Questions and heartbeats go to everybody, answers and orders to
- * one node.
+ * The method by which nodes send each kind of message. Requests and heartbeats are broadcast; responses and TimeoutNow
+ * go to one node.
  */
 const ROUTES = {
   voteRequest: 'broadcast',

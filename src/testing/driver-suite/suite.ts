@@ -25,7 +25,7 @@ export interface DriverSuiteOptions {
   readonly name: string;
   /** Called once for each case. */
   readonly createNetwork: () => SuiteNetwork | Promise<SuiteNetwork>;
-  /** The promises of the driver beyond the contract. Each one adds tests. Default: none. */
+  /** The guarantees of the driver beyond the contract. Each one adds tests. Default: none. */
   readonly capabilities?: Partial<DriverCapabilities>;
   readonly limits?: Partial<SuiteLimits>;
 }

@@ -1,7 +1,7 @@
 import type { PlanRandom } from '../random.js';
 import { type CommonFault, type Death, type DiskPlan, type NetworkPlan, type Whom, WRITE_STEPS } from './plan.js';
 
-/** The parts of a world that its common faults depend on. */
+/** What drawing a common fault depends on. */
 export interface CommonFaultBasis {
   /**
    * The shortest and the longest time after which a silent leader is replaced. The lengths of all faults follow from
@@ -11,11 +11,11 @@ export interface CommonFaultBasis {
   readonly maxMs: number;
   /**
    * True if machines may sleep in this world. Wall clocks are then never set back, since a lease needs one of its two
-   * clocks to go on (rule 8, lease).
+   * clocks to keep running (rule 8, lease).
    */
   readonly machinesSleep: boolean;
   readonly ids: readonly string[];
-  /** Draws the machine that a fault strikes. */
+  /** Draws the target of a fault. */
   readonly whom: () => Whom;
 }
 
@@ -73,7 +73,7 @@ export class CommonFaultDraw {
     return { kind: 'crash', whom, how: this.#death(), forMs: this.downMs() };
   }
 
-  /** Draws a storm. It is either short and wild, or so slow that its messages arrive seconds after its end. */
+  /** Draws a storm. It is either short and lossy, or so slow that its messages arrive seconds after its end. */
   #storm(): CommonFault {
     const random = this.#random;
     const { minMs, maxMs } = this.#basis;
@@ -100,7 +100,7 @@ export class CommonFaultDraw {
     return !this.#basis.machinesSleep && this.#random.chance(0.5) ? -byMs : byMs;
   }
 
-  /** Draws the time for which a process is down. Half of the time it is too short for anybody to notice. */
+  /** Draws the time for which a process is down. Half of the time it is too short for its peers to notice. */
   downMs(): number {
     const { minMs } = this.#basis;
     return this.#random.chance(0.5) ? this.#random.upTo(minMs / 5) : this.#random.upTo(2 * minMs);
@@ -112,7 +112,8 @@ export class CommonFaultDraw {
 }
 
 /**
- * Draws the speed of a clock. Half of all clocks are as fast or as slow as allowed, since errors show at the extremes.
+ * Draws the speed of a clock. Half of all clocks are as fast or as slow as allowed, because bugs show up at the
+ * extremes.
  */
 export function drawRate(random: PlanRandom, drift: number): number {
   if (drift === 0) return 1;

@@ -268,7 +268,7 @@ export abstract class DiskMachine<
   }
 }
 
-/** The clock of a service. It counts the timers of the service, since no rule limits them. */
+/** Counts the timers of application code, so that they are not blamed on the library. */
 export class ServiceClock implements Clock {
   readonly #base: Clock;
   #pending = 0;
@@ -277,7 +277,7 @@ export class ServiceClock implements Clock {
     this.#base = base;
   }
 
-  /** The number of timers and other callbacks of the service that wait. */
+  /** The number of pending timers and callbacks. */
   get pending(): number {
     return this.#pending;
   }
@@ -318,7 +318,7 @@ export class ServiceClock implements Clock {
   }
 }
 
-/** Makes work that goes on until it is told to end, and then needs `drainMs` milliseconds for it. */
+/** Leader work that runs until it is aborted, and then takes `drainMs` milliseconds to finish. */
 export function drainingWork(clock: Clock, drainMs: number): Work {
   return async ({ signal }) => {
     if (!signal.aborted) {

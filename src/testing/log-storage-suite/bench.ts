@@ -41,7 +41,7 @@ export class LogUser {
     return this.#writes;
   }
 
-  /** Resolves when a write is reported as durable. Rejects when the disk has refused one. */
+  /** Resolves when a write is reported as durable. Rejects when the disk has failed one. */
   async durable(write: number): Promise<void> {
     await this.#reports.upTo(write);
   }
@@ -70,7 +70,7 @@ class Reports {
 
   written(upTo: number): void {
     if (upTo <= this.#written) {
-      // A port must not throw. The next case that waits for a write does.
+      // A callback must not throw, so the next wait for a write does.
       this.#error = new AssertionError({ message: `write ${upTo} was reported after write ${this.#written}` });
     }
     this.#written = upTo;
@@ -95,7 +95,7 @@ class Reports {
   }
 }
 
-/** Makes the record of an entry whose payload is `text`. */
+/** Creates the record of an entry whose payload is `text`. */
 export function entry(index: LogIndex, term: number, text = `${index} of term ${term}`): LogRecord {
   return { kind: 'entry', index, term, payload: Buffer.from(text) };
 }
@@ -104,7 +104,7 @@ export function hardState(term: number, votedFor?: HardState['votedFor']): LogRe
   return { kind: 'hardState', term, votedFor };
 }
 
-/** Shows entries as texts, for a comparison. */
+/** Formats entries as strings, for comparison. */
 export function shown(entries: readonly LogEntry[]): readonly string[] {
   return entries.map(({ index, term, payload }) => `${index}/${term}: ${Buffer.from(payload).toString('latin1')}`);
 }

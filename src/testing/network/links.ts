@@ -5,13 +5,13 @@ import type { Rng } from '../../base/random.js';
 /** The delays and faults of one direction between two nodes. */
 export interface LinkConditions {
   /**
-   * The time that a message takes, in milliseconds: a number, or the least and the greatest one. In between, it is
-   * drawn for each message. Default 0.
+   * The time that a message takes, in milliseconds: a number, or a range from which it is drawn for each message.
+   * Default 0.
    */
   readonly delayMs: number | readonly [min: number, max: number];
-  /** The chance that a message is lost, 0 to 1. Default 0. */
+  /** The probability that a message is lost, 0 to 1. Default 0. */
   readonly dropProbability: number;
-  /** The chance that a message arrives twice, each time with a delay of its own, 0 to 1. Default 0. */
+  /** The probability that a message arrives twice, each time with a delay of its own, 0 to 1. Default 0. */
   readonly repeatProbability: number;
   /** True if a message with a short delay may overtake an earlier one. Default false. */
   readonly reorder: boolean;
@@ -70,15 +70,15 @@ export interface Direction {
   readonly to: string;
 }
 
-/** The links that are cut. Ids stand for machines, so a cut concerns every cluster on the network. */
+/** The links that are cut. Ids stand for machines, so a cut affects every cluster on the network. */
 export class Cuts {
   readonly #cutDirections = new Map<string, Set<string>>();
   readonly #isolated = new Set<string>();
   #groupOf: ReadonlyMap<string, number> | undefined;
 
   /**
-   * Splits the nodes into groups that reach only their own members. Nodes that are in no group form one more. Replaces
-   * the last partition.
+   * Splits the nodes into groups that reach only their own members. Nodes that are in no group form one more group.
+   * Replaces the last partition.
    * @throws GraftError `INVALID_OPTION` when an id is in two groups.
    */
   partition(groups: readonly (readonly string[])[]): void {

@@ -9,7 +9,7 @@ const CLUSTER = parseClusterName('graft-channels');
 
 /**
  * Opens a channel on a network in memory. Each message goes to the ids of its listeners, so cuts, losses and delays
- * concern it as they concern the messages of nodes.
+ * affect it like the messages of nodes.
  *
  * @param clock the clock of the channel's process. While that is paused, messages wait.
  */

@@ -9,13 +9,13 @@ import { seededRng } from '../random.js';
 import { ConditionTable, Cuts, type Direction, drawDelay, type LinkConditions } from './links.js';
 import { SubjectTable } from './subject-table.js';
 
-/** Options of a {@link MemoryNetwork}. The {@link LinkConditions} among them hold for every link. */
+/** Options of a {@link MemoryNetwork}. The {@link LinkConditions} among them apply to every link. */
 export interface MemoryNetworkOptions extends Partial<LinkConditions> {
   /** The clock that delays are measured by. Default: the clock of this machine. */
   readonly clock?: Clock;
   /** The source of all random delays, losses and repeats. Default: `seededRng(1)`, so that runs can be repeated. */
   readonly rng?: Rng;
-  /** The most frames that may be on their way. Further ones are lost and counted. Default 100 000. */
+  /** The maximum number of frames in flight. Further ones are dropped and counted. Default 100 000. */
   readonly maxInFlight?: number;
 }
 
@@ -30,11 +30,11 @@ export interface Attachment {
 
 /** Sends the frames of one process. After {@link detach}, it neither sends nor receives. */
 export interface Endpoint {
-  /** Sends to every other process of the cluster. @param message the message in the bytes, for taps alone. */
+  /** Sends to every other process of the cluster. @param message the message in the bytes, only for taps. */
   broadcast(bytes: Uint8Array, message?: Message): void;
   /**
    * Sends to every process of the cluster that has the id `to` when the frame arrives.
-   * @param message the message in the bytes, for taps alone.
+   * @param message the message in the bytes, only for taps.
    */
   send(to: NodeId, bytes: Uint8Array, message?: Message): void;
   /** Leaves the network. Frames that were sent before still arrive. May be called twice. */
@@ -45,7 +45,7 @@ interface Process extends Attachment {
   readonly links: Map<NodeId, Link>;
 }
 
-/** The frames on their way from one process to one id, in order. */
+/** The frames in flight from one process to one id, in order. */
 interface Link {
   readonly frames: FrameQueue<Frame>;
   lastDueMs: number;
@@ -81,7 +81,7 @@ const DEFAULT_MAX_IN_FLIGHT = 100_000;
  * event of its own, never inside the call that sends it. Between two processes the order is kept, unless `reorder` is
  * set.
  *
- * Faults are given by id and concern every cluster. A frame is lost if its link is cut when it leaves, or when it would
+ * Faults are given by id and affect every cluster. A frame is lost if its link is cut when it leaves, or when it would
  * arrive. With a simulated clock and a seeded generator, one seed decides everything that happens here.
  */
 export class MemoryNetwork {
@@ -112,7 +112,7 @@ export class MemoryNetwork {
     this.#conditions.setGeneral(conditions);
   }
 
-  /** The number of frames on their way, held ones included. */
+  /** The number of frames in flight, held ones included. */
   get inFlight(): number {
     return this.#inFlight;
   }
@@ -126,8 +126,8 @@ export class MemoryNetwork {
     const { cluster, id } = attachment;
     const process: Process = { ...attachment, links: new Map() };
     const ids = this.#clusters.get(cluster) ?? new Map<NodeId, Set<Process>>();
-    const namesakes = ids.get(id) ?? new Set();
-    this.#clusters.set(cluster, ids.set(id, namesakes.add(process)));
+    const sameId = ids.get(id) ?? new Set();
+    this.#clusters.set(cluster, ids.set(id, sameId.add(process)));
     let isAttached = true;
     return {
       broadcast: (bytes, message) => {
@@ -140,16 +140,16 @@ export class MemoryNetwork {
       detach: () => {
         if (!isAttached) return;
         isAttached = false;
-        namesakes.delete(process);
-        if (namesakes.size === 0) ids.delete(id);
+        sameId.delete(process);
+        if (sameId.size === 0) ids.delete(id);
         if (ids.size === 0) this.#clusters.delete(cluster);
       },
     };
   }
 
   /**
-   * Splits the network into groups of ids that reach only their own members. Ids that are in no group form one more.
-   * Replaces the last partition. Cuts and isolations stay.
+   * Splits the network into groups of ids that reach only their own members. Ids that are in no group form one more
+   * group. Replaces the last partition. Cuts and isolations stay.
    * @throws GraftError `INVALID_OPTION` when an id is in two groups.
    */
   partition(...groups: readonly (readonly string[])[]): void {
@@ -218,8 +218,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Sends `payload` to every process with the id `to`, like a stranger on the network. Cuts and random faults do not
-   * concern it.
+   * Sends `payload` to every process with the id `to`, like an unknown host on the network. Cuts and random faults do
+   * not affect it.
    */
   inject(target: { readonly cluster: ClusterName; readonly to: NodeId }, payload: Message | Uint8Array): void {
     const bytes = payload instanceof Uint8Array ? payload : encodeFrame(payload);
@@ -230,15 +230,15 @@ export class MemoryNetwork {
 
   #broadcast(process: Process, bytes: Uint8Array, message: Message | undefined): void {
     const { cluster, id: from, links } = process;
-    for (const [to, namesakes] of this.#clusters.get(cluster) ?? []) {
-      if (to === from && namesakes.size === 1) continue;
+    for (const [to, sameId] of this.#clusters.get(cluster) ?? []) {
+      if (to === from && sameId.size === 1) continue;
       this.#transmit(links, { cluster, from, to, bytes, message, except: process, next: undefined });
     }
   }
 
   #transmit(links: Map<NodeId, Link>, frame: Frame): void {
     this.#sent += 1;
-    this.#tell('sent', frame);
+    this.#notifyTaps('sent', frame);
     const { from, to } = frame;
     if (from === undefined) {
       this.#dispatch(links, frame, { delayMs: 0, reorder: false });
@@ -292,8 +292,8 @@ export class MemoryNetwork {
     link.lastDueMs = Math.max(dueMs, link.lastDueMs);
     this.#arriveIn(link.lastDueMs - nowMs, () => {
       const first = link.frames.shift();
-      // Without this, memory could grow for ever: a hostile message can make a node answer any number of ids that do
-      // not exist.
+      // Without this, memory could grow without bound: a hostile message can make a node answer any number of ids that
+      // do not exist.
       if (link.frames.isEmpty) links.delete(frame.to);
       if (first !== undefined) this.#arrive(first);
     });
@@ -315,15 +315,15 @@ export class MemoryNetwork {
       this.#drop(frame, 'cut');
       return;
     }
-    const namesakes = this.#clusters.get(cluster)?.get(to);
-    if (namesakes === undefined || (namesakes.size === 1 && except !== undefined && namesakes.has(except))) {
+    const sameId = this.#clusters.get(cluster)?.get(to);
+    if (sameId === undefined || (sameId.size === 1 && except !== undefined && sameId.has(except))) {
       this.#drop(frame, 'noReceiver');
       return;
     }
     this.#delivered += 1;
-    this.#tell('delivered', frame);
+    this.#notifyTaps('delivered', frame);
     // A receiver may attach or detach a process, so the set is copied.
-    for (const process of namesakes.size === 1 ? namesakes : [...namesakes]) {
+    for (const process of sameId.size === 1 ? sameId : [...sameId]) {
       if (process !== except) process.receive(bytes);
     }
   }
@@ -336,7 +336,7 @@ export class MemoryNetwork {
     for (const tap of this.#taps) tap(event);
   }
 
-  #tell(kind: 'sent' | 'delivered', frame: Frame): void {
+  #notifyTaps(kind: 'sent' | 'delivered', frame: Frame): void {
     if (this.#taps.size === 0) return;
     const { cluster, from, to, bytes, message } = frame;
     const event: FrameEvent = { kind, atMs: this.#clock.nowMs(), cluster, from, to, bytes, message };
@@ -344,7 +344,7 @@ export class MemoryNetwork {
   }
 }
 
-/** The reason for a lost frame: a cut, chance, too many frames on their way, or no process with the id. */
+/** The reason for a lost frame: a cut, chance, too many frames in flight, or no process with the id. */
 export type DropReason = 'cut' | 'chance' | 'overflow' | 'noReceiver';
 
 /** An event in the life of a frame, as `MemoryNetwork.tap` reports it. A broadcast is one frame for each id. */
@@ -364,7 +364,7 @@ export interface FrameFacts {
   readonly to: NodeId;
   /** The encoded message, or any bytes that a test has injected. */
   readonly bytes: Uint8Array;
-  /** The message in the bytes, if the sender has told it: a `MockRpcDriver` does. So a tap need not decode them. */
+  /** The message in the bytes, if the sender provided it: a `MockRpcDriver` does. So a tap need not decode them. */
   readonly message?: Message | undefined;
 }
 
@@ -375,13 +375,12 @@ export interface FrameCounts {
   readonly dropped: number;
 }
 
-/** An item of a {@link FrameQueue}. */
-export interface Chained<Item> {
+interface Chained<Item> {
   next: Item | undefined;
 }
 
-/** A queue whose items are linked, so that taking the first one costs the same however long the queue is. */
-export class FrameQueue<Item extends Chained<Item>> {
+/** A linked queue, so that `shift` takes constant time. */
+class FrameQueue<Item extends Chained<Item>> {
   #first: Item | undefined;
   #last: Item | undefined;
 

@@ -30,7 +30,7 @@ const GROUP: OptionGroup = {
 
 /**
  * Carries messages over a {@link MemoryNetwork}, encoded as on a real one. Without faults on the network, no message is
- * lost, repeated or reordered. With faults, the driver promises only the contract of `RpcDriver`.
+ * lost, repeated or reordered. With faults, the driver guarantees only the contract of `RpcDriver`.
  *
  * It supports interop mode without doing anything for it. The frames are the same, and a node in that mode sends only
  * what plain graft knows.

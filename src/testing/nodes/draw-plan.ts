@@ -15,7 +15,7 @@ const HARMS: Readonly<Record<Exclude<Harm, 'crowd'>, number>> = {
 
 const TIMINGS: readonly (readonly [weight: number, timings: Partial<Timings>])[] = [
   [20, {}],
-  // Asking less often makes worlds without a leader three times as fast to simulate, and changes no other time.
+  // A longer request interval makes leaderless worlds three times as fast to simulate, and affects no other timing.
   [50, { requestIntervalMs: 100 }],
   [12, { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 30, requestIntervalMs: 30 }],
   [8, { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 450, heartbeatIntervalMs: 100, requestIntervalMs: 10 }],
@@ -34,7 +34,7 @@ const TIMINGS: readonly (readonly [weight: number, timings: Partial<Timings>])[]
 const PRIORITIES = [0, 1, 1, 1, 5, 255] as const;
 
 /**
- * Draws a whole world from one seed. A snapshot test holds the result, so that a seed means the same world in later
+ * Draws a whole world from one seed. A snapshot test pins the result, so that a seed means the same world in later
  * releases.
  */
 export function drawPlan(seed: number): Plan {
@@ -99,7 +99,7 @@ function drawMachines(
   ];
 }
 
-/** The parts of a world that its schedule depends on. */
+/** What drawing a schedule depends on. */
 interface ScheduleBasis {
   readonly machines: readonly MachinePlan[];
   readonly voters: readonly string[];
@@ -134,8 +134,8 @@ const SHAPES: readonly Shape[] = ['quorumLoss', 'periphery', 'chain', 'bridge'];
 
 /**
  * Draws the faults of a world, and their times. A first leader usually gets the time to appear. Then about six faults
- * come in each election timeout. All times depend on the election timeout, so that faults meet what they should disturb
- * under any timings.
+ * come in each election timeout. All times depend on the election timeout, so that faults hit the same phases of an
+ * election under any timings.
  */
 class ScheduleDraw {
   readonly #random: PlanRandom;
@@ -143,10 +143,6 @@ class ScheduleDraw {
   readonly #minMs: number;
   readonly #maxMs: number;
   readonly #common: CommonFaultDraw;
-  /**
-   * The weights of this world. Three kinds of faults are more frequent than usual, since trouble often comes from
-   * combinations.
-   */
   readonly #weights: Record<keyof typeof WEIGHTS, number>;
 
   constructor(random: PlanRandom, basis: ScheduleBasis) {
@@ -169,11 +165,11 @@ class ScheduleDraw {
   draw(): { readonly schedule: readonly ScheduleItem[]; readonly quietAtMs: number } {
     const items: ScheduleItem[] = [];
     const random = this.#random;
-    // Faults begin at the very start, or once somebody leads. With new logs that takes electionTimeoutMax, otherwise
+    // Faults begin at the very start, or once there is a leader. With new logs that takes electionTimeoutMax, otherwise
     // less.
     const isNew = this.#basis.machines.some(({ logTerm }) => logTerm === undefined);
     let atMs = random.chance(0.2) ? 0 : (isNew ? this.#maxMs : this.#minMs) * (1.1 + random.upTo(0.3));
-    // A single voter could learn its term from nobody. Its observers would stay terms ahead for ever.
+    // A single voter has no peer to recover its term from, so its observers would stay ahead of it forever.
     const isReplaceable = this.#basis.voters.length > 1;
     if (this.#basis.harm === 'none' && random.chance(0.04) && isReplaceable) atMs = this.#replaceDiskAlone(items, atMs);
     const endMs = atMs + this.#maxMs * random.between(0.8, 2.2);
@@ -186,8 +182,7 @@ class ScheduleDraw {
   }
 
   /**
-   * Lets a voter lose its disk while all others run and are connected, and lets nothing else fail until the next
-   * process has waited long enough.
+   * Replaces a voter's disk while all others are up and connected. No other fault comes until its startup wait is over.
    */
   #replaceDiskAlone(items: ScheduleItem[], atMs: number): number {
     const beginsMs = atMs + this.#maxMs * this.#random.between(0.6, 1);
@@ -205,22 +200,22 @@ class ScheduleDraw {
       return;
     }
     if (this.#basis.harm === 'fastClocks' && random.chance(0.4)) {
-      // A node with a slow clock leads, and is cut off. Its lease then outlasts the promises of the fast clocks. It
-      // would rarely lead by itself, so leadership is handed to it.
+      // A node with a slow clock leads, and is cut off. Its lease then outlasts the lease grants of the fast clocks. It
+      // would rarely win an election, so leadership is transferred to it.
       items.push({ kind: 'transfer', whom: 'LEADER', to: SLOWEST, atMs });
       const isolatedMs = atMs + random.upTo(this.#minMs / 2);
       items.push({ kind: 'isolate', whom: SLOWEST, ways: 'both', forMs: 2 * this.#minMs, atMs: isolatedMs });
       return;
     }
     if (random.chance(0.12)) {
-      // The leader is cut off, and a voter that has promised it something restarts.
+      // The leader is cut off, and a voter that granted it a lease restarts.
       const forMs = this.#minMs * random.between(0.5, 3);
       items.push({ kind: 'isolate', whom: 'LEADER', ways: 'both', forMs, atMs });
       items.push({ ...this.#common.crash('HEIR'), atMs: atMs + random.upTo(this.#minMs / 5) });
       return;
     }
     if (random.chance(0.1)) {
-      // A leader hands over, and one of the two crashes meanwhile.
+      // The leader or its successor crashes during a leadership transfer.
       items.push({ ...this.#transfer(), atMs });
       items.push({ ...this.#common.crash(random.pick(['LEADER', 'HEIR'])), atMs: atMs + random.upTo(20) });
       return;

@@ -6,34 +6,32 @@ import { describeCommonEvent, TraceOf } from '../engine/report.js';
 import type { EngineEvent } from '../engine/simulation.js';
 import type { Fault, Plan } from './plan.js';
 
-/** One machine of a world at the present instant, as invariants see it. */
+/** One machine of a world at the current instant, as invariants see it. */
 export interface MemberView {
   readonly id: string;
   /** The number of processes that this machine has had: 1 for the first. `disk` counts its disks likewise. */
   readonly life: number;
   readonly disk: number;
-  /** `stopped` means paused or suspended. Such a machine does nothing, but its lease goes on in true time. */
+  /** `stopped` means paused or suspended. Such a machine does nothing, but its lease keeps running in true time. */
   readonly condition: 'down' | 'running' | 'stopped';
   readonly observer: boolean;
   readonly state: State;
   readonly term: number;
   readonly leader: string | undefined;
-  /**
-   * Tells whether its node leads at this instant, by the machine's own clock (rule 8, lease). False when it is down.
-   */
+  /** Whether its node is leader at this instant, by the machine's own clock (rule 8, lease). False when it is down. */
   isLeader(): boolean;
 }
 
-/** A world at its present instant. All times are true time, in milliseconds since the world began. */
+/** A world at the current instant. All times are true time, in milliseconds since the world began. */
 export interface WorldView {
   readonly nowMs: number;
   readonly plan: Plan;
   readonly members: ReadonlyMap<string, MemberView>;
-  /** The time since which no fault is in force, and none will come. `Infinity` until then. */
+  /** The time at which the faults ended for good; `Infinity` before that. */
   readonly quietSinceMs: number;
-  /** The number of frames on their way, held ones included. */
+  /** The number of frames in flight, held ones included. */
   readonly inFlight: number;
-  /** The number of timers and other callbacks that wait on the world's clock. */
+  /** The number of timers and other callbacks pending on the world's clock. */
   readonly pendingTimers: number;
   /** The number of those that belong to services. Only the author of a service can limit them. */
   readonly serviceTimers: number;
@@ -57,9 +55,9 @@ export type WorldEvent =
    * has read it, and so completed what a former process had left half done.
    */
   | { readonly kind: 'durable'; readonly by: string; readonly state: DurableState; readonly found?: boolean }
-  /** A write has failed. The node hears of it at this instant. */
+  /** A write has failed. The node is notified at this instant. */
   | { readonly kind: 'saveFailed'; readonly by: string }
-  /** The application's hook refused a candidate because of its position (rule 13, application position). */
+  /** The application's hook rejected a candidate because of its position (rule 13, application position). */
   | { readonly kind: 'positionRefused'; readonly by: string }
   | {
       readonly kind: 'sent' | 'delivered' | 'lost';
@@ -82,15 +80,15 @@ export type WorldEvent =
     };
 
 /**
- * A claim that must hold in every world, except in those that expect its breach. Each world gets an invariant of its
- * own, which may remember earlier events.
+ * A property that must hold in every world whose plan does not break it on purpose. Each world gets its own instance,
+ * so it may keep state between events.
  */
 export interface Invariant extends InvariantOf<WorldEvent, WorldView> {
-  /** Tells whether the invariant must hold in a world with this plan. Without this method it must hold in all. */
+  /** Whether the invariant applies to a world with this plan. Default: to all. */
   holdsIn?(plan: Plan): boolean;
 }
 
-/** Receives the events of a world of nodes. */
+/** A listener for the events of a world of nodes. */
 export type Hearer = HearerOf<WorldEvent, WorldView>;
 
 /** Writes the events of a world of nodes. */
@@ -101,7 +99,6 @@ export class Trace extends TraceOf<WorldEvent> implements Hearer {
   }
 }
 
-/** Describes an event in words. */
 export function describeEvent(event: WorldEvent): string {
   switch (event.kind) {
     case 'diskReplaced':

@@ -36,14 +36,14 @@ export interface Service {
   /**
    * Called when the node has started.
    *
-   * An error that it throws ends the world: the call that lets time pass rejects with it. The same holds for an error
-   * of the handler or of the work under `lead()`. If work should fail in your test, give `lead()` the option `retry`. A
+   * An error that it throws ends the world: the call that advances time rejects with it. The same holds for an error of
+   * the handler or of the work under `lead()`. If work should fail in your test, give `lead()` the option `retry`. A
    * GraftError that faults can cause, such as `NO_HEIR`, ends only the process, which is then started again.
    */
   run?(node: Node): Promise<void> | void;
 }
 
-/** Makes the service for each process that starts. */
+/** Creates the service for each process that starts. */
 export type ServiceFactory = (context: ServiceContext) => Service;
 
 /** The steps of a write after which new bytes may be durable. */
@@ -196,7 +196,7 @@ export class NodeMachine extends DiskMachine<Node, Plan, WorldEvent> implements 
   protected override checkDurable(): void {
     const survivor = this.drive.survivor(LOG_PATH);
     if (survivor === undefined || survivor === this.#survivor) return;
-    // A process that starts writes down again what it has found. That need not be decoded once more.
+    // A process that starts rewrites what it has read, which need not be decoded again.
     const isKnown = this.#survivor !== undefined && Buffer.compare(survivor, this.#survivor) === 0;
     this.#survivor = survivor;
     if (!isKnown) this.#durable = decodeLog(survivor, LOG_PATH);
@@ -220,9 +220,8 @@ interface LogDisk {
 }
 
 /**
- * The log of a simulated process. The bytes and steps of a save are those of `FileLog`, since they share their code.
- * Symbolic links and the lock are left out: they need a real machine, and a simulated machine runs one process at a
- * time.
+ * The log of a simulated process. It writes with the same code as `FileLog`. Symbolic links and the lock are left out:
+ * they need a real machine, and a simulated machine runs one process at a time.
  */
 export class SimulatedLog implements TermLog {
   readonly #disk: LogDisk;

@@ -28,22 +28,22 @@ export interface Plan {
   readonly preVote: boolean;
   readonly network: NetworkPlan;
   readonly disk: DiskPlan;
-  /** The time that work under `lead()` takes to end before a handover; undefined if there is no work. */
+  /** The time that work under `lead()` takes to drain before a leadership transfer; undefined if there is no work. */
   readonly drainMs: number | undefined;
-  /** True if voters refuse candidates whose position is lower than their own (rule 13, application position). */
+  /** True if voters reject candidates whose position is lower than their own (rule 13, application position). */
   readonly comparesPositions: boolean;
-  /** The rule that this world breaks on purpose. Only the invariants that still hold must hold in it. */
+  /** The rule that this world breaks on purpose. Invariants that depend on it are waived. */
   readonly harm: Harm;
   /**
    * Faults and operations in the order of `atMs`. Each includes its end, so any of them can be left out without
    * changing the others.
    */
   readonly schedule: readonly ScheduleItem[];
-  /** The time at which all faults end. From then on everything works, everybody runs, and there must be a leader. */
+  /** The time at which all faults end. From then on, every machine runs and there must be a leader. */
   readonly quietAtMs: number;
 }
 
-/** One machine. It has a disk and clocks, and runs one process after the other. */
+/** One machine. It has a disk and clocks, and runs one process at a time. */
 export interface MachinePlan {
   /** The id. Voters are called `n0`, `n1` and so on, observers `o0`, `o1`. */
   readonly id: string;
@@ -67,11 +67,11 @@ export interface MachinePlan {
  * - `fastClocks`: clocks differ by more than `maxClockDrift`. Leases may overlap; votes and terms stay sound.
  * - `lostDisks`: disks are replaced at any time, perhaps all of them. Every invariant must hold even so.
  * - `surplusVoters`: there are more voters than the cluster's size (rule 3, cluster). Nobody leads for long once they
- *   hear each other.
+ *   can reach each other.
  */
 export type Harm = 'none' | 'fastClocks' | 'lostDisks' | 'surplusVoters' | DeprecatedHarm;
 
-/** @deprecated Use `'surplusVoters'`. A plan may say this instead; drawn plans never do. */
+/** @deprecated Use `'surplusVoters'`. Drawn plans never use it. */
 type DeprecatedHarm = 'crowd';
 
 export function expectsSurplusVoters({ harm }: Plan): boolean {
@@ -82,7 +82,7 @@ export function expectsSurplusVoters({ harm }: Plan): boolean {
 export type Shape =
   /** All links are cut but those of the centre, so only the centre reaches a quorum. */
   | 'quorumLoss'
-  /** The leader reaches only the centre, which reaches everybody. */
+  /** The leader reaches only the centre, which reaches all voters. */
   | 'periphery'
   /** The voters form a line, with the centre in the middle. Each reaches only its neighbours. */
   | 'chain'
@@ -96,7 +96,7 @@ export type ScheduleItem = Fault & { readonly atMs: number };
 export type Fault =
   | CommonFault
   | { readonly kind: 'shape'; readonly shape: Shape; readonly centre: Whom; readonly forMs: number }
-  /** Calls `transfer()`. Nothing happens if `whom` does not lead. */
+  /** Calls `transfer()`. Does nothing unless `whom` is the leader. */
   | { readonly kind: 'transfer'; readonly whom: Whom; readonly to: Whom | undefined }
   | { readonly kind: 'stepDown'; readonly whom: Whom }
   /** The application has another position (rule 13, application position). */
@@ -121,7 +121,7 @@ export interface CalmPlanOptions {
   /** Priorities, by id (rule 10, heir). Default 1. */
   readonly priorities?: Readonly<Record<string, number>>;
   readonly preVote?: boolean;
-  /** The ordinary conditions of the network. Default: delays of 0.2 to 2 ms, and nothing is lost. */
+  /** The baseline conditions of the network. Default: delays of 0.2 to 2 ms, and nothing is lost. */
   readonly weather?: Partial<NetworkPlan>;
 }
 
@@ -138,7 +138,7 @@ export const CALM_OPTIONS: OptionNames<CalmPlanOptions> = {
 };
 
 /**
- * Makes a plan in which nothing fails by itself.
+ * Creates a plan without faults.
  * @throws GraftError as `Node.start` does for wrong options.
  */
 export function calmPlan(options: CalmPlanOptions = {}): Plan {
@@ -168,7 +168,7 @@ export function calmPlan(options: CalmPlanOptions = {}): Plan {
   };
 }
 
-/** Describes a world in a few words, for the report of a failure. */
+/** Formats a plan in one line, for a failure report. */
 export function describePlan({ cluster, machines, timings, preVote, network, disk, harm, ...plan }: Plan): string {
   const voters = machines.filter(({ observer }) => !observer);
   const observers = machines.length - voters.length;
@@ -196,7 +196,7 @@ export function describeSchedule({ schedule }: Plan, keep?: readonly number[]): 
   return describeItems(schedule, (item) => describeFault(item), keep);
 }
 
-/** Describes a fault in words. `nameOf` names the machine that it concerns, if that is known already. */
+/** @param nameOf resolves a role to the id of a machine, if that is known already. */
 export function describeFault(fault: Fault, nameOf = (whom: Whom) => whom): string {
   switch (fault.kind) {
     case 'shape':

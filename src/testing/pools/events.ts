@@ -9,45 +9,45 @@ import type { HearerOf, InvariantOf } from '../engine/monitor.js';
 import type { EngineEvent } from '../engine/simulation.js';
 import type { PoolFault, PoolPlan, VoterChange } from './plan.js';
 
-/** A machine with a copy of the service at the present instant, as invariants see it. */
+/** A machine with an instance of the application at the current instant, as invariants see it. */
 export interface PoolMemberView {
   readonly id: string;
   /** The number of processes that this machine has had, from 1. */
   readonly life: number;
-  /** `stopped` means paused or suspended. Such a machine does nothing, but its leases go on in true time. */
+  /** `stopped` means paused or suspended. Such a machine does nothing, but its leases keep running in true time. */
   readonly condition: 'down' | 'running' | 'stopped';
   /** Undefined until its process has joined the pool. */
   readonly session: Session | undefined;
   /** Undefined until its process has joined the pool. */
   status(): MembershipStatus | undefined;
-  /** Tells whether it leads at this instant, by the machine's own clocks (rule P5, lease). False when it is down. */
+  /** Whether it is leader at this instant, by the machine's own clocks (rule P5, lease). False when it is down. */
   isLeader(election: string): boolean;
 }
 
-/** A machine with a voter at the present instant, as invariants see it. */
+/** A machine with a voter at the current instant, as invariants see it. */
 export interface PoolVoterView {
   readonly id: string;
   readonly life: number;
   readonly condition: 'down' | 'running' | 'stopped';
   /** The journal on its disk; `undefined` until there is one. */
   readonly journal: JournalId | undefined;
-  /** True once a person has begun to replace this machine, or to remove its voter. */
+  /** True once an operator has begun to replace this machine, or to remove its voter. */
   readonly isRetired: boolean;
   /** Undefined until its process has started. */
   status(): VoterStatus | undefined;
 }
 
-/** A world of a pool at its present instant. All times are true time, in milliseconds since the world began. */
+/** A world of a pool at the current instant. All times are true time, in milliseconds since the world began. */
 export interface PoolWorldView {
   readonly nowMs: number;
   readonly plan: PoolPlan;
   readonly members: ReadonlyMap<string, PoolMemberView>;
   readonly voters: ReadonlyMap<string, PoolVoterView>;
-  /** The oldest change of the voters that is not over. */
+  /** The oldest change of the voters that is not complete. */
   readonly pendingChange: VoterChange | undefined;
   /** All elections that a member has led so far. */
   readonly elections: ReadonlySet<string>;
-  /** The time since which no fault is in force, and none will come. `Infinity` until then. */
+  /** The time at which the faults ended for good; `Infinity` before that. */
   readonly quietSinceMs: number;
 }
 
@@ -76,10 +76,10 @@ export type PoolWorldEvent =
     };
 
 /**
- * A claim that must hold in every world of a pool. Each world gets an invariant of its own, which may remember earlier
+ * A property that must hold in every world of a pool. Each world gets its own instance, so it may keep state between
  * events.
  */
 export type PoolInvariant = InvariantOf<PoolWorldEvent, PoolWorldView>;
 
-/** Receives the events of a world of a pool. */
+/** A listener for the events of a world of a pool. */
 export type PoolHearer = HearerOf<PoolWorldEvent, PoolWorldView>;

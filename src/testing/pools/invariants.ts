@@ -9,7 +9,7 @@ import { instant } from '../engine/report.js';
 import type { PoolInvariant, PoolMemberView, PoolVoterView, PoolWorldEvent, PoolWorldView } from './events.js';
 import type { PoolPlan } from './plan.js';
 
-/** Makes all invariants for one world of a pool. */
+/** Creates all invariants for one world of a pool. */
 export function everyPoolInvariant(plan: PoolPlan): readonly PoolInvariant[] {
   return [
     new OneLeaderAtATime(),
@@ -25,12 +25,12 @@ export function everyPoolInvariant(plan: PoolPlan): readonly PoolInvariant[] {
 }
 
 /**
- * At no instant of true time do two members lead one election. A stopped member counts too, since it could go on at
- * that very instant. Time alone can only end leases, so a check after each event misses nothing.
+ * At no instant of true time do two members lead one election. A stopped member counts too, since it could resume at
+ * that instant. Time alone can only end leases, so a check after each event misses nothing.
  *
  * Source: rules P4 and P5.
  */
-export class OneLeaderAtATime implements PoolInvariant {
+class OneLeaderAtATime implements PoolInvariant {
   readonly name = 'one leader at a time';
   readonly source = 'rules P4, P5';
   readonly kind = 'safety';
@@ -53,12 +53,12 @@ export class OneLeaderAtATime implements PoolInvariant {
 }
 
 /**
- * While a member leads, no quorum could elect another one at this very instant. Too many voters stand by the leader, or
- * cannot vote. This finds a mistake before a second leader comes of it, even if nobody else wants to lead.
+ * While a member leads, no quorum could elect another one at this very instant. Too many voters have granted it a
+ * lease, or cannot vote. This finds a bug before it produces a second leader, even if no other member campaigns.
  *
  * Source: rules P4 and P5.
  */
-export class AQuorumIsBound implements PoolInvariant {
+class AQuorumIsBound implements PoolInvariant {
   readonly name = 'a quorum is bound to the leader';
   readonly source = 'rules P4, P5';
   readonly kind = 'safety';
@@ -67,7 +67,7 @@ export class AQuorumIsBound implements PoolInvariant {
 
   observe(event: PoolWorldEvent, { elections, members, voters, nowMs }: PoolWorldView): string | undefined {
     if (event.kind === 'changeBegun') this.#haveVotersChanged = true;
-    // A status is the dearest part of a step, so each voter is asked once.
+    // A status is the most expensive part of a step, so each voter's is read once.
     let seen: readonly SeenVoter[] | undefined;
     for (const election of elections) {
       for (const member of members.values()) {
@@ -93,8 +93,8 @@ interface SeenVoter {
 }
 
 /**
- * Tells whether these voters are a quorum of any list that a voter goes by (rule P9, list of voters). A voter with a newer
- * list does not count for an older one, since its answer would tell the member the newer one.
+ * Whether these voters are a quorum of any configuration that a voter uses (rule P9, list of voters). A voter with a
+ * newer configuration does not count for an older one, since its response would give the member the newer one.
  */
 function isQuorumOfSomeList(free: readonly SeenVoter[], all: readonly SeenVoter[]): boolean {
   return all.some((each) => {
@@ -107,7 +107,7 @@ function isQuorumOfSomeList(free: readonly SeenVoter[], all: readonly SeenVoter[
   });
 }
 
-/** Tells whether the voter could vote for another session now. */
+/** Whether the voter could vote for another session now. */
 function isFree(status: VoterStatus | undefined, election: string, session: Session): boolean {
   if (status === undefined || !status.votes) return false;
   const standsBy = status.pools[0]?.elections.find((each) => each.election === election)?.standsBy;
@@ -116,11 +116,11 @@ function isFree(status: VoterStatus | undefined, election: string, session: Sess
 
 /**
  * Every leadership of an election has a greater term than all earlier ones. So a resource that compares fencing tokens
- * refuses all former leaders.
+ * rejects all former leaders.
  *
  * Source: rules P1 and P2.
  */
-export class PoolTokensRise implements PoolInvariant {
+class PoolTokensRise implements PoolInvariant {
   readonly name = 'fencing tokens rise';
   readonly source = 'rules P1, P2';
   readonly kind = 'safety';
@@ -138,12 +138,12 @@ export class PoolTokensRise implements PoolInvariant {
 }
 
 /**
- * A voter gives one vote in each term of an election, for ever. Its disk never names another session for the same term,
- * and never goes back to an older term. An election may be forgotten once the floor covers its term.
+ * A voter casts at most one vote per term of an election. Its disk never names another session for the same term, and
+ * never goes back to an older term. An election may be forgotten once the floor covers its term.
  *
  * Source: rules P1 and P2.
  */
-export class VotesAreKept implements PoolInvariant {
+class VotesAreKept implements PoolInvariant {
   readonly name = 'votes are kept';
   readonly source = 'rules P1, P2';
   readonly kind = 'safety';
@@ -157,8 +157,8 @@ export class VotesAreKept implements PoolInvariant {
     const { by, state } = event;
     const before = this.#held.get(by);
     this.#held.set(by, state);
-    const breach = before === undefined ? undefined : findViolation(before, state);
-    return breach === undefined ? undefined : `${by} ${breach}, at ${instant(nowMs)}`;
+    const violation = before === undefined ? undefined : findViolation(before, state);
+    return violation === undefined ? undefined : `${by} ${violation}, at ${instant(nowMs)}`;
   }
 }
 
@@ -181,23 +181,23 @@ function findViolation(before: VoterDurableState, state: VoterDurableState): str
   return undefined;
 }
 
-/** The number of frames that are remembered of each session. A candidacy has fewer. */
+/** The number of heartbeats that are remembered per session. A candidacy has fewer. */
 const MAX_FRAMES = 100;
 
 /**
- * A vote is on the disk of its voter before the answer that gives it is sent.
+ * A vote is on the disk of its voter before the response that grants it is sent.
  *
  * Source: rule P1, votes.
  */
-export class VotesAreDurable implements PoolInvariant {
+class VotesAreDurable implements PoolInvariant {
   readonly name = 'durable before shown';
   readonly source = 'rule P1';
   readonly kind = 'safety';
   readonly hears = ['durable', 'sent'] as const;
   readonly messages = ['frame', 'answer'] as const;
   readonly #disks = new Map<string, VoterDurableState>();
-  /** The terms in which votes are asked for, by session and frame. */
-  readonly #asked = new Map<Session, Map<number, ReadonlyMap<ElectionName, number>>>();
+  /** The terms in which votes are requested, by session and heartbeat. */
+  readonly #requested = new Map<Session, Map<number, ReadonlyMap<ElectionName, number>>>();
 
   observe(event: PoolWorldEvent, world: PoolWorldView): string | undefined {
     if (event.kind === 'durable') this.#disks.set(event.by, event.state);
@@ -209,21 +209,22 @@ export class VotesAreDurable implements PoolInvariant {
   #note({ session, number, claims }: Frame): void {
     const terms = claims.flatMap(({ election, kind, term }) => (kind === 'stands' ? [[election, term] as const] : []));
     if (terms.length === 0) return;
-    const frames = this.#asked.get(session) ?? new Map<number, ReadonlyMap<ElectionName, number>>();
-    this.#asked.set(session, frames.set(number, new Map(terms)));
+    const frames = this.#requested.get(session) ?? new Map<number, ReadonlyMap<ElectionName, number>>();
+    this.#requested.set(session, frames.set(number, new Map(terms)));
     const [oldest] = frames.keys();
     if (frames.size > MAX_FRAMES && oldest !== undefined) frames.delete(oldest);
   }
 
   #check(voter: string, { session, frame, stances }: Answer, { nowMs, plan }: PoolWorldView): string | undefined {
-    const asked = this.#asked.get(session)?.get(frame);
-    if (asked === undefined) return undefined;
+    const requested = this.#requested.get(session)?.get(frame);
+    if (requested === undefined) return undefined;
     for (const { election, kind } of stances) {
-      const term = asked.get(election);
+      const term = requested.get(election);
       if (kind !== 'standsBy' || term === undefined) continue;
       const [disk, pool] = [this.#disks.get(voter), parsePoolName(plan.pool)];
       const vote = disk?.vote(pool, election);
-      // The election may have been forgotten while the answer waited. The floor then keeps the term used up (rule P2).
+      // The election may have been forgotten while the response was held back. The floor then keeps the term used up
+      // (rule P2).
       if (disk !== undefined && vote === undefined && disk.floor(pool) >= term) continue;
       // A newer vote may have replaced this one.
       if (vote !== undefined && (vote.term > term || (vote.term === term && vote.session === session))) continue;
@@ -234,36 +235,36 @@ export class VotesAreDurable implements PoolInvariant {
 }
 
 /**
- * The leaderships that a process reports fit together. In each election, `elected` and `deposed` come by turns, and
- * both carry the same term. A process that dies reports no loss.
+ * The leaderships that a process reports fit together. In each election, `elected` and `deposed` alternate, and both
+ * carry the same term. A process that dies reports no loss.
  *
  * Source: rule P5.
  */
-export class ElectedThenDeposed implements PoolInvariant {
+class ElectedThenDeposed implements PoolInvariant {
   readonly name = 'elected and deposed alternate';
   readonly source = 'rule P5';
   readonly kind = 'safety';
   readonly hears = ['started', 'elected', 'deposed'] as const;
   /** The term that each member leads, by member and election. */
-  readonly #told = new Map<string, Map<string, number>>();
+  readonly #reported = new Map<string, Map<string, number>>();
 
   observe(event: PoolWorldEvent, { nowMs }: PoolWorldView): string | undefined {
-    if (event.kind === 'started') this.#told.set(event.by, new Map());
+    if (event.kind === 'started') this.#reported.set(event.by, new Map());
     if (event.kind !== 'elected' && event.kind !== 'deposed') return undefined;
     const { kind, by, election, term } = event;
-    const told = this.#told.get(by);
-    const before = told?.get(election);
+    const reported = this.#reported.get(by);
+    const before = reported?.get(election);
     const expected = kind === 'elected' ? undefined : term;
-    if (kind === 'elected') told?.set(election, term);
-    else told?.delete(election);
+    if (kind === 'elected') reported?.set(election, term);
+    else reported?.delete(election);
     if (before === expected) return undefined;
     return `${by} is ${kind} in term ${term} of ${election} at ${instant(nowMs)}, having led ${before ?? 'none'}`;
   }
 }
 
 /**
- * Errors that nothing in a world can cause. Voters with a lost disk may take their seat again, all lists of voters
- * are the same, and no limit is reached. Only a voter that was really replaced or removed may say so.
+ * Errors that nothing in a world can cause. Voters with a lost disk may rejoin, all voters are configured alike, and no
+ * limit is reached. Only a voter that was really replaced or removed may say so.
  */
 const NEVER: ReadonlySet<GraftErrorCode> = new Set([
   'VOTER_DISK_LOST',
@@ -282,7 +283,7 @@ const NEVER: ReadonlySet<GraftErrorCode> = new Set([
  *
  * Source: rules P9 and P11.
  */
-export class NoImpossibleReport implements PoolInvariant {
+class NoImpossibleReport implements PoolInvariant {
   readonly name = 'nothing impossible is reported';
   readonly source = 'rules P9, P11';
   readonly kind = 'safety';
@@ -295,12 +296,12 @@ export class NoImpossibleReport implements PoolInvariant {
   }
 }
 
-/** The longest time that a healed world may need, in promises. */
+/** The longest time that a healed world may need, in multiples of `promiseMs`. */
 const HEALING_PROMISES = 8;
-/** Leases from before the healing have run out after this many promises, unless they were renewed. */
+/** Leases from before the healing have expired after this many `promiseMs`, unless they were renewed. */
 export const LEASE_PROMISES = 1.1;
 
-/** The time between two looks while something is wrong, in milliseconds. */
+/** How often the world is checked while it has not recovered. */
 export const POLL_INTERVAL_MS = 10;
 
 /** The longest time that a healed world with this plan may need until all is well, in milliseconds. */
@@ -309,13 +310,13 @@ export function poolHealingMs({ promiseMs, network, disk }: PoolPlan): number {
 }
 
 /**
- * Once no fault is left, every election that somebody wants gets a leader in time, and every voter stands by it. A
- * voter that does not would be missing for good, and nobody would notice. From then on the leader stays. A lease that
- * the last fault had kept from being renewed may still run out.
+ * Once no fault is left, every election that a member has joined gets a leader in time, and every voter grants it a
+ * lease. A voter that does not would be missing for good, and nobody would notice. From then on the leader stays. A
+ * lease that the last fault had kept from being renewed may still expire.
  *
  * Source: rules P6 and P7.
  */
-export class AllIsWellAfterHealing implements PoolInvariant {
+class AllIsWellAfterHealing implements PoolInvariant {
   readonly name = 'all is well after healing';
   readonly source = 'rules P6, P7';
   readonly kind = 'liveness';
@@ -360,17 +361,17 @@ export function findProblem({ members, voters, pendingChange }: PoolWorldView): 
       if (voter.isRetired) continue;
       const known = voter.status()?.pools[0]?.elections.find((each) => each.election === election);
       if (known?.standsBy?.session === leader.session && known.standsBy.leads) continue;
-      return `${voter.id} stands by ${known?.standsBy?.member ?? 'nobody'} in ${election}, and ${leader.name} leads`;
+      return `${voter.id} grants a lease to ${known?.standsBy?.member ?? 'nobody'} in ${election}, and ${leader.name} leads`;
     }
   }
   return undefined;
 }
 
-/** The time after which new members get shards of others, in promises, and some promises until they have noticed. */
+/** The delay before shards move to new members, plus time for them to notice, in multiples of `promiseMs`. */
 const SETTLING_PROMISES = 10;
-/** The longest time that one shard may need to move, in promises. They move one after the other. */
+/** The longest time that one shard may need to move, in the same unit. Shards move one at a time. */
 const MOVING_PROMISES = 2;
-/** The time for which the spread has to be even before nothing moves any more, in promises. Handovers end meanwhile. */
+/** How long the shards must be balanced before none may move any more, in the same unit. Transfers finish meanwhile. */
 const CALM_PROMISES = 4;
 
 /**
@@ -379,7 +380,7 @@ const CALM_PROMISES = 4;
  *
  * Source: rule P12.
  */
-export class ShardsAreSpread implements PoolInvariant {
+class ShardsAreSpread implements PoolInvariant {
   readonly name = 'shards are spread evenly';
   readonly source = 'rule P12';
   readonly kind = 'liveness';

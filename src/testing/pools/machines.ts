@@ -22,7 +22,7 @@ import type { MemberPlan, PoolPlan, VoterPlan } from './plan.js';
 
 export type PoolDeps = MachineDeps<PoolPlan, PoolWorldEvent>;
 
-/** The process that a copy of the service runs in. */
+/** The process that an instance of the application runs in. */
 export interface PoolServiceContext {
   /** The id of its machine. */
   readonly id: string;
@@ -34,20 +34,20 @@ export interface PoolServiceContext {
   readonly random: Rng;
 }
 
-/** The code of a user's application, which runs in each copy. */
+/** The code of a user's application, which runs in each instance. */
 export interface PoolService {
   /** The option of `Pool.join` with the same name. */
   readonly drainTimeoutMs?: number;
   /**
-   * Called when the copy has joined the pool.
+   * Called when the instance has joined the pool.
    *
-   * An error that it throws ends the world: the call that lets time pass rejects with it. The same holds for an error
-   * of the work under `lead()`. If work should fail in your test, give `lead()` the option `retry`.
+   * An error that it throws ends the world: the call that advances time rejects with it. The same holds for an error of
+   * the work under `lead()`. If work should fail in your test, give `lead()` the option `retry`.
    */
   run?(pool: Pool): Promise<void> | void;
 }
 
-/** Makes the service for each process that starts. */
+/** Creates the service for each process that starts. */
 export type PoolServiceFactory = (context: PoolServiceContext) => PoolService;
 
 /** A machine without a disk, which runs an instance of the application and its `Pool`. */
@@ -189,7 +189,7 @@ function begunJournal({ voters }: PoolPlan, id: string): VoterDurableState {
 
 /** The path of the journal on the disk of every simulated voter. */
 const JOURNAL_PATH = '/journal';
-/** The size of the journal. It has room for four writes only, so that worlds also test how a new file is made. */
+/** The size of the journal. It only has room for four writes, so that worlds also exercise compaction. */
 const JOURNAL_ROOM_BYTES = 16_384;
 
 /** The production journal on a simulated disk. It has no lock, since a simulated machine runs one process at a time. */

@@ -21,9 +21,9 @@ export interface PoolPlan {
   readonly members: readonly MemberPlan[];
   /** The number of shards that all members share, besides their elections. Default: none. */
   readonly shards?: number | undefined;
-  /** The time for which a voter stands by a session after it has heard from it, in milliseconds (rule P4, promise). */
+  /** The duration of a voter's lease grant to a session, in milliseconds (rule P4, promise). */
   readonly promiseMs: number;
-  /** The time after which an election that nobody wants is forgotten, in milliseconds (rule P2, memory). */
+  /** The time after which an election without members is forgotten, in milliseconds (rule P2, memory). */
   readonly forgetAfterMs: number;
   /** True if the voters have met before. Otherwise the world begins with their first start (rule P9, first start). */
   readonly hasBegun: boolean;
@@ -48,7 +48,7 @@ export interface VoterPlan {
   readonly rate: number;
 }
 
-/** A machine without a disk, with a copy of the service. */
+/** A machine without a disk, with an instance of the application. */
 export interface MemberPlan extends VoterPlan {
   /** The elections that it wants to lead, if the world has no service of its own. */
   readonly elections: readonly string[];
@@ -72,33 +72,35 @@ export type PoolFault =
   | CommonFault
   | VoterChange
   /**
-   * A voter loses its disk, and takes its seat with an empty one (rule P9, lost disk). Nothing happens to a member, and
-   * nothing while another voter has no seat, since a majority has to be left.
+   * A voter loses its disk, and rejoins with an empty one (rule P9, lost disk). Does nothing to a member, or while
+   * another voter has not rejoined yet, since a majority must keep its data.
    */
   | { readonly kind: 'loseDisk'; readonly whom: Whom }
   /** Calls `Pool.stepDown()` for this election, or for all that `whom` leads. Nothing happens if it leads none. */
   | { readonly kind: 'stepDown'; readonly whom: Whom; readonly election?: string | undefined };
 
 /**
- * A change that a person makes to the voters (rule P10, replacing voters). It waits until the change before it is over,
- * and until every voter has its seat. `voter` is the name of a voter, on whichever machine it runs by then.
+ * An operator's change to the voters (rule P10, replacing voters). It waits until the previous change is complete, and
+ * every voter is in the configuration. `voter` is the name of a voter, on whichever machine it runs by then.
  */
 export type VoterChange =
   /**
-   * The voter takes its seat on a new machine. The old machine is down or cut off for `awayMs`, and then its voter comes
-   * back with the old disk. Nothing happens with fewer than three voters.
+   * The voter moves to a new machine. The old machine is down or cut off for `awayMs`, and then its voter comes back
+   * with the old disk. Nothing happens with fewer than three voters.
    */
   | { readonly kind: 'loseMachine'; readonly voter: string; readonly how: 'down' | 'cutOff'; readonly awayMs: number }
-  /** A further voter joins. Nothing happens if there is one of that name. */
+  /** Another voter joins. Nothing happens if there is one of that name. */
   | { readonly kind: 'addVoter'; readonly voter: string }
-  /** The voter is taken off the list, and its process runs on. Nothing happens to the only voter. */
+  /** The voter is removed from the configuration, and its process keeps running. Nothing happens to the only voter. */
   | { readonly kind: 'removeVoter'; readonly voter: string };
 
 /** Options of the plan of a pool without faults. */
 export interface CalmPoolPlanOptions {
   /** The seed of everything that is drawn. Default 1. */
   readonly seed?: number;
-  /** The number of copies of the service, which are then called `m1`, `m2` and so on, or their ids. Default 3. */
+  /**
+   * The number of instances of the application, which are then called `m1`, `m2` and so on, or their ids. Default 3.
+   */
   readonly members?: number | readonly string[];
   /** The number of voters, which are then called `v1`, `v2` and so on, or their ids. Default 3. */
   readonly voters?: number | readonly string[];
@@ -108,7 +110,7 @@ export interface CalmPoolPlanOptions {
   readonly promiseMs?: number;
   /** The speed of clocks, by id: 1.05 runs 5 % fast. Default 1. */
   readonly rates?: Readonly<Record<string, number>>;
-  /** The ordinary conditions of the network. Default: delays of 0.2 to 2 ms, and nothing is lost. */
+  /** The baseline conditions of the network. Default: delays of 0.2 to 2 ms, and nothing is lost. */
   readonly weather?: Partial<NetworkPlan>;
 }
 
@@ -123,7 +125,7 @@ export const CALM_POOL_OPTIONS: OptionNames<CalmPoolPlanOptions> = {
 };
 
 /**
- * Makes the plan of a pool in which nothing fails by itself.
+ * Creates the plan of a pool without faults.
  * @throws GraftError `INVALID_ID`, `INVALID_OPTION`.
  */
 export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
@@ -152,7 +154,7 @@ export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
   throw new GraftError('INVALID_OPTION', `two machines are called ${describe(twice)}: give each a name of its own`);
 }
 
-/** Describes a fault in words. `nameOf` names the machine that it concerns, if that is known already. */
+/** @param nameOf resolves a role to the id of a machine, if that is known already. */
 export function describePoolFault(fault: PoolFault, nameOf: (whom: Whom) => string = (whom) => whom): string {
   if (fault.kind === 'loseMachine')
     return `loseMachine of ${fault.voter}, ${fault.how} for ${Math.round(fault.awayMs)} ms`;
@@ -162,7 +164,7 @@ export function describePoolFault(fault: PoolFault, nameOf: (whom: Whom) => stri
   return `stepDown of ${nameOf(fault.whom)}${fault.election === undefined ? '' : ` in ${fault.election}`}`;
 }
 
-/** Describes a world in a few words, for the report of a failure. */
+/** Formats a plan in one line, for a failure report. */
 export function describePoolPlan(plan: PoolPlan): string {
   const { voters, members, shards, promiseMs, hasBegun, network, disk } = plan;
   const rates = [...voters, ...members].filter(({ rate }) => rate !== 1);

@@ -10,32 +10,31 @@ import { derivedRng } from '../random.js';
 import { type PoolDeps, VoterMachine } from './machines.js';
 import type { VoterChange } from './plan.js';
 
-/** The number of looks at a change in the time of one promise. */
 const POLLS_PER_PROMISE = 5;
 
 export interface VoterChangeDeps {
   readonly deps: PoolDeps;
   /** The machines of all voters, past and present. */
   readonly voters: ReadonlyMap<string, VoterMachine>;
-  /** Makes a new machine a part of the world. */
+  /** Adds a machine to the world. */
   readonly install: (machine: VoterMachine) => void;
   readonly strike: (fault: CommonFault) => void;
 }
 
-/** Replaces, adds and removes voters as a person does: one change after the other (rule P10, replacing voters). */
+/** Replaces, adds and removes voters as an operator would: one change at a time (rule P10, replacing voters). */
 export class VoterChanges {
   readonly #world: VoterChangeDeps;
   readonly #pending: VoterChange[] = [];
-  /** Goes on with the change that is under way, and tells whether it is over; `undefined` between two changes. */
+  /** Advances the change in progress, and returns whether it is complete; `undefined` between two changes. */
   #poll: (() => boolean) | undefined;
-  /** Changes that were asked for before the faults ended. A machine that they replace stays up. */
+  /** Changes that were requested before the faults ended. A machine that they replace stays up. */
   #healed: readonly VoterChange[] = [];
 
   constructor(world: VoterChangeDeps) {
     this.#world = world;
   }
 
-  /** The oldest change that is not over. */
+  /** The oldest change that is not complete. */
   get pending(): VoterChange | undefined {
     return this.#pending[0];
   }
@@ -45,12 +44,12 @@ export class VoterChanges {
     if (this.#pending.length === 1) this.#tick();
   }
 
-  /** Lets the pending changes go on without any further fault. */
+  /** Lets the pending changes finish without injecting more faults. */
   heal(): void {
     this.#healed = [...this.#pending];
   }
 
-  /** Two lost disks at a time would leave no majority of three, and only a person could decide to begin anew. */
+  /** Two lost disks at a time would leave no majority of three, and only an operator could decide to start over. */
   loseDisk(id: string): void {
     const present = this.#present();
     const voter = present.find((each) => each.id === id);
@@ -67,7 +66,7 @@ export class VoterChanges {
     if (this.pending !== undefined) clock.setTimer(plan.promiseMs / POLLS_PER_PROMISE, () => this.#tick());
   }
 
-  /** @returns true if the change is over, or makes no sense. */
+  /** @returns true if the change is complete or does not apply. */
   #advance(change: VoterChange): boolean {
     const { emit } = this.#world.deps;
     const present = this.#present();
@@ -101,7 +100,7 @@ export class VoterChanges {
     return isVoter;
   }
 
-  /** @returns a function that tells whether the new voter has its seat. */
+  /** @returns a function that returns whether the new voter is in the configuration. */
   #startMachine(name: string): () => boolean {
     const { deps, voters, install } = this.#world;
     const planned = deps.plan.voters;
@@ -117,7 +116,7 @@ export class VoterChanges {
   }
 }
 
-/** Does the work of `graft voters remove`, on the network of a world. It never gives up. */
+/** Does the work of `graft voters remove`, on the network of a world. It retries until it succeeds. */
 class VoterRemoval {
   readonly #deps: PoolDeps;
   readonly #change: ListChange;
@@ -143,7 +142,7 @@ class VoterRemoval {
   }
 
   /**
-   * Asks the voters, if it is time.
+   * Sends the next request, if one is due.
    * @returns true once the voter is removed.
    */
   poll(): boolean {

@@ -30,18 +30,15 @@ import {
 } from './plan.js';
 import { VoterChanges } from './voter-changes.js';
 
-/** Options of a {@link PoolWorld}: a plan, or the options of a calm one. */
+/** Options of a {@link PoolWorld}: a plan, or the options for a plan without faults. */
 export interface PoolWorldOptions extends CalmPoolPlanOptions {
-  /**
-   * The plan of the world. Its schedule is ignored here; `runPoolWorld` carries it out. Default: made from the other
-   * options.
-   */
+  /** Default: built from the other options. Its schedule is ignored. */
   readonly plan?: PoolPlan;
-  /** Makes the service of each copy. Default: none, so that nobody leads. */
+  /** Creates the application of each member. Default: none, so no election has a leader. */
   readonly service?: PoolServiceFactory;
-  /** Further invariants, in addition to those of the library. */
+  /** Invariants to check in addition to the library's. */
   readonly invariants?: readonly PoolInvariant[];
-  /** Receivers of all events, or of some. */
+  /** Event listeners. */
   readonly hearers?: readonly PoolHearer[];
 }
 

@@ -186,7 +186,7 @@ describe('a suspended machine', () => {
     expect(clock.nowMs()).toBe(100);
   });
 
-  test('twin: only paused for as long, monotonic time has gone on and the timer is overdue', async () => {
+  test('mutant: only paused for as long, monotonic time has gone on and the timer is overdue', async () => {
     const world = new SimulatedClock({ wallStartMs: 0 });
     const clock = new NodeClock(world);
     const ran: number[] = [];

@@ -133,7 +133,7 @@ describe('a save that a power cut ends', () => {
     }
   });
 
-  test('the twin: a sync alone says yes, and the power cut takes it back', async () => {
+  test('mutant: a sync alone says yes, and the power cut takes it back', async () => {
     const found = new Set<number>();
     const unwritten: Passage = async (step, apply) => {
       if (step !== 'overwrite') apply();
@@ -142,7 +142,7 @@ describe('a save that a power cut ends', () => {
     expect([...found].sort()).toEqual([OLD.term, NEW.term]);
   });
 
-  test('the twin: without the sync before the rename, what is left may be no log at all', async () => {
+  test('mutant: without the sync before the rename, what is left may be no log at all', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const disk = new SimulatedDisk(seededRng(seed));

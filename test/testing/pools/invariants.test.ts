@@ -105,7 +105,7 @@ const CASES: readonly HandMadeCase[] = [
     invariant: 'all is well after healing',
     harm: 'a voter is left behind',
     bad: (world) => world.quiet().at(9_000).led('m1').stoodBy({ v1: 'm1', v2: 'm1' }).looks(),
-    says: /^v3 stands by nobody in a, and m1 leads at 9000\.0 ms/,
+    says: /^v3 grants a lease to nobody in a, and m1 leads at 9000\.0 ms/,
     good: (world) => world.quiet().at(900).led('m1').stoodBy({ v1: 'm1', v2: 'm1' }).looks(),
   },
   {

@@ -71,7 +71,7 @@ test('each command has an index of its own, the same on a replica that has start
   expect(await indexesAfterSnapshot()).toEqual([12, 12]);
 });
 
-test('twin: if a snapshot lacks the last index, the replicas count differently', async () => {
+test('mutant: if a snapshot lacks the last index, the replicas count differently', async () => {
   const { capture } = ReplicatedState.prototype;
   vi.spyOn(ReplicatedState.prototype, 'capture').mockImplementation(function (...args) {
     const [header, ...chunks] = capture.apply(this, args);
@@ -103,7 +103,7 @@ test('a snapshot that is asked for in the middle of an entry has all of it', asy
   expect(await commandsAfterSnapshotInEntry()).toBe(10);
 });
 
-test('twin: one that is captured at once loses acknowledged commands', async () => {
+test('mutant: one that is captured at once loses acknowledged commands', async () => {
   vi.spyOn(ApplyQueue.prototype, 'betweenEntries').mockImplementation(async (look) => look());
   expect(await commandsAfterSnapshotInEntry()).toBe(3);
 });

@@ -28,7 +28,7 @@ test('a proposal right after a start is applied, however long the log is', async
   expect(await world.settled(replica.propose('at once'))).toBe(11);
 });
 
-test('twin: it is refused if the replica does not ask the leader how long the log is', async () => {
+test('mutant: it is refused if the replica does not ask the leader how long the log is', async () => {
   const { world, follower, fill } = await withShortMemory();
   vi.spyOn(Reads.prototype, 'readIndex').mockResolvedValue(0);
   const { replica } = await world.restart(follower, fill);

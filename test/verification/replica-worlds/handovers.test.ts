@@ -25,7 +25,7 @@ test('an heir that lacks an entry gets it first, and wins the next term', async 
   expect(heir.replica.election.term).toBe(term + 1);
 });
 
-test('twin: an heir that is asked at once is refused, and the next term has no leader', async () => {
+test('mutant: an heir that is asked at once is refused, and the next term has no leader', async () => {
   const { world, leader, heir, term } = await withHeirBehind();
   vi.spyOn(Replicator.prototype, 'isCaughtUp').mockReturnValue(true);
   await world.settled(leader.replica.election.transfer({ to: heir.id }).catch(() => undefined));

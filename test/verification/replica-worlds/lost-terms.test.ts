@@ -43,7 +43,7 @@ test('a replica that has lost its directory helps no winner of an older term to 
   expect(await leadsWithOlderToken()).toBe(false);
 });
 
-test('twin: if its answer counts like any other, the fencing token falls', async () => {
+test('mutant: if its answer counts like any other, the fencing token falls', async () => {
   const { onHeartbeatResponse } = LeaderRole.prototype;
   vi.spyOn(LeaderRole.prototype, 'onHeartbeatResponse').mockImplementation(function (this: LeaderRole, answer, at) {
     const round = this.state.leaderState?.rounds.newest ?? 0;

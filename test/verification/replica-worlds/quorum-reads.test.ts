@@ -33,7 +33,7 @@ test('a read by quorum is the newest, also on a replaced leader whose clocks hav
   expect(await readOnReplacedLeader('quorum')).toBe(2);
 });
 
-test('twin: a read by lease is stale there', async () => {
+test('mutant: a read by lease is stale there', async () => {
   expect(await readOnReplacedLeader('lease')).toBe(1);
 });
 

@@ -63,7 +63,7 @@ describe('the leader reaches only the new directory, which has no seat yet, and 
     expect(await mostLeaders({ hasOldFollowers: true })).toBe(1);
   });
 
-  test('twin: if a directory without a seat extends the lease, two replicas lead', async () => {
+  test('mutant: if a directory without a seat extends the lease, two replicas lead', async () => {
     useOldLeaders();
     expect(await mostLeaders({ hasOldFollowers: true })).toBe(2);
   });
@@ -89,7 +89,7 @@ describe('the leader reaches only the former process, which has not learned that
     expect(await mostLeaders()).toBe(1);
   });
 
-  test('twin: if heartbeat responses do not name their directory, two replicas lead', async () => {
+  test('mutant: if heartbeat responses do not name their directory, two replicas lead', async () => {
     expect(await mostLeaders({ hasOldFollowers: true })).toBe(2);
   });
 });
@@ -113,7 +113,7 @@ describe('the seat moves while the lease rests on the former process alone', () 
     expect(await mostLeaders()).toBe(1);
   });
 
-  test('twin: if it votes as soon as it has the seat, two replicas lead', async () => {
+  test('mutant: if it votes as soon as it has the seat, two replicas lead', async () => {
     const { handle } = Elector.prototype;
     vi.spyOn(Elector.prototype, 'handle').mockImplementation(function (input) {
       if (input.kind !== 'seats') return handle.call(this, input);

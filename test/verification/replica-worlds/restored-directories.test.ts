@@ -30,7 +30,7 @@ test('a follower that lacks what it has acknowledged to this leader says so, and
   expect(await startFromBackup({ isLeaderNew: false })).toMatchObject({ errors: ['ENTRIES_LOST'], state: 'CLOSED' });
 });
 
-test('twin: if the leader does not remind it, it stays a voter, and never gets another entry', async () => {
+test('mutant: if the leader does not remind it, it stays a voter, and never gets another entry', async () => {
   vi.spyOn(Progress.prototype, 'acknowledgedBy').mockReturnValue(undefined);
   expect(await startFromBackup({ isLeaderNew: false })).toEqual({ errors: [], state: 'FOLLOWER', commands: 0 });
 });

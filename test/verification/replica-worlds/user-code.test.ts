@@ -77,7 +77,7 @@ describe('an async restore()', () => {
     expect(await commandsAfterRestart()).toBe(3);
   });
 
-  test('twin: if it is not, it overwrites an acknowledged command', async () => {
+  test('mutant: if it is not, it overwrites an acknowledged command', async () => {
     const { restore } = ReplicatedState.prototype;
     vi.spyOn(ReplicatedState.prototype, 'restore').mockImplementation(function (state) {
       restore.call(this, state);
@@ -134,7 +134,7 @@ describe("a follower that restores the leader's snapshot", () => {
     expect(await readDuringRestore()).toEqual([3, 4, []]);
   });
 
-  test('twin: a read that only waits for its own index sees it', async () => {
+  test('mutant: a read that only waits for its own index sees it', async () => {
     vi.spyOn(ApplyQueue.prototype, 'restoring', 'get').mockReturnValue(undefined);
     expect(await readDuringRestore()).toEqual([-1, 4, []]);
   });

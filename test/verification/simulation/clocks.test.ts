@@ -45,7 +45,7 @@ describe('a leader that is cut off has lost its lease before another gains one',
     })();
   });
 
-  test('the twin: clocks off by far more than that, the others 40 % fast, and two lead at once', async () => {
+  test('mutant: clocks off by far more than that, the others 40 % fast, and two lead at once', async () => {
     const rates = { b: 1.4, c: 1.4 };
     const run = play(1, { voters: 3, rates }, async (cluster) => void (await isolateLeader(cluster)));
     await expect(run).rejects.toMatchObject({
@@ -78,7 +78,7 @@ describe('a leader whose wall clock is set, again and again', () => {
     await setClock(tellsUptime);
   });
 
-  test('the twin: loses its term where that is unknown, since the machine may have slept', async () => {
+  test('mutant: loses its term where that is unknown, since the machine may have slept', async () => {
     await expect(setClock({})).rejects.toThrow('expected undefined to be');
   });
 });
@@ -112,7 +112,7 @@ describe('a leader whose process stands still past its lease', () => {
     },
   );
 
-  test('the twin: were sleep no part of uptime, every sleep would pass for a step, and two would lead', async () => {
+  test('mutant: were sleep no part of uptime, every sleep would pass for a step, and two would lead', async () => {
     await expect(standStill('suspend', { uptimeMs: (_trueMs, monotonicMs) => monotonicMs })).rejects.toMatchObject({
       name: InvariantViolation.name,
       message: expect.stringMatching(/a leads term \d+ and [bc] leads term \d+/),

@@ -28,12 +28,12 @@ export function groundRulesOf({ cluster, machines, timings, preVote }: Plan): Gr
   };
 }
 
-/** Tells whether all clocks keep within the drift that leases allow for. */
+/** Whether all clocks stay within the drift that leases allow for. */
 export function clocksKeepTime({ harm }: Plan): boolean {
   return harm !== 'fastClocks';
 }
 
-/** Tells whether any two quorums share a voter. With more voters than the cluster's size, they need not. */
+/** Whether any two quorums share a voter. With more voters than the cluster's size, they need not. */
 export function quorumsOverlap(plan: Plan): boolean {
   return !groundRulesOf(plan).hasSurplusVoters;
 }

@@ -1,17 +1,23 @@
 import type { Invariant } from '../events.js';
 import type { Plan } from '../plan.js';
 import { groundRulesOf } from './ground-rules.js';
-import { AnswersAreAskedFor, LeasesNeverOverlap, LeaseWasGranted, PromisesAreKept, TokensRise } from './leases.js';
-import { ALeaderAfterHealing, LeaderHeardNoElection, NoChangeWithoutCause } from './liveness.js';
+import {
+  LeaseGrantsAreKept,
+  LeasesNeverOverlap,
+  LeaseWasGranted,
+  ResponsesMatchHeartbeats,
+  TokensRise,
+} from './leases.js';
+import { ALeaderAfterHealing, NoChangeWithoutCause, NoElectionWhileLeaderIsAlive } from './liveness.js';
 import {
   GainedThenLost,
   MemoryIsBounded,
   NobodyLeadsSurplusVoters,
   NothingImpossibleReported,
   ObserversAreSilent,
-  WitnessesNeverStand,
+  WitnessesNeverCampaign,
 } from './roles.js';
-import { NoLeaseWhileHandingOver, TransfersAreAskedFor } from './transfers.js';
+import { NoLeaseDuringTransfer, TransfersAreRequested } from './transfers.js';
 import {
   DurableBeforeShown,
   OneLeaderATerm,
@@ -21,7 +27,7 @@ import {
   VotesAreASet,
 } from './votes.js';
 
-/** Makes all invariants for one world. Those whose failure explains most come first. */
+/** Creates all invariants for one world. Those whose violation is most informative come first. */
 export function everyInvariant(plan: Plan): readonly Invariant[] {
   const rules = groundRulesOf(plan);
   return [
@@ -31,26 +37,26 @@ export function everyInvariant(plan: Plan): readonly Invariant[] {
     new TermsNeverGoBack(),
     new TokensRise(),
     new LeaseWasGranted(rules),
-    new NoLeaseWhileHandingOver(),
+    new NoLeaseDuringTransfer(),
     new DurableBeforeShown(),
     new VotesAreASet(rules),
-    new PromisesAreKept(rules),
-    new AnswersAreAskedFor(),
-    new TransfersAreAskedFor(),
+    new LeaseGrantsAreKept(rules),
+    new ResponsesMatchHeartbeats(),
+    new TransfersAreRequested(),
     new TermsGrowSlowly(rules),
     new GainedThenLost(),
     new NobodyLeadsSurplusVoters(rules),
     new ObserversAreSilent(),
-    new WitnessesNeverStand(rules),
+    new WitnessesNeverCampaign(rules),
     new NothingImpossibleReported(rules),
     new NoChangeWithoutCause(rules),
-    new LeaderHeardNoElection(rules),
+    new NoElectionWhileLeaderIsAlive(rules),
     new ALeaderAfterHealing(rules, plan),
     new MemoryIsBounded(plan),
   ];
 }
 
-/** Makes the invariants that must hold in a world with this plan. */
+/** Creates the invariants that apply to a world with this plan. */
 export function allInvariants(plan: Plan): readonly Invariant[] {
   return everyInvariant(plan).filter((invariant) => invariant.holdsIn?.(plan) ?? true);
 }

@@ -2,10 +2,10 @@ import type { Heartbeat, Message, VoteRequest, VoteResponse } from '../../../bas
 import { quorumSize } from '../../../base/quorum.js';
 import type { WorldEvent } from '../events.js';
 
-/** The newest round that one voter has answered, as far as its answers have arrived. */
-interface Answers {
+/** The newest round whose acknowledgement by one voter has arrived. */
+interface Acks {
   readonly voter: string;
-  answeredRound: number;
+  ackedRound: number;
 }
 
 interface Leader {
@@ -13,31 +13,31 @@ interface Leader {
   term: number;
   quorumRound: number;
   quorumSentAtMs: number;
-  readonly answers: Answers[];
+  readonly acks: Acks[];
 }
 
-/** The promises that a candidate has received together with votes. */
-interface Standing {
+/** The lease grants that a candidate has received together with votes. */
+interface VoteGrants {
   readonly term: number;
   readonly sentAtMs: number;
   readonly voters: Set<string>;
 }
 
 /**
- * Computes leases a second time, to check the leaders. It works in true time, and only with messages: the heartbeats
- * and the requests for promises that were sent, and the answers that have arrived.
+ * Computes leases independently of the production code, in true time, and only from messages: the heartbeats and vote
+ * requests that were sent, and the responses that have arrived.
  */
-export class LeaseReckoning {
+export class LeaseModel {
   readonly #sent = new HeartbeatTimes();
   readonly #leaders = new Map<string, Leader>();
   /**
-   * Answers that were sent before the heartbeat that they seem to answer. They tell a stale leader of a newer term, and
-   * promise nothing.
+   * Responses that were sent before the heartbeat that they seem to acknowledge. They notify a stale leader of a newer
+   * term, and grant nothing.
    */
-  readonly #unasked = new WeakSet<Message>();
+  readonly #unsolicited = new WeakSet<Message>();
   readonly #campaigns = new CampaignTimes();
-  /** By candidate, the voters that have given it their promise together with their vote. */
-  readonly #standing = new Map<string, Standing>();
+  /** By candidate, the voters that granted it a lease with their vote. */
+  readonly #grants = new Map<string, VoteGrants>();
   readonly #others: number;
 
   /** @param size the number of voters in the cluster. */
@@ -55,51 +55,51 @@ export class LeaseReckoning {
         this.#campaigns.note(message, nowMs);
       } else if (message.kind === 'heartbeatResponse') {
         if (this.#sent.sentAtMs(to, message.term, message.round) === Number.NEGATIVE_INFINITY)
-          this.#unasked.add(message);
+          this.#unsolicited.add(message);
       }
     } else if (event.kind === 'delivered') {
       const { message, to } = event;
-      if (message.kind === 'heartbeatResponse' && !this.#unasked.has(message))
-        this.#answer(to, message.term, message.round, message.voter);
-      else if (message.kind === 'voteResponse') this.#stand(to, message);
+      if (message.kind === 'heartbeatResponse' && !this.#unsolicited.has(message))
+        this.#onAck(to, message.term, message.round, message.voter);
+      else if (message.kind === 'voteResponse') this.#onVote(to, message);
     }
   }
 
   /**
-   * The time at which the newest heartbeat of `term` was sent that a quorum has answered. If none was, the time of the
-   * request that a quorum has answered with promises. `-Infinity` before that.
+   * The time at which the newest heartbeat of `term` was sent that a quorum has acknowledged, or else the vote request
+   * that a quorum has answered with lease grants. `-Infinity` before that.
    */
   quorumSentAtMs(id: string, term: number): number {
     const leader = this.#leaders.get(id);
-    const answeredMs = leader === undefined || leader.term !== term ? Number.NEGATIVE_INFINITY : leader.quorumSentAtMs;
-    const standing = this.#standing.get(id);
-    const stands = standing?.term === term && standing.voters.size >= this.#others;
-    return stands ? Math.max(answeredMs, standing.sentAtMs) : answeredMs;
+    const ackedMs = leader === undefined || leader.term !== term ? Number.NEGATIVE_INFINITY : leader.quorumSentAtMs;
+    const grants = this.#grants.get(id);
+    const hasQuorum = grants?.term === term && grants.voters.size >= this.#others;
+    return hasQuorum ? Math.max(ackedMs, grants.sentAtMs) : ackedMs;
   }
 
-  #stand(id: string, response: VoteResponse): void {
+  #onVote(id: string, response: VoteResponse): void {
     const sentAtMs = this.#campaigns.sentAtMs(id, response);
     if (sentAtMs === Number.NEGATIVE_INFINITY || response.voter === undefined) return;
     const { term } = response;
-    const known = this.#standing.get(id);
-    const standing = known?.sentAtMs === sentAtMs ? known : { term, sentAtMs, voters: new Set<string>() };
-    this.#standing.set(id, standing);
-    standing.voters.add(response.voter);
+    const known = this.#grants.get(id);
+    const grants = known?.sentAtMs === sentAtMs ? known : { term, sentAtMs, voters: new Set<string>() };
+    this.#grants.set(id, grants);
+    grants.voters.add(response.voter);
   }
 
-  #answer(id: string, term: number, round: number, voter: string): void {
+  #onAck(id: string, term: number, round: number, voter: string): void {
     const sentAtMs = this.#sent.sentAtMs(id, term, round);
     if (sentAtMs === Number.NEGATIVE_INFINITY) return;
     const leader = this.#leaders.get(id);
     if (leader === undefined) return;
-    let answers = leader.answers.find((known) => known.voter === voter);
-    if (answers === undefined) {
-      answers = { voter, answeredRound: 0 };
-      leader.answers.push(answers);
+    let acks = leader.acks.find((known) => known.voter === voter);
+    if (acks === undefined) {
+      acks = { voter, ackedRound: 0 };
+      leader.acks.push(acks);
     }
-    if (round <= answers.answeredRound) return;
-    answers.answeredRound = round;
-    const quorumRound = reachedBy(this.#others, leader.answers, leader.quorumRound);
+    if (round <= acks.ackedRound) return;
+    acks.ackedRound = round;
+    const quorumRound = reachedBy(this.#others, leader.acks, leader.quorumRound);
     if (quorumRound <= leader.quorumRound) return;
     leader.quorumRound = quorumRound;
     leader.quorumSentAtMs = this.#sent.sentAtMs(id, term, quorumRound);
@@ -110,27 +110,27 @@ export class LeaseReckoning {
     const leader = this.#leaders.get(id);
     if (leader?.term === term && leader.incarnation === incarnation) return;
     const quorumSentAtMs = Number.NEGATIVE_INFINITY;
-    this.#leaders.set(id, { incarnation, term, quorumRound: 0, quorumSentAtMs, answers: [] });
+    this.#leaders.set(id, { incarnation, term, quorumRound: 0, quorumSentAtMs, acks: [] });
   }
 }
 
 /**
- * Finds the newest round that at least `count` voters have answered, if it is newer than `above`; otherwise returns
+ * Finds the newest round that at least `count` voters have acknowledged, if it is newer than `above`; otherwise returns
  * `above`. `Infinity` when `count` is 0.
  */
-function reachedBy(count: number, values: readonly { readonly answeredRound: number }[], above: number): number {
+function reachedBy(count: number, values: readonly { readonly ackedRound: number }[], above: number): number {
   if (count <= 0) return Number.POSITIVE_INFINITY;
   let best = above;
   for (let index = 0; index < values.length; index++) {
-    const candidate = values[index]?.answeredRound ?? 0;
+    const candidate = values[index]?.ackedRound ?? 0;
     if (candidate > best && howManyReach(candidate, values) >= count) best = candidate;
   }
   return best;
 }
 
-function howManyReach(round: number, values: readonly { readonly answeredRound: number }[]): number {
+function howManyReach(round: number, values: readonly { readonly ackedRound: number }[]): number {
   let reached = 0;
-  for (let index = 0; index < values.length; index++) if ((values[index]?.answeredRound ?? 0) >= round) reached += 1;
+  for (let index = 0; index < values.length; index++) if ((values[index]?.ackedRound ?? 0) >= round) reached += 1;
   return reached;
 }
 
@@ -139,7 +139,7 @@ const ROUNDS_KEPT = 256;
 
 interface SentRounds {
   /**
-   * Tells two processes of one node apart. After the loss of a disk, a new process may lead the term of a former one,
+   * Distinguishes two processes of one node. After the loss of a disk, a new process may lead the term of a former one,
    * and counts its rounds from 1 again.
    */
   incarnation: number;
@@ -152,7 +152,7 @@ interface SentRounds {
 export class HeartbeatTimes {
   readonly #leaders = new Map<string, SentRounds>();
 
-  /** Notes a heartbeat when it is sent. The first one of a round counts. */
+  /** Records a heartbeat when it is sent. The first one of a round counts. */
   note({ leader: id, term, round, incarnation }: Heartbeat, nowMs: number): void {
     let leader = this.#leaders.get(id);
     if (leader === undefined) {
@@ -187,13 +187,13 @@ interface Campaign {
 }
 
 /**
- * The times at which each candidate's newest campaign began, if it asks for promises (rule 8, lease). They are in true
- * time.
+ * The times at which each candidate's newest campaign began, if it requests lease grants (rule 8, lease). They are in
+ * true time.
  */
 export class CampaignTimes {
   readonly #campaigns = new Map<string, Campaign>();
 
-  /** Notes a request when it is sent. The first one of a campaign counts. */
+  /** Records a request when it is sent. The first one of a campaign counts. */
   note({ candidate, term, round, standBy }: VoteRequest, nowMs: number): void {
     const known = this.#campaigns.get(candidate);
     if (!standBy || (known?.term === term && known.round === round)) return;
@@ -201,12 +201,12 @@ export class CampaignTimes {
   }
 
   /**
-   * The time at which the request was sent that `response` answers with a promise to `candidate`. `-Infinity` if the
-   * response is no promise.
+   * The time at which the request was sent that `response` acks with a lease grant to `candidate`. `-Infinity` if
+   * the response grants no lease.
    */
   sentAtMs(candidate: string, { granted, standsBy, preVote, term, round }: VoteResponse): number {
     const campaign = this.#campaigns.get(candidate);
-    const isPromise = granted && standsBy && !preVote && campaign?.term === term && campaign.round === round;
-    return isPromise ? campaign.sentAtMs : Number.NEGATIVE_INFINITY;
+    const isGrant = granted && standsBy && !preVote && campaign?.term === term && campaign.round === round;
+    return isGrant ? campaign.sentAtMs : Number.NEGATIVE_INFINITY;
   }
 }

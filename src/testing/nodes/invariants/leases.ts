@@ -4,11 +4,11 @@ import { instant } from '../../engine/report.js';
 import type { Invariant, MemberView, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
 import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
-import { CampaignTimes, HeartbeatTimes, LeaseReckoning } from './lease-model.js';
+import { CampaignTimes, HeartbeatTimes, LeaseModel } from './lease-model.js';
 
 /**
- * At no instant of true time do two nodes lead. A stopped node counts too, since it could go on at that very instant.
- * Time alone can only end leases, so a check after each event misses nothing.
+ * At no instant of true time do two nodes lead. A stopped node counts too, since it could resume at that instant. Time
+ * alone can only end leases, so a check after each event misses nothing.
  *
  * Source: rule 8; diss. 6.4.1.
  */
@@ -39,7 +39,7 @@ export class LeasesNeverOverlap implements Invariant {
 
 /**
  * Every leadership has a greater term than all earlier ones. So a resource that compares fencing tokens accepts the
- * present leader and refuses all former ones. This holds whatever disks are lost.
+ * current leader and rejects all former ones. This holds whatever disks are lost.
  *
  * Source: rules 7 and 8; Burrows, *The Chubby lock service*, 2006, section 2.4.
  */
@@ -68,11 +68,11 @@ export class TokensRise implements Invariant {
 }
 
 /**
- * A node that shows LEADER holds a lease that a quorum has granted.
+ * A node that reports LEADER holds a lease that a quorum has granted.
  *
- * The lease ends one lease duration, by the leader's clock, after the newest heartbeat that a quorum has answered was
- * *sent*. A request that a quorum has answered with promises counts as well. The lease is computed from the messages
- * alone, so that no leader is asked whether it is right about itself.
+ * The lease ends one lease duration, by the leader's clock, after the newest heartbeat that a quorum has acknowledged
+ * was *sent*. A vote request that a quorum has answered with lease grants counts as well. The lease is computed from
+ * the messages alone, independently of the leader's own arithmetic.
  *
  * Source: rule 8; diss. 6.4.1.
  */
@@ -82,15 +82,15 @@ export class LeaseWasGranted implements Invariant {
   readonly kind = 'safety';
   readonly hears = ['sent', 'delivered', 'stateChange', 'step'] as const;
   readonly messages = ['voteRequest', 'voteResponse', 'heartbeat', 'heartbeatResponse'] as const;
-  readonly #reckoning: LeaseReckoning;
+  readonly #model: LeaseModel;
   readonly #leaseMs = new Map<string, number>();
 
   constructor({ size, voters, leaseMs }: GroundRules) {
-    this.#reckoning = new LeaseReckoning(size);
-    // A single voter needs no answers, and sends no heartbeats.
+    this.#model = new LeaseModel(size);
+    // A single voter needs no acknowledgements, and sends no heartbeats.
     if (size === 1) return;
-    // A monotonic clock that stood still while its machine slept does not make a lease longer. Wall time, which runs at
-    // the same rate, ends it.
+    // A monotonic clock that stopped while its machine slept does not make a lease longer. Wall time, which runs at the
+    // same rate, ends it.
     for (const { id, rate } of voters) this.#leaseMs.set(id, leaseMs / rate);
   }
 
@@ -98,10 +98,10 @@ export class LeaseWasGranted implements Invariant {
     switch (event.kind) {
       case 'sent':
       case 'delivered':
-        this.#reckoning.observe(event, world.nowMs);
+        this.#model.observe(event, world.nowMs);
         return undefined;
       case 'step':
-        return this.#look(world);
+        return this.#checkLeaders(world);
       case 'stateChange':
         return event.to === 'LEADER' && world.members.get(event.by)?.isLeader() !== true
           ? `${event.by} shows LEADER of term ${event.term} at ${instant(world.nowMs)} and holds no lease by its own clock`
@@ -111,13 +111,13 @@ export class LeaseWasGranted implements Invariant {
     }
   }
 
-  #look({ members, nowMs }: WorldView): string | undefined {
+  #checkLeaders({ members, nowMs }: WorldView): string | undefined {
     for (const member of members.values()) {
       if (!member.isLeader()) continue;
       const { id, term } = member;
       const leaseMs = this.#leaseMs.get(id);
       if (leaseMs === undefined) continue;
-      const endMs = this.#reckoning.quorumSentAtMs(id, term) + leaseMs;
+      const endMs = this.#model.quorumSentAtMs(id, term) + leaseMs;
       if (nowMs < endMs + ROUNDING_MS) continue;
       const since =
         endMs === Number.NEGATIVE_INFINITY ? 'no quorum ever answered it' : `its lease ended at ${instant(endMs)}`;
@@ -136,46 +136,46 @@ interface Vote {
   readonly round: number;
 }
 
-/** The promises of one voter, in true time. They outlive its processes. */
-interface PromiseRecord {
+/** The lease grants of one voter, in true time. They outlive its processes. */
+interface GrantRecord {
   /** The speed of the clock by which the voter measures them. */
   readonly rate: number;
   /**
-   * The end of its promise to a leader, given with an answer to a heartbeat or with a vote. Until then it must vote for
-   * nobody else.
+   * The end of the lease that it granted with a heartbeat response or a vote. Until then it must not vote for another
+   * node.
    */
-  promisedUntilMs: number;
-  promisedTo: string;
-  promisedInTerm: number;
-  /** The request that it gave its last vote for. Giving the same vote again is no new vote. */
+  grantedUntilMs: number;
+  grantedTo: string;
+  grantedInTerm: number;
+  /** The request that it last voted for. Repeating that vote does not count as a new one. */
   vote: string;
-  /** The end of the wait after a start. A former process may have promised something to a leader. */
+  /** The end of the startup wait. An earlier process may have granted a lease. */
   waitsUntilMs: number;
   /**
-   * The end of the longer wait of a new log. The lost disk may have held a vote for anybody. `Infinity` until a process
-   * has started with the new log.
+   * The end of the longer wait of a new log. The lost disk may have held a vote for any node. `Infinity` until a
+   * process has started with the new log.
    */
   settlesAtMs: number;
-  /** The newest term on its disk, and the newest term that it has heard of from anybody but a candidate. */
+  /** The newest term on its disk, and the newest term that it has received from any node other than a candidate. */
   durableTerm: number;
-  toldTerm: number;
+  receivedTerm: number;
 }
 
 /**
- * No voter breaks a promise by giving a vote or a pre-vote, not even to itself.
+ * No voter violates a lease grant by casting a vote or a pre-vote, not even to itself.
  *
- * - A voter that answered a leader's heartbeat, or gave it a promise with its vote, votes for nobody else as long as
- *   that leader may count on it.
- * - After a start, a voter waits as long as a former process may have promised something. With a new log it waits
+ * - A voter that granted a lease, with a heartbeat response or a vote, votes for no other node while the leader may
+ *   rely on it.
+ * - After a start, a voter waits as long as a lease granted by an earlier process may last. With a new log it waits
  *   longer.
- * - A request in the name of the outgoing leader overrides these two. It overrides neither a promise of a later term
- *   than that leader's, nor the wait of a new log.
- * - A leader whose lease holds gives no vote at all.
- * - While its promise lasts, a voter does not take the term over from a candidate that asks for its vote.
+ * - A vote request for a leadership transfer overrides these two. It overrides neither a grant of a later term than the
+ *   outgoing leader's, nor the wait of a new log.
+ * - A leader whose lease holds never votes.
+ * - While its grant lasts, a voter does not adopt the term of a candidate that requests its vote.
  *
  * Source: rules 7 to 9; diss. 4.2.3, 6.4.1; TiKV 15035.
  */
-export class PromisesAreKept implements Invariant {
+export class LeaseGrantsAreKept implements Invariant {
   readonly name = 'promises are kept';
   readonly source = 'rules 7, 8; diss. 4.2.3';
   readonly kind = 'safety';
@@ -183,8 +183,8 @@ export class PromisesAreKept implements Invariant {
   readonly messages = ['voteRequest', 'voteResponse', 'heartbeat', 'heartbeatResponse', 'timeoutNow'] as const;
   readonly #sent = new HeartbeatTimes();
   readonly #campaigns = new CampaignTimes();
-  readonly #records = new Map<string, PromiseRecord>();
-  /** The terms of outgoing leaders, by the candidate and term of the campaign that they asked for. */
+  readonly #records = new Map<string, GrantRecord>();
+  /** The terms of outgoing leaders, by the candidate and term of the transfer's campaign. */
   readonly #transfers = new Map<string, number>();
   readonly #timings: Timings;
 
@@ -197,7 +197,7 @@ export class PromisesAreKept implements Invariant {
     if (event.kind === 'sent') return this.#onSent(event, world);
     const { nowMs } = world;
     if (event.kind === 'delivered') {
-      this.#hear(event.message, this.#records.get(event.to));
+      this.#onDelivered(event.message, this.#records.get(event.to));
       return undefined;
     }
     const record = 'by' in event ? this.#records.get(event.by) : undefined;
@@ -222,29 +222,25 @@ export class PromisesAreKept implements Invariant {
   }
 
   /**
-   * Notes the term of a message. Requests of candidates do not count, unless an outgoing leader asked for them: a
-   * promise must withstand exactly these.
+   * Records the term of a message. Vote requests do not count, except for transfers: they are what a grant must
+   * withstand.
    */
-  #hear(message: Message, record: PromiseRecord | undefined): void {
+  #onDelivered(message: Message, record: GrantRecord | undefined): void {
     if (record === undefined || message.kind === 'preVoteRequest') return;
     if (message.kind === 'voteRequest' && message.transferTerm === 0) return;
-    record.toldTerm = Math.max(record.toldTerm, message.term);
+    record.receivedTerm = Math.max(record.receivedTerm, message.term);
   }
 
-  #onDurable(
-    event: Extract<WorldEvent, { kind: 'durable' }>,
-    record: PromiseRecord,
-    nowMs: number,
-  ): string | undefined {
+  #onDurable(event: Extract<WorldEvent, { kind: 'durable' }>, record: GrantRecord, nowMs: number): string | undefined {
     const { by, found = false } = event;
     const { term, votedFor } = event.state;
-    // A term that a process finds on its disk was taken by a former process. The wait after a start protects the
-    // promises that came after it.
-    const isTaken = !found && term > record.durableTerm && term > record.toldTerm && votedFor === undefined;
+    // A term that a process finds on its disk was adopted by an earlier process. The startup wait protects the leases
+    // granted since.
+    const isTaken = !found && term > record.durableTerm && term > record.receivedTerm && votedFor === undefined;
     record.durableTerm = term;
-    const untilMs = Math.max(record.promisedUntilMs, record.waitsUntilMs);
+    const untilMs = Math.max(record.grantedUntilMs, record.waitsUntilMs);
     if (!isTaken || nowMs + ROUNDING_MS >= untilMs) return undefined;
-    return `${by} takes term ${term} over from a candidate at ${instant(nowMs)}, and stands by what it promised until ${instant(untilMs)}`;
+    return `${by} takes term ${term} over from a candidate at ${instant(nowMs)}, and its lease grant lasts until ${instant(untilMs)}`;
   }
 
   #onSent({ message, from, to }: Extract<WorldEvent, { message: Message }>, world: WorldView): string | undefined {
@@ -255,7 +251,7 @@ export class PromisesAreKept implements Invariant {
       case 'heartbeatResponse': {
         const record = this.#records.get(from);
         if (record === undefined) return undefined;
-        this.#promise(record, to, message.term, this.#sent.sentAtMs(to, message.term, message.round));
+        this.#recordGrant(record, to, message.term, this.#sent.sentAtMs(to, message.term, message.round));
         return undefined;
       }
       case 'voteRequest':
@@ -267,27 +263,27 @@ export class PromisesAreKept implements Invariant {
         );
       case 'voteResponse':
         if (!message.granted) return undefined;
-        return this.#give(message, from, to, world);
+        return this.#onGranted(message, from, to, world);
       default:
         return undefined;
     }
   }
 
-  /** Checks a vote, and notes the promise that comes with it. */
-  #give(response: VoteResponse, from: string, to: string, world: WorldView): string | undefined {
+  /** Checks a vote, and records the lease grant that comes with it. */
+  #onGranted(response: VoteResponse, from: string, to: string, world: WorldView): string | undefined {
     const { term, preVote, round } = response;
-    const breach = this.#vote({ voter: from, candidate: to, term, preVote, round }, world);
+    const violation = this.#vote({ voter: from, candidate: to, term, preVote, round }, world);
     const record = this.#records.get(from);
-    if (record !== undefined) this.#promise(record, to, term, this.#campaigns.sentAtMs(to, response));
-    return breach;
+    if (record !== undefined) this.#recordGrant(record, to, term, this.#campaigns.sentAtMs(to, response));
+    return violation;
   }
 
-  #promise(record: PromiseRecord, to: string, term: number, askedAtMs: number): void {
-    const untilMs = askedAtMs + this.#timings.electionTimeoutMinMs / record.rate;
-    if (untilMs <= record.promisedUntilMs) return;
-    record.promisedUntilMs = untilMs;
-    record.promisedTo = to;
-    record.promisedInTerm = term;
+  #recordGrant(record: GrantRecord, to: string, term: number, sentAtMs: number): void {
+    const untilMs = sentAtMs + this.#timings.electionTimeoutMinMs / record.rate;
+    if (untilMs <= record.grantedUntilMs) return;
+    record.grantedUntilMs = untilMs;
+    record.grantedTo = to;
+    record.grantedInTerm = term;
   }
 
   #vote(vote: Vote, { nowMs, members }: WorldView): string | undefined {
@@ -295,19 +291,19 @@ export class PromisesAreKept implements Invariant {
     const record = this.#records.get(voter);
     if (record === undefined) return undefined;
     const soon = nowMs + ROUNDING_MS;
-    const question = `${candidate} ${term} ${round}`;
-    const isGivenAgain = !preVote && record.vote === question;
-    if (!preVote) record.vote = question;
+    const request = `${candidate} ${term} ${round}`;
+    const isRepeated = !preVote && record.vote === request;
+    if (!preVote) record.vote = request;
     const isLeader = members.get(voter)?.isLeader() === true;
-    if (!isLeader && soon >= record.promisedUntilMs && soon >= record.waitsUntilMs && soon >= record.settlesAtMs) {
+    if (!isLeader && soon >= record.grantedUntilMs && soon >= record.waitsUntilMs && soon >= record.settlesAtMs) {
       return undefined;
     }
     const transferTerm = preVote ? 0 : (this.#transfers.get(`${candidate} ${term}`) ?? 0);
     const what = `${voter} gives ${candidate} a ${preVote ? 'pre-vote' : 'vote'} in term ${term} at ${instant(nowMs)}`;
     if (isLeader) return `${what}, and leads`;
     if (soon < record.settlesAtMs) return `${what}, with a new log that waits until ${instant(record.settlesAtMs)}`;
-    if (soon < record.promisedUntilMs && transferTerm < record.promisedInTerm && !isGivenAgain) {
-      return `${what}, and has promised ${record.promisedTo} none until ${instant(record.promisedUntilMs)}`;
+    if (soon < record.grantedUntilMs && transferTerm < record.grantedInTerm && !isRepeated) {
+      return `${what}, and has granted ${record.grantedTo} a lease until ${instant(record.grantedUntilMs)}`;
     }
     if (transferTerm > 0 || soon >= record.waitsUntilMs) return undefined;
     return `${what}, and has to wait until ${instant(record.waitsUntilMs)} after its start`;
@@ -315,27 +311,27 @@ export class PromisesAreKept implements Invariant {
 }
 
 /** @param logTerm the term in the log at the start; undefined for a new log. */
-function newRecord(rate: number, logTerm: number | undefined): PromiseRecord {
+function newRecord(rate: number, logTerm: number | undefined): GrantRecord {
   return {
     rate,
-    promisedUntilMs: Number.NEGATIVE_INFINITY,
-    promisedTo: '',
-    promisedInTerm: 0,
+    grantedUntilMs: Number.NEGATIVE_INFINITY,
+    grantedTo: '',
+    grantedInTerm: 0,
     vote: '',
     waitsUntilMs: Number.NEGATIVE_INFINITY,
     settlesAtMs: logTerm === undefined ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY,
     durableTerm: logTerm ?? 0,
-    toldTerm: 0,
+    receivedTerm: 0,
   };
 }
 
 /**
- * An answer with a round belongs to a heartbeat that was sent in the same term. A node that only tells of a newer term
- * must not name a round: the receiver may lead that term by then, and would take the message for a promise.
+ * A heartbeat response with a round answers a heartbeat of the same term. A node that only reports a newer term must
+ * not include a round: the receiver may lead that term by then, and would take the message for a lease grant.
  *
  * Source: rules 8 and 11.
  */
-export class AnswersAreAskedFor implements Invariant {
+export class ResponsesMatchHeartbeats implements Invariant {
   readonly name = 'answers are asked for';
   readonly source = 'rules 8, 11';
   readonly kind = 'safety';

@@ -5,11 +5,11 @@ import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';
 import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
-import { LeaseReckoning } from './lease-model.js';
+import { LeaseModel } from './lease-model.js';
 
-/** The most elections that a healed world may need to agree on a leader. */
+/** The maximum number of elections that a healed world may need to agree on a leader. */
 export const HEALING_ELECTIONS = 5;
-/** The messages of an election: pre-vote, vote and first heartbeat, each there and back. */
+/** The messages of an election: pre-vote, vote and first heartbeat, each with its response. */
 const MESSAGES = 6;
 /** The writes of an election, the candidate's and the voter's. Each has {@link WRITE_STEPS} steps at most. */
 const WRITES = 2;
@@ -25,8 +25,8 @@ export function healingMs({ timings, network, disk }: Plan): number {
  * of the slowest elections, each with the longest election timeout. This holds if a quorum of voters runs and one of
  * them may lead. The leader must also be there at the end of the world.
  *
- * Clocks beyond the allowed drift promise nothing. By a very fast one, an election timeout may end before a round trip
- * does.
+ * Nothing is guaranteed for clocks beyond the allowed drift. On a very fast one, an election timeout may end before a
+ * round trip does.
  *
  * Source: diss. 3.9, availability; rules 5 to 7.
  */
@@ -60,7 +60,7 @@ export class ALeaderAfterHealing implements Invariant {
     const isDue = this.#agreed || tookMs > this.#withinMs;
     this.#agreed = this.#agree(world);
     if (this.#agreed || !isDue || !this.#canElect(world)) return undefined;
-    return `nobody is known to all as the leader at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
+    return `the nodes agree on no leader at ${instant(nowMs)}, ${instant(tookMs)} after the last fault`;
   }
 
   #canElect({ members }: WorldView): boolean {
@@ -85,19 +85,19 @@ export class ALeaderAfterHealing implements Invariant {
   }
 }
 
-/** A voter that answers a leader. */
+/** A voter that acknowledges a leader's heartbeats. */
 interface Follower {
-  lastAnswerMs: number;
-  /** The time since which it has answered without a pause as long as its promise. `Infinity` if it has not. */
+  lastResponseMs: number;
+  /** The time since which it has responded without a gap as long as its lease grant. `Infinity` if it has not. */
   steadySinceMs: number;
 }
 
-/** A leadership that goes on. */
+/** A leadership in progress. */
 interface LeadershipRecord {
   readonly term: number;
   readonly sinceMs: number;
   readonly followers: Map<string, Follower>;
-  /** The newest heartbeat that a quorum has answered in time, and the end of the lease that it grants. */
+  /** The newest heartbeat that a quorum has acknowledged in time, and the end of the lease that it grants. */
   sentAtMs: number;
   leaseEndMs: number;
   /** True if nothing disturbed the lease before this one, so that its end is known. */
@@ -106,17 +106,16 @@ interface LeadershipRecord {
 
 type Loss = Extract<WorldEvent, { kind: 'stateChange' }>;
 
-/** Reasons that lie with the leader's own user or disk. */
+/** Reasons that come from the leader's own application or disk. */
 const OWN_CAUSES: ReadonlySet<string> = new Set(['steppedDown', 'closed', 'persistFailed']);
 /** Reasons that cannot occur in such a world. */
 const NO_CAUSES: ReadonlySet<string> = new Set(['tooManyVoters', 'duplicateId']);
 
 /**
- * A leader that a quorum answers goes on leading, whatever happens to all others.
+ * A leader that a quorum acknowledges stays leader, whatever happens to the other nodes.
  *
- * Its lease does not end before the answers of the quorum run out. While a quorum stands by it, nobody enters a newer
- * term, so a newer term that ends the leadership must be older than that. Apart from this, only the leader's own user
- * and disk can end it.
+ * Its lease lasts as long as the quorum's grants. While they last, no node enters a newer term, so a newer term that
+ * deposes it must have begun earlier. Apart from that, only its own application or disk can end the leadership.
  *
  * Source: rules 6 to 8, 11; diss. 9.6, 4.2.3; the partial partitions of Omni-Paxos, EuroSys 2023.
  */
@@ -138,20 +137,20 @@ export class NoChangeWithoutCause implements Invariant {
   ] as const;
   readonly messages = ['heartbeat', 'heartbeatResponse'] as const;
   readonly #leaderships = new Map<string, LeadershipRecord>();
-  readonly #reckoning: LeaseReckoning;
+  readonly #model: LeaseModel;
   readonly #leaseMs = new Map<string, number>();
   /** The time at which each term was first seen anywhere. */
   readonly #bornAtMs = new Map<number, number>();
-  /** The process of each voter that was the last to answer a leader, by leader and voter. */
-  readonly #answeredBy = new Map<string, Incarnation>();
+  /** The process of each voter that was the last to respond to a leader, by leader and voter. */
+  readonly #responders = new Map<string, Incarnation>();
   readonly #others: number;
   readonly #preVote: boolean;
   readonly #steadyGapMs: number;
   readonly #preVoteRoundMs: number;
   #newestTerm = 0;
   /**
-   * The last time at which a clock was stopped or set, or a new process appeared. Answers from before may count for
-   * less than they seem to.
+   * The last time at which a clock was stopped or set, or a new process appeared. Earlier responses may count for less
+   * than they seem to.
    */
   #disturbedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -159,7 +158,7 @@ export class NoChangeWithoutCause implements Invariant {
     const rates = voters.map(({ rate }) => rate);
     this.#others = quorumSize(size) - 1;
     this.#preVote = preVote;
-    this.#reckoning = new LeaseReckoning(size);
+    this.#model = new LeaseModel(size);
     this.#steadyGapMs = timings.electionTimeoutMinMs / Math.max(...rates);
     this.#preVoteRoundMs = timings.electionTimeoutMinMs / Math.min(...rates);
     for (const { id, rate } of voters) this.#leaseMs.set(id, leaseMs / rate);
@@ -177,13 +176,13 @@ export class NoChangeWithoutCause implements Invariant {
         return undefined;
       case 'sent':
       case 'delivered':
-        this.#reckoning.observe(event, nowMs);
+        this.#model.observe(event, nowMs);
         if (event.kind === 'delivered' && event.message.kind === 'heartbeatResponse') {
           this.#onProcess(event.to, event.message, nowMs);
-          this.#prolong(event.to, nowMs);
+          this.#extendLease(event.to, nowMs);
         }
         if (event.kind === 'sent' && event.message.kind === 'heartbeatResponse' && event.message.round > 0) {
-          this.#onAnswer(event.to, event.message.term, event.from, nowMs);
+          this.#onResponse(event.to, event.message.term, event.from, nowMs);
         }
         return undefined;
       case 'stopped':
@@ -203,7 +202,9 @@ export class NoChangeWithoutCause implements Invariant {
         if (event.to === 'LEADER') {
           this.#leaderships.set(event.by, this.#begin(event, nowMs));
         }
-        return event.from === 'LEADER' && leadership !== undefined ? this.#judge(event, leadership, world) : undefined;
+        return event.from === 'LEADER' && leadership !== undefined
+          ? this.#checkLoss(event, leadership, world)
+          : undefined;
       }
       default:
         return undefined;
@@ -218,34 +219,34 @@ export class NoChangeWithoutCause implements Invariant {
     }
   }
 
-  #onAnswer(leader: string, term: number, voter: string, nowMs: number): void {
+  #onResponse(leader: string, term: number, voter: string, nowMs: number): void {
     const leadership = this.#leaderships.get(leader);
     if (leadership === undefined || leadership.term !== term) return;
     const follower = leadership.followers.get(voter);
     if (follower === undefined) {
-      // The first answer of a term may have waited for the disk. Steady answers are counted from the second one.
-      leadership.followers.set(voter, { lastAnswerMs: nowMs, steadySinceMs: Number.POSITIVE_INFINITY });
+      // The first response of a term may have waited for the disk. Steady responses are counted from the second one.
+      leadership.followers.set(voter, { lastResponseMs: nowMs, steadySinceMs: Number.POSITIVE_INFINITY });
       return;
     }
-    if (nowMs - follower.lastAnswerMs >= this.#steadyGapMs) follower.steadySinceMs = Number.POSITIVE_INFINITY;
+    if (nowMs - follower.lastResponseMs >= this.#steadyGapMs) follower.steadySinceMs = Number.POSITIVE_INFINITY;
     else if (follower.steadySinceMs === Number.POSITIVE_INFINITY) follower.steadySinceMs = nowMs;
-    follower.lastAnswerMs = nowMs;
+    follower.lastResponseMs = nowMs;
   }
 
   /**
-   * Notes which process answers for a voter. If it is another one than before, either may be the former process, whose
-   * message came late. Then the leader cannot tell which of them has answered its earlier questions (rule 4, identity).
+   * Records which process responds for a voter. If it has changed, either may be the former process, whose message came
+   * late. Then the leader cannot tell which of them has acknowledged its earlier heartbeats (rule 4, identity).
    */
   #onProcess(leader: string, { voter, incarnation }: HeartbeatResponse, nowMs: number): void {
     const key = `${leader} ${voter}`;
-    const former = this.#answeredBy.get(key);
+    const former = this.#responders.get(key);
     if (former === incarnation) return;
     if (former !== undefined) this.#disturbedAtMs = nowMs;
-    this.#answeredBy.set(key, incarnation);
+    this.#responders.set(key, incarnation);
   }
 
   #begin({ by, term }: { readonly by: string; readonly term: number }, sinceMs: number): LeadershipRecord {
-    const sentAtMs = this.#reckoning.quorumSentAtMs(by, term);
+    const sentAtMs = this.#model.quorumSentAtMs(by, term);
     return {
       term,
       sinceMs,
@@ -256,17 +257,17 @@ export class NoChangeWithoutCause implements Invariant {
     };
   }
 
-  /** Prolongs the lease when an answer arrives. A lease that has ended meanwhile stays so (rule 8, lease). */
-  #prolong(leader: string, nowMs: number): void {
+  /** Extends the lease when a response arrives. An expired lease stays expired (rule 8, lease). */
+  #extendLease(leader: string, nowMs: number): void {
     const leadership = this.#leaderships.get(leader);
     if (leadership === undefined || nowMs >= leadership.leaseEndMs) return;
     // A clock that was set may have ended the last lease. In that case the leader reports it right after this event.
     leadership.isSure = leadership.sentAtMs > this.#disturbedAtMs;
-    leadership.sentAtMs = this.#reckoning.quorumSentAtMs(leader, leadership.term);
+    leadership.sentAtMs = this.#model.quorumSentAtMs(leader, leadership.term);
     leadership.leaseEndMs = leadership.sentAtMs + (this.#leaseMs.get(leader) ?? 0);
   }
 
-  #judge(loss: Loss, leadership: LeadershipRecord, world: WorldView): string | undefined {
+  #checkLoss(loss: Loss, leadership: LeadershipRecord, world: WorldView): string | undefined {
     const { by, term, reason } = loss;
     const what = `${by} loses term ${term} at ${instant(world.nowMs)} (${reason})`;
     if (OWN_CAUSES.has(reason)) return undefined;
@@ -275,7 +276,7 @@ export class NoChangeWithoutCause implements Invariant {
       const { sentAtMs, leaseEndMs, isSure } = leadership;
       const isCaused = !isSure || sentAtMs <= this.#disturbedAtMs || leaseEndMs <= world.nowMs + ROUNDING_MS;
       if (this.#others === 0 || isCaused) return undefined;
-      return `${what}, and a quorum's answers last until ${instant(leaseEndMs)}`;
+      return `${what}, and a quorum's grants last until ${instant(leaseEndMs)}`;
     }
     if (!this.#preVote) return undefined;
     const steadySinceMs = this.#steadySinceMs(leadership, world.nowMs);
@@ -283,14 +284,14 @@ export class NoChangeWithoutCause implements Invariant {
     const bornAtMs = this.#bornAtMs.get(newer) ?? world.nowMs;
     // A quorum that has been steady since then has granted no younger pre-vote, and older ones no longer count.
     if (bornAtMs <= steadySinceMs + this.#preVoteRoundMs) return undefined;
-    return `${what}, and a quorum answers it steadily since ${instant(steadySinceMs)}; term ${newer} began at ${instant(bornAtMs)}`;
+    return `${what}, and a quorum has acknowledged it steadily since ${instant(steadySinceMs)}; term ${newer} began at ${instant(bornAtMs)}`;
   }
 
-  /** The time since which a quorum, with the leader in it, has answered without a pause. `Infinity` if none has. */
+  /** The time since which a quorum, with the leader in it, has responded without a gap. `Infinity` if none has. */
   #steadySinceMs({ followers, sinceMs }: LeadershipRecord, nowMs: number): number {
     const steady: number[] = [sinceMs];
-    for (const { lastAnswerMs, steadySinceMs } of followers.values()) {
-      if (nowMs - lastAnswerMs < this.#steadyGapMs) steady.push(steadySinceMs);
+    for (const { lastResponseMs, steadySinceMs } of followers.values()) {
+      if (nowMs - lastResponseMs < this.#steadyGapMs) steady.push(steadySinceMs);
     }
     steady.sort((a, b) => a - b);
     return Math.max(sinceMs, steady[this.#others] ?? Number.POSITIVE_INFINITY);
@@ -298,7 +299,7 @@ export class NoChangeWithoutCause implements Invariant {
 }
 
 /** The newest heartbeat that has reached a process. */
-interface Heard {
+interface LastHeartbeat {
   incarnation: number;
   term: number;
   round: number;
@@ -307,17 +308,17 @@ interface Heard {
 
 /**
  * A follower campaigns only after its leader has been silent for the election timeout. A heartbeat that arrives while
- * the process is stopped counts too: the process must read it first when it goes on.
+ * the process is stopped counts too: the process must read it first when it resumes.
  *
  * Source: rules 5 and 10; docs/internals/election.md, section 2; diss. 3.4.
  */
-export class LeaderHeardNoElection implements Invariant {
+export class NoElectionWhileLeaderIsAlive implements Invariant {
   readonly name = 'leader heard, no election';
   readonly source = 'rule 5; docs/internals/election.md, section 2';
   readonly kind = 'liveness';
   readonly hears = ['started', 'durable', 'saveFailed', 'delivered', 'stateChange'] as const;
   readonly messages = ['heartbeat'] as const;
-  readonly #heard = new Map<string, Heard>();
+  readonly #heartbeats = new Map<string, LastHeartbeat>();
   /** The time at which the last write of each disk has ended. */
   readonly #writtenAtMs = new Map<string, number>();
   readonly #silenceMs = new Map<string, number>();
@@ -326,7 +327,7 @@ export class LeaderHeardNoElection implements Invariant {
     for (const { id, rate } of voters) this.#silenceMs.set(id, timings.electionTimeoutMinMs / rate);
   }
 
-  /** Not demanded where a term may have two leaders: neither is followed then (rule 14, impossible things). */
+  /** Waived where a term may have two leaders: neither is followed then (rule 14, impossible things). */
   holdsIn(plan: Plan): boolean {
     return quorumsOverlap(plan);
   }
@@ -334,7 +335,7 @@ export class LeaderHeardNoElection implements Invariant {
   observe(event: WorldEvent, world: WorldView): string | undefined {
     switch (event.kind) {
       case 'started':
-        this.#heard.delete(event.by);
+        this.#heartbeats.delete(event.by);
         return undefined;
       case 'durable':
       case 'saveFailed':
@@ -342,43 +343,42 @@ export class LeaderHeardNoElection implements Invariant {
         return undefined;
       case 'delivered': {
         const { message, to } = event;
-        if (message.kind === 'heartbeat') this.#hear(to, message, world);
+        if (message.kind === 'heartbeat') this.#onHeartbeat(to, message, world);
         return undefined;
       }
       case 'stateChange': {
         const { by, from, to, reason } = event;
         if (from !== 'FOLLOWER' || reason !== 'electionTimeout') return undefined;
-        const heard = this.#heard.get(by);
+        const last = this.#heartbeats.get(by);
         const silenceMs = this.#silenceMs.get(by);
-        if (heard === undefined || silenceMs === undefined) return undefined;
+        if (last === undefined || silenceMs === undefined) return undefined;
         const { nowMs } = world;
         // If a write had to end first, the node may have decided to campaign long before.
-        if (nowMs - heard.atMs + ROUNDING_MS >= silenceMs || this.#writtenAtMs.get(by) === nowMs) return undefined;
-        return `${by} shows ${to} at ${instant(nowMs)}, and was sent a heartbeat of term ${heard.term} at ${instant(heard.atMs)}`;
+        if (nowMs - last.atMs + ROUNDING_MS >= silenceMs || this.#writtenAtMs.get(by) === nowMs) return undefined;
+        return `${by} shows ${to} at ${instant(nowMs)}, and was sent a heartbeat of term ${last.term} at ${instant(last.atMs)}`;
       }
       default:
         return undefined;
     }
   }
 
-  #hear(
+  #onHeartbeat(
     id: string,
     message: { readonly term: number; readonly round: number; readonly incarnation: number },
     { members, nowMs }: WorldView,
   ): void {
     const { term, round, incarnation } = message;
     if (term < (members.get(id)?.term ?? 0)) return;
-    const heard = this.#heard.get(id);
-    if (heard === undefined) {
-      this.#heard.set(id, { incarnation, term, round, atMs: nowMs });
+    const last = this.#heartbeats.get(id);
+    if (last === undefined) {
+      this.#heartbeats.set(id, { incarnation, term, round, atMs: nowMs });
       return;
     }
-    const isOld =
-      term < heard.term || (term === heard.term && incarnation === heard.incarnation && round <= heard.round);
+    const isOld = term < last.term || (term === last.term && incarnation === last.incarnation && round <= last.round);
     if (isOld) return;
-    heard.incarnation = incarnation;
-    heard.term = term;
-    heard.round = round;
-    heard.atMs = nowMs;
+    last.incarnation = incarnation;
+    last.term = term;
+    last.round = round;
+    last.atMs = nowMs;
   }
 }

@@ -6,7 +6,7 @@ import type { Fault, Plan } from '../plan.js';
 import { type GroundRules, quorumsOverlap } from './ground-rules.js';
 
 /** The last change that a process has reported. */
-interface Told {
+interface Reported {
   state: State;
   /** The term that it leads, if it leads. */
   leads: number | undefined;
@@ -14,8 +14,8 @@ interface Told {
 
 /**
  * The changes that a process reports fit together. Each change begins with the state that the last one ended with.
- * Leadership is gained and lost by turns, and a loss carries the term of the gain. Nothing is reported after CLOSED. A
- * process that dies reports no loss.
+ * Gains and losses of leadership alternate, and a loss carries the term of the gain. Nothing is reported after CLOSED.
+ * A process that dies reports no loss.
  *
  * Source: rule 8; docs/internals/election.md, section 2: loss comes first, and no gain has to be taken back.
  */
@@ -24,21 +24,21 @@ export class GainedThenLost implements Invariant {
   readonly source = 'rule 8; docs/internals/election.md, section 2';
   readonly kind = 'safety';
   readonly hears = ['started', 'crashed', 'closed', 'stateChange'] as const;
-  readonly #told = new Map<string, Told>();
+  readonly #reported = new Map<string, Reported>();
 
   observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
     switch (event.kind) {
       case 'started':
         // Changes may be reported before the call that starts the process has returned.
-        if (!this.#told.has(event.by)) this.#told.set(event.by, { state: 'FOLLOWER', leads: undefined });
+        if (!this.#reported.has(event.by)) this.#reported.set(event.by, { state: 'FOLLOWER', leads: undefined });
         return undefined;
       case 'crashed':
       case 'closed':
-        this.#told.delete(event.by);
+        this.#reported.delete(event.by);
         return undefined;
       case 'stateChange': {
-        const breach = this.#change(event);
-        return breach === undefined ? undefined : `${event.by} ${breach}, at ${instant(nowMs)}`;
+        const violation = this.#change(event);
+        return violation === undefined ? undefined : `${event.by} ${violation}, at ${instant(nowMs)}`;
       }
       default:
         return undefined;
@@ -46,32 +46,32 @@ export class GainedThenLost implements Invariant {
   }
 
   #change({ by, from, to, term }: Extract<WorldEvent, { kind: 'stateChange' }>): string | undefined {
-    let told = this.#told.get(by);
-    if (told === undefined) {
-      told = { state: 'FOLLOWER', leads: undefined };
-      this.#told.set(by, told);
+    let reported = this.#reported.get(by);
+    if (reported === undefined) {
+      reported = { state: 'FOLLOWER', leads: undefined };
+      this.#reported.set(by, reported);
     }
-    const { state, leads } = told;
-    told.state = to;
-    told.leads = to === 'LEADER' ? term : undefined;
-    if (state === 'CLOSED') return `tells of ${to} after CLOSED`;
+    const { state, leads } = reported;
+    reported.state = to;
+    reported.leads = to === 'LEADER' ? term : undefined;
+    if (state === 'CLOSED') return `reports ${to} after CLOSED`;
     if (from !== state) return `leaves ${from}, and has shown ${state}`;
-    if (from === to) return `tells of ${to} twice running`;
+    if (from === to) return `reports ${to} twice in a row`;
     if (leads !== undefined && leads !== term) return `loses term ${term}, and leads term ${leads}`;
     return undefined;
   }
 }
 
 /**
- * The time until surplus voters must be noticed, in longest election timeouts. By then a leader that all others hear
- * has heard from all of them.
+ * The time until surplus voters must be noticed, in maximum election timeouts. By then a leader that reaches all others
+ * has had a response from each.
  */
 const TIMEOUTS = 2;
 
 /**
- * Nobody goes on leading while more voters are alive than the cluster's size, once they hear each other: two quorums
- * need not share a voter then. Somebody may start to lead now and then, since surplus voters that keep silent are
- * forgotten for a while.
+ * No node stays leader while more voters are alive than the cluster's size and can reach each other, because two
+ * quorums need not overlap then. A node may still be elected briefly, since silent surplus voters are forgotten after a
+ * while.
  *
  * Source: rule 3.
  */
@@ -140,7 +140,7 @@ export class ObserversAreSilent implements Invariant {
  *
  * Source: rule 10.
  */
-export class WitnessesNeverStand implements Invariant {
+export class WitnessesNeverCampaign implements Invariant {
   readonly name = 'witnesses never stand';
   readonly source = 'rule 10';
   readonly kind = 'safety';
@@ -159,7 +159,7 @@ export class WitnessesNeverStand implements Invariant {
 }
 
 /**
- * Errors that nothing in a world can cause. No process is configured wrongly, no stranger sends messages, and no hook
+ * Errors that nothing in a world can cause. No process is misconfigured, no unknown host sends messages, and no hook
  * throws. `WORK_FAILED` is missing: it is right to report work that still runs when its node leads again.
  */
 const NEVER: ReadonlySet<GraftErrorCode> = new Set([
@@ -201,31 +201,31 @@ export class NothingImpossibleReported implements Invariant {
 }
 
 /**
- * The most frames that one node sends to another one in a request interval. It asks twice, answers as often, and leads.
+ * The maximum number of frames from one node to another per request interval: two requests, two responses, and
+ * heartbeats.
  */
-const FRAMES_AN_INTERVAL = 8;
+const FRAMES_PER_INTERVAL = 8;
 /**
- * The most timers of one machine. A process has one for its rules, one turn of the event loop, one for a write, and one
- * for its driver.
+ * The maximum number of timers per machine. A process has one for its rules, one turn of the event loop, one for a
+ * write, and one for its driver.
  */
-const TIMERS_A_MACHINE = 16;
+const TIMERS_PER_MACHINE = 16;
 /** The timers of one fault: one for its end, and one for its consequences. */
-const TIMERS_A_FAULT = 2;
+const TIMERS_PER_FAULT = 2;
 /**
  * Faults during which messages pile up: in a frozen network, before a stopped process, or in a node that waits for a
- * write and then answers everything at once.
+ * write and then responds to everything at once.
  */
 const HOLDING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['freeze', 'pause', 'suspend', 'hangWrites']);
 /** The timers of the world itself, for its next fault and its end. */
 const TIMERS_OF_THE_WORLD = 16;
 
 /**
- * The numbers of frames and timers are limited. Frames are limited by the messages that nodes may send while the
- * slowest one is on its way. Timers are limited by the frames. So neither a repeated question nor its answers ever
- * multiply.
+ * The numbers of frames and timers are bounded: frames by what nodes may send while the slowest one is in flight, and
+ * timers by the frames. So retries and their responses never multiply.
  *
- * The limit depends on the faults that really took place: on the greatest delay so far, and on the time for which
- * messages piled up.
+ * The bound depends on the faults that were injected: on the maximum delay so far, and on the time for which messages
+ * piled up.
  *
  * Source: rule 15, "nor grow its memory without bound"; TigerBeetle's TIGER_STYLE, a limit on everything.
  */
@@ -237,10 +237,7 @@ export class MemoryIsBounded implements Invariant {
   readonly #machines: number;
   readonly #requestIntervalMs: number;
   #slowestMs: number;
-  /**
-   * The number of faults that hold messages up at present, the time since which they do, and the time for which earlier
-   * ones did.
-   */
+  /** The number of active faults that hold messages back, since when they have, and for how long earlier ones did. */
   #holds = 0;
   #heldSinceMs = 0;
   #heldMs = 0;
@@ -258,17 +255,17 @@ export class MemoryIsBounded implements Invariant {
       this.#widen(event, nowMs);
       return undefined;
     }
-    const mostFrames = this.#mostFrames(nowMs);
-    if (inFlight > mostFrames) {
-      return `${inFlight} frames are under way at ${instant(nowMs)}, and at most ${mostFrames} should be`;
+    const maxFrames = this.#maxFrames(nowMs);
+    if (inFlight > maxFrames) {
+      return `${inFlight} frames are in flight at ${instant(nowMs)}, and at most ${maxFrames} should be`;
     }
-    // Messages for a stopped process are no longer on their way. They wait in its event loop.
-    const mostTimers =
-      mostFrames + this.#machines * TIMERS_A_MACHINE + this.#faults * TIMERS_A_FAULT + TIMERS_OF_THE_WORLD;
-    if (pendingTimers <= mostTimers) return undefined;
+    // Messages for a stopped process are no longer in flight. They wait in its event loop.
+    const maxTimers =
+      maxFrames + this.#machines * TIMERS_PER_MACHINE + this.#faults * TIMERS_PER_FAULT + TIMERS_OF_THE_WORLD;
+    if (pendingTimers <= maxTimers) return undefined;
     const timers = pendingTimers - world.serviceTimers;
-    if (timers <= mostTimers) return undefined;
-    return `${timers} timers wait at ${instant(nowMs)}, and at most ${mostTimers} should`;
+    if (timers <= maxTimers) return undefined;
+    return `${timers} timers wait at ${instant(nowMs)}, and at most ${maxTimers} should`;
   }
 
   #widen({ begins, ends }: Extract<WorldEvent, { kind: 'fault' }>, nowMs: number): void {
@@ -284,10 +281,10 @@ export class MemoryIsBounded implements Invariant {
     }
   }
 
-  #mostFrames(nowMs: number): number {
+  #maxFrames(nowMs: number): number {
     const heldMs = this.#heldMs + (this.#holds > 0 ? nowMs - this.#heldSinceMs : 0);
     const intervals = 1 + (this.#slowestMs + heldMs) / this.#requestIntervalMs;
     // Every frame may be repeated once. A process also sends to its own id (rule 4, identity).
-    return Math.ceil(2 * this.#machines ** 2 * FRAMES_AN_INTERVAL * intervals);
+    return Math.ceil(2 * this.#machines ** 2 * FRAMES_PER_INTERVAL * intervals);
   }
 }

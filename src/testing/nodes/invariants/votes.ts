@@ -47,9 +47,9 @@ export class OneLeaderATerm implements Invariant {
 }
 
 /**
- * A voter gives one vote in a term, for ever. Its grants, its own candidacy and its disk name the same candidate, also
+ * A voter casts at most one vote per term. Its grants, its own candidacy and its disk name the same candidate, also
  * after a restart. A disk that holds a vote keeps it as long as it keeps the term. A voter whose disk was replaced
- * forgets its votes, and gives none in those terms again.
+ * forgets its votes, and never votes in those terms again.
  *
  * Source: rules 1 and 7; diss. 3.4, 3.8.
  */
@@ -100,8 +100,8 @@ export class OneVoteATerm implements Invariant {
 }
 
 /**
- * Neither the term on a disk nor the term that a process shows ever goes back. Only a crash may do that to a term that
- * had not reached the disk, since nobody else was told of it.
+ * Neither the term on a disk nor the term that a process reports ever decreases. Only a crash may do that to a term
+ * that had not reached the disk, since no other node has seen it.
  *
  * Source: rule 1; diss. 3.3.
  */
@@ -131,13 +131,13 @@ export class TermsNeverGoBack implements Invariant {
         this.#shown.set(event.by, this.#durable.get(event.by) ?? 0);
         return undefined;
       case 'step':
-        return this.#look(world);
+        return this.#checkTerms(world);
       default:
         return undefined;
     }
   }
 
-  #look({ members, nowMs }: WorldView): string | undefined {
+  #checkTerms({ members, nowMs }: WorldView): string | undefined {
     for (const { id, term, condition } of members.values()) {
       if (condition === 'down') continue;
       const before = this.#shown.get(id);
@@ -192,8 +192,8 @@ export class DurableBeforeShown implements Invariant {
 }
 
 /**
- * The part of the disk that a message relies on. Pre-votes rely on nothing (rule 6, pre-vote), and refusals promise
- * nothing.
+ * The part of the disk that a message relies on. Pre-votes rely on nothing (rule 6, pre-vote), and neither do
+ * rejections.
  */
 function relied(message: Message): 'term' | 'vote' | 'nothing' {
   switch (message.kind) {
@@ -210,14 +210,14 @@ function relied(message: Message): 'term' | 'vote' | 'nothing' {
   }
 }
 
-/** The voters that have given one node their vote in one term. */
+/** The voters that have voted for one node in one term. */
 interface Votes {
   readonly term: number;
   readonly voters: Set<string>;
 }
 
 /**
- * A node that acts as a leader has the votes of a quorum: so many different voters have sent it a vote of that term.
+ * A node that acts as a leader has the votes of a quorum: that many distinct voters have sent it a vote of that term.
  * Its own vote counts.
  *
  * Source: rule 2; diss. 3.4.
@@ -265,9 +265,9 @@ export class VotesAreASet implements Invariant {
 }
 
 /** The requests and campaigns of one node. */
-interface Asker {
-  /** The request of its present pre-vote round. `grants` holds the voters that have granted it. */
-  question: PreVoteRequest | undefined;
+interface Campaigner {
+  /** The request of its current pre-vote round. `grants` holds the voters that have granted it. */
+  request: PreVoteRequest | undefined;
   readonly grants: Set<string>;
   /** The term of its newest campaign, and the number of campaigns since its process has started. */
   term: number;
@@ -280,7 +280,7 @@ interface Asker {
  *
  * With pre-vote, a campaign needs the consent of a quorum within one round of requests. So a node that is cut off keeps
  * its term as long as the cut lasts. Without pre-vote, a process raises its term once in each candidacy, and no faster.
- * A campaign that an outgoing leader asked for raises it once for each leader.
+ * A leadership transfer raises it once per outgoing leader.
  *
  * Source: rules 5 and 6; diss. 9.6.
  */
@@ -290,7 +290,7 @@ export class TermsGrowSlowly implements Invariant {
   readonly kind = 'safety';
   readonly hears = ['started', 'sent'] as const;
   readonly messages = ['preVoteRequest', 'voteResponse', 'voteRequest'] as const;
-  readonly #askers = new Map<string, Asker>();
+  readonly #nodes = new Map<string, Campaigner>();
   readonly #quorum: number;
   readonly #preVote: boolean;
   readonly #candidacyMs: number;
@@ -303,46 +303,46 @@ export class TermsGrowSlowly implements Invariant {
 
   observe(event: WorldEvent, { nowMs }: WorldView): string | undefined {
     if (event.kind === 'started') {
-      const asker = this.#asker(event.by);
-      asker.campaigns = 0;
-      asker.startedAtMs = nowMs;
+      const node = this.#node(event.by);
+      node.campaigns = 0;
+      node.startedAtMs = nowMs;
     }
     if (event.kind !== 'sent') return undefined;
     const { message, from, to } = event;
     switch (message.kind) {
       case 'preVoteRequest': {
-        const asker = this.#asker(from);
-        const { question } = asker;
-        if (question?.round === message.round && question.term === message.term) return undefined;
-        asker.question = message;
-        asker.grants.clear();
+        const node = this.#node(from);
+        const { request } = node;
+        if (request?.round === message.round && request.term === message.term) return undefined;
+        node.request = message;
+        node.grants.clear();
         return undefined;
       }
       case 'voteResponse': {
         if (!message.granted || !message.preVote) return undefined;
-        const asker = this.#asker(to);
-        if (asker.question?.round === message.round && asker.question.term === message.term) asker.grants.add(from);
+        const node = this.#node(to);
+        if (node.request?.round === message.round && node.request.term === message.term) node.grants.add(from);
         return undefined;
       }
       case 'voteRequest': {
-        const asker = this.#asker(from);
-        if (asker.term === message.term) return undefined;
-        const breach = message.transferTerm > 0 ? undefined : this.#campaign(asker, message.term, nowMs);
-        asker.term = message.term;
-        return breach === undefined
+        const node = this.#node(from);
+        if (node.term === message.term) return undefined;
+        const violation = message.transferTerm > 0 ? undefined : this.#campaign(node, message.term, nowMs);
+        node.term = message.term;
+        return violation === undefined
           ? undefined
-          : `${from} campaigns in term ${message.term} at ${instant(nowMs)}, ${breach}`;
+          : `${from} campaigns in term ${message.term} at ${instant(nowMs)}, ${violation}`;
       }
       default:
         return undefined;
     }
   }
 
-  #campaign(asker: Asker, term: number, nowMs: number): string | undefined {
-    asker.campaigns += 1;
-    const { question, grants, campaigns, startedAtMs } = asker;
+  #campaign(node: Campaigner, term: number, nowMs: number): string | undefined {
+    node.campaigns += 1;
+    const { request, grants, campaigns, startedAtMs } = node;
     if (this.#preVote) {
-      const count = 1 + (question?.term === term ? grants.size : 0);
+      const count = 1 + (request?.term === term ? grants.size : 0);
       return count < this.#quorum ? `with the pre-votes of ${count} of ${this.#quorum} voters` : undefined;
     }
     // The campaigns are counted from the start of the process, since each may have waited for the disk before it was
@@ -352,12 +352,12 @@ export class TermsGrowSlowly implements Invariant {
     return `the ${campaigns}th time in ${instant(aliveMs)}`;
   }
 
-  #asker(id: string): Asker {
-    let asker = this.#askers.get(id);
-    if (asker === undefined) {
-      asker = { question: undefined, grants: new Set(), term: -1, campaigns: 0, startedAtMs: Number.NEGATIVE_INFINITY };
-      this.#askers.set(id, asker);
+  #node(id: string): Campaigner {
+    let node = this.#nodes.get(id);
+    if (node === undefined) {
+      node = { request: undefined, grants: new Set(), term: -1, campaigns: 0, startedAtMs: Number.NEGATIVE_INFINITY };
+      this.#nodes.set(id, node);
     }
-    return asker;
+    return node;
   }
 }

@@ -31,7 +31,7 @@ export interface Surroundings {
 const WRITE_FAILURE_RATE = 0.02;
 const LATE_WRITE_RATE = 0.3;
 /** Longer than a round of votes, and now and then than an election timeout. */
-const LONGEST_WRITE_MS = 700;
+const MAX_WRITE_MS = 700;
 
 type Command = Input extends infer One ? (One extends Instant ? Omit<One, keyof Instant> : never) : never;
 
@@ -59,10 +59,10 @@ export class Machine {
       timeline,
       random,
       rate: plan.rate,
-      hear: (message) => this.#hear(message),
+      receive: (message) => this.#receive(message),
       wake: () => this.command({ kind: 'deadline' }),
       // Before any event is told, whoever asks here is answered by the clocks.
-      onGoingOn: () => this.#invariants?.checkLeases(),
+      onResume: () => this.#invariants?.checkLeases(),
     });
     this.#disk = this.#openDisk();
   }
@@ -134,7 +134,7 @@ export class Machine {
     if (this.#elector !== undefined) this.#host.arrive(message);
   }
 
-  #hear(message: Message): void {
+  #receive(message: Message): void {
     if (this.#elector !== undefined) this.#handle({ kind: 'message', message, grantVote: true });
   }
 
@@ -187,7 +187,7 @@ export class Machine {
     const fails = weather.brings('persistFailure') && random() < WRITE_FAILURE_RATE;
     const isLate = weather.brings('lateWrite') && random() < LATE_WRITE_RATE;
     if (fails) this.#invariants?.note('write failed');
-    return { lastsMs: isLate ? random() * random() * LONGEST_WRITE_MS : 0, fails, isStored: !fails || random() < 0.5 };
+    return { lastsMs: isLate ? random() * random() * MAX_WRITE_MS : 0, fails, isStored: !fails || random() < 0.5 };
   }
 
   #store({ term, votedFor, isNew }: Stored): void {

@@ -28,10 +28,10 @@ export class MemberMachine {
       timeline,
       random,
       rate,
-      hear: (command) => this.#handle(command),
+      receive: (command) => this.#handle(command),
       wake: () => this.#handle({ kind: 'deadline' }),
       // Before any event is emitted, a question about leadership is answered by the clocks.
-      onGoingOn: () => invariants.checkLeases(),
+      onResume: () => invariants.checkLeases(),
     });
   }
 
@@ -89,7 +89,7 @@ export class MemberMachine {
     const member = this.#member;
     if (member === undefined) return;
     const { effects, nextDeadlineMs } = member.handle({ ...command, ...this.#host.instant() });
-    for (const effect of effects) this.#owe(effect);
+    for (const effect of effects) this.#perform(effect);
     this.#surroundings.invariants.checkLeases();
     if (this.#member === member) this.#host.setAlarm(nextDeadlineMs);
   }
@@ -107,7 +107,7 @@ export class MemberMachine {
     for (const election of this.wants) this.take({ kind: 'join', election });
   }
 
-  #owe(effect: MemberEffect): void {
+  #perform(effect: MemberEffect): void {
     const { network, invariants, timeline, random } = this.#surroundings;
     switch (effect.kind) {
       case 'won':

@@ -47,7 +47,7 @@ export class VoterMachine {
       timeline,
       random,
       rate,
-      hear: (message) => this.#handle(message),
+      receive: (message) => this.#handle(message),
       wake: () => this.#handle({ kind: 'deadline' }),
     });
   }
@@ -128,12 +128,12 @@ export class VoterMachine {
   #handle(command: VoterCommand): void {
     if (this.#voter === undefined) return;
     const { effects, nextDeadlineMs } = this.#voter.handle({ ...command, nowMs: this.#host.instant().nowMs });
-    for (const effect of effects) this.#owe(effect);
+    for (const effect of effects) this.#perform(effect);
     this.#write();
     this.#host.setAlarm(nextDeadlineMs);
   }
 
-  #owe(effect: VoterEffect): void {
+  #perform(effect: VoterEffect): void {
     const { network, invariants } = this.#surroundings;
     switch (effect.kind) {
       case 'report':
@@ -150,7 +150,7 @@ export class VoterMachine {
       case 'answer':
       case 'introduce':
       case 'sendToVoters':
-        if (effect.after <= this.#durable) this.#letOut(effect);
+        if (effect.after <= this.#durable) this.#release(effect);
         else this.#hold(effect);
         break;
     }
@@ -165,7 +165,7 @@ export class VoterMachine {
     this.#held.push(effect);
   }
 
-  #letOut(effect: Held): void {
+  #release(effect: Held): void {
     const { network } = this.#surroundings;
     if (effect.kind === 'introduce')
       network.toVoters(this, { kind: 'introduction', introduction: effect.introduction });
@@ -191,7 +191,7 @@ export class VoterMachine {
       const held = this.#held;
       this.#held = [];
       for (const effect of held) {
-        if (effect.after <= this.#durable) this.#letOut(effect);
+        if (effect.after <= this.#durable) this.#release(effect);
         else this.#held.push(effect);
       }
       this.#write();

@@ -43,7 +43,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
     invariant: 'no leader change without cause',
     harm: 'a lease runs out that a quorum goes on answering',
     bad: (world) => steady(world, 1000).at(1020).loses('n0', 3),
-    says: /^n0 loses term 3 at 1020\.0 ms \(leaseExpired\), and a quorum's answers last until 1452\.4 ms$/,
+    says: /^n0 loses term 3 at 1020\.0 ms \(leaseExpired\), and a quorum's grants last until 1452\.4 ms$/,
     good: (world) => {
       // Set forward, its wall clock has ended the lease; the answer that comes then revives nothing.
       steady(world, 1000).at(1050).tells({ kind: 'wallClockSet', by: 'n0', ms: 300 });
@@ -55,7 +55,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
     invariant: 'no leader change without cause',
     harm: 'a lease runs out, and every answer came from one and the same process',
     bad: (world) => steady(world, 1000).at(1360).loses('n0', 3),
-    says: /^n0 loses term 3 at 1360\.0 ms \(leaseExpired\), and a quorum's answers last until 1452\.4 ms$/,
+    says: /^n0 loses term 3 at 1360\.0 ms \(leaseExpired\), and a quorum's grants last until 1452\.4 ms$/,
     good: (world) => {
       // Seed 465628: a message of the former n1 arrives late, as if it came from the present process. Answers to
       // earlier heartbeats may come from either of the two.
@@ -69,7 +69,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
     harm: 'a newer term begins while a quorum stands by the leader, and dethrones it',
     bad: (world) =>
       steady(world, 1000).at(1010).shows('n2', { term: 4 }).at(1020).loses('n0', 3, { reason: 'newerTerm', now: 4 }),
-    says: /^n0 loses term 3 at 1020\.0 ms \(newerTerm\), and a quorum answers it steadily since 200\.0 ms; term 4 began at 1010\.0 ms$/,
+    says: /^n0 loses term 3 at 1020\.0 ms \(newerTerm\), and a quorum has acknowledged it steadily since 200\.0 ms; term 4 began at 1010\.0 ms$/,
     good: (world) => {
       // Somebody stood for term 4 before, and was cut off.
       world.shows('n2', { term: 4 });
@@ -123,7 +123,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.quietSinceMs = 1000;
       world.at(6031).steps();
     },
-    says: /^nobody is known to all as the leader at 6031\.0 ms, 5031\.0 ms after the last fault$/,
+    says: /^the nodes agree on no leader at 6031\.0 ms, 5031\.0 ms after the last fault$/,
     good: (world) => {
       world.quietSinceMs = 1000;
       world.at(4000).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
@@ -137,7 +137,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.quietSinceMs = 1000;
       world.shows('n1', { leader: 'n0' }).at(2000).gains('n0', 3).at(6031).steps();
     },
-    says: /^nobody is known to all/,
+    says: /^the nodes agree on no leader/,
     good: (world) => {
       world.quietSinceMs = 1000;
       // Two of three are down: nobody can be elected.
@@ -152,7 +152,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.quietSinceMs = 1000;
       world.shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).at(2000).gains('n0', 3).at(6031).steps();
     },
-    says: /^nobody is known to all/,
+    says: /^the nodes agree on no leader/,
     good: (world) => {
       world.quietSinceMs = 1000;
       for (const id of ['n1', 'n2', 'o0']) world.shows(id, { leader: 'n0' });
@@ -167,7 +167,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.at(10).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
       world.at(9000).loses('n0', 3).tells({ kind: 'end' });
     },
-    says: /^nobody is known to all .* at 9000\.0 ms/,
+    says: /^the nodes agree on no leader at 9000\.0 ms/,
     good: (world) => {
       // It had no time to elect anybody.
       world.quietSinceMs = 8000;
@@ -182,7 +182,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.at(10).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
       world.at(300).loses('n0', 3).tells({ kind: 'end' });
     },
-    says: /^nobody is known to all .* at 300\.0 ms, 300\.0 ms after the last fault$/,
+    says: /^the nodes agree on no leader at 300\.0 ms, 300\.0 ms after the last fault$/,
     good: (world) => {
       world.quietSinceMs = 0;
       world.at(10).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
@@ -200,7 +200,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.at(10).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
       world.at(300).loses('n0', 3).shows('n2', { condition: 'down' }).tells({ kind: 'end' });
     },
-    says: /^nobody is known to all/,
+    says: /^the nodes agree on no leader/,
     good: (world) => {
       world.quietSinceMs = 0;
       world.at(10).shows('n1', { leader: 'n0' }).shows('n2', { leader: 'n0' }).gains('n0', 3);
@@ -217,7 +217,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.inFlight = 200;
       world.at(3).steps();
     },
-    says: /^200 frames are under way at 3\.0 ms, and at most 149 should be$/,
+    says: /^200 frames are in flight at 3\.0 ms, and at most 149 should be$/,
     good: (world) => {
       world.inFlight = 148;
       world.pendingTimers = 150;
@@ -245,7 +245,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.tells({ kind: 'fault', text: 'freeze', begins: FREEZE }).at(1000).inFlight = 4950;
       world.steps();
     },
-    says: /^4950 frames are under way at 1000\.0 ms, and at most 4949 should be$/,
+    says: /^4950 frames are in flight at 1000\.0 ms, and at most 4949 should be$/,
     good: (world) => {
       world.tells({ kind: 'fault', text: 'freeze', begins: FREEZE }).at(1000);
       world.tells({ kind: 'fault', text: 'over', ends: FREEZE }).at(9000).inFlight = 4949;
@@ -259,7 +259,7 @@ export const AVAILABILITY: readonly HandMadeCase[] = [
       world.tells({ kind: 'fault', text: 'storm', begins: STORM }).at(9000).inFlight = 38_545;
       world.steps();
     },
-    says: /^38545 frames are under way at 9000\.0 ms, and at most 38544 should be$/,
+    says: /^38545 frames are in flight at 9000\.0 ms, and at most 38544 should be$/,
     good: (world) => {
       world.tells({ kind: 'fault', text: 'storm', begins: STORM }).at(9000).inFlight = 38_544;
       world.steps();

@@ -87,7 +87,7 @@ export const LEASES: readonly HandMadeCase[] = [
     invariant: 'promises are kept',
     harm: 'a voter that has answered a leader votes for another within the lease',
     bad: (world) => world.at(100).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1).at(590).votes('n1', 'n2', 4),
-    says: /^n1 gives n2 a vote in term 4 at 590\.0 ms, and has promised n0 none until 600\.0 ms$/,
+    says: /^n1 gives n2 a vote in term 4 at 590\.0 ms, and has granted n0 a lease until 600\.0 ms$/,
     good: (world) => world.at(100).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1).at(600).votes('n1', 'n2', 4),
   },
   {
@@ -97,7 +97,7 @@ export const LEASES: readonly HandMadeCase[] = [
       world.happens('started', 'n1').at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1);
       world.happens('crashed', 'n1').at(1010).happens('started', 'n1').at(1400).preVotes('n1', 'n2', 4);
     },
-    says: /^n1 gives n2 a pre-vote in term 4 at 1400\.0 ms, and has promised n0 none until 1500\.0 ms$/,
+    says: /^n1 gives n2 a pre-vote in term 4 at 1400\.0 ms, and has granted n0 a lease until 1500\.0 ms$/,
     good: (world) => {
       world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1).happens('crashed', 'n1').at(1010);
       // In the outgoing leader's name it may.
@@ -111,7 +111,7 @@ export const LEASES: readonly HandMadeCase[] = [
       world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1);
       world.asksForVote('n2', 'n1', 9, { transferTerm: 2 }).at(1400).votes('n1', 'n2', 9);
     },
-    says: /^n1 gives n2 a vote in term 9 at 1400\.0 ms, and has promised n0 none until 1500\.0 ms$/,
+    says: /^n1 gives n2 a vote in term 9 at 1400\.0 ms, and has granted n0 a lease until 1500\.0 ms$/,
     good: (world) => {
       world.at(1000).beats('n0', 'n1', 3, 1).answers('n1', 'n0', 3, 1);
       world.asksForVote('n2', 'n1', 9, { transferTerm: 3 }).at(1400).votes('n1', 'n2', 9);
@@ -157,7 +157,7 @@ export const LEASES: readonly HandMadeCase[] = [
       world.at(100).beats('n0', 'n1', 3, 1).writes('n1', 3).answers('n1', 'n0', 3, 1);
       world.at(300).asksForVote('n2', 'n1', 4).writes('n1', 4);
     },
-    says: /^n1 takes term 4 over from a candidate at 300\.0 ms, and stands by what it promised until 600\.0 ms$/,
+    says: /^n1 takes term 4 over from a candidate at 300\.0 ms, and its lease grant lasts until 600\.0 ms$/,
     good: (world) => {
       world.at(100).beats('n0', 'n1', 3, 1).writes('n1', 3).answers('n1', 'n0', 3, 1);
       // By another way the term may come: a leader of it is heard.

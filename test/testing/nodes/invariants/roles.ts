@@ -47,7 +47,7 @@ export const ROLES: readonly HandMadeCase[] = [
     invariant: 'gained and lost alternate',
     harm: 'something is told after CLOSED',
     bad: (world) => world.changes('n0', { to: 'CLOSED', term: 3 }).changes('n0', { to: 'CANDIDATE', term: 4 }),
-    says: /^n0 tells of CANDIDATE after CLOSED/,
+    says: /^n0 reports CANDIDATE after CLOSED/,
     good: (world) => {
       world.changes('n0', { to: 'CLOSED', term: 3 }).happens('closed', 'n0').happens('started', 'n0');
       world.changes('n0', { to: 'CANDIDATE', term: 4 });
@@ -57,7 +57,7 @@ export const ROLES: readonly HandMadeCase[] = [
     invariant: 'gained and lost alternate',
     harm: 'a state is told twice',
     bad: (world) => world.changes('n0', { from: 'FOLLOWER', to: 'FOLLOWER', term: 3 }),
-    says: /^n0 tells of FOLLOWER twice running/,
+    says: /^n0 reports FOLLOWER twice in a row/,
     good: (world) => world.changes('n0', { to: 'CANDIDATE', term: 3 }),
   },
   {

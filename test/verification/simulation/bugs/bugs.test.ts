@@ -1,4 +1,4 @@
-// The table of deliberate bugs: each is a subclass of what it replaces, and names invariants that there are.
+// The table of mutants: each is a subclass of what it replaces, and names invariants that there are.
 import { expect, test } from 'vitest';
 import * as elector from '../../../../src/core/election/elector.js';
 import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';

@@ -43,7 +43,7 @@ const LOOP: ClassAt = { module: 'src/runtime/step-loop', className: 'StepLoop' }
 const WRITER: ClassAt = { module: 'src/node/log-writer', className: 'LogWriter' };
 const VIEW: ClassAt = { module: 'src/node/status', className: 'StatusView' };
 
-/** The deliberate bugs, each of which the worlds of the first seeds must catch. They are in no code that ships. */
+/** The mutants, each of which the worlds of the first seeds must catch. They are in no code that ships. */
 export const BUGS: readonly Bug[] = [
   elector('WithVoteForgottenOnRestart', 'vote forgotten on restart', '1', {
     breaks: ['one vote a term'],

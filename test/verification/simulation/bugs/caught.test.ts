@@ -1,4 +1,4 @@
-/** The world of its first seed catches each deliberate bug, by the invariant that is there for it. */
+/** The world of its first seed catches each mutant, by the invariant that is there for it. */
 import { describe, expect, test } from 'vitest';
 import { compiledSimulation } from '../../../../scripts/simulate/compile.mjs';
 import { rounds } from '../../../support/rounds.js';

@@ -89,18 +89,18 @@ function indices(text: string | undefined): readonly number[] | undefined {
   throw new UsageError(`--keep is ${JSON.stringify(text)}: give the numbers of faults, such as 3,7,9, or none`);
 }
 
-/** The exit codes of `npm run simulate`, from which a script learns the result. */
+/** The exit codes of `npm run simulate`. */
 export const EXIT = {
   passed: 0,
-  /** Something happened that never may. */
+  /** A safety invariant was violated. */
   safety: 1,
-  /** Something did not happen that has to. */
+  /** A liveness invariant was violated. */
   liveness: 2,
   /** The library, or the simulator, threw. */
   crash: 3,
   usage: 4,
-  /** A run in which something that has to happen in so many worlds never did. */
+  /** A long run never met a coverage condition. */
   idle: 5,
-  /** A deliberate bug was not caught. */
+  /** A mutant was not caught. */
   missed: 6,
 } as const;

@@ -4,7 +4,7 @@ import { SCENARIOS } from './scenarios.js';
 import { type SweepOptions, sweep } from './sweep.js';
 import type { Failure } from './tally.js';
 
-/** Finds the simulator that was compiled with a deliberate bug. */
+/** Finds the simulator that was compiled with a mutant. */
 export type BugHomes = (bug: SoughtBug) => string;
 
 /** So many seeds are tried where the bug does not say within how many it is caught. */
@@ -16,7 +16,7 @@ interface Row {
   readonly tried: number;
 }
 
-/** Tries every deliberate bug, or one, and prints the table of bug and seeds to catch. @returns the exit code. */
+/** Tries every mutant, or one, and prints the table of bug and seeds to catch. @returns the exit code. */
 export async function bugTable(
   { worlds, only, workers }: Extract<Command, { kind: 'bugs' }>,
   { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },

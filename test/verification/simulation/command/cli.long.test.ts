@@ -10,7 +10,7 @@ interface Ended {
   readonly output: string;
 }
 
-/** The command line of a build: the sound one, or one with a deliberate bug in it. */
+/** The command line of a build: the sound one, or one with a mutant in it. */
 async function simulate(args: string, home = sound): Promise<Ended> {
   const lines: string[] = [];
   const command: { readonly main: typeof main } = await import(`${home}/test/verification/simulation/command/cli.js`);
@@ -66,7 +66,7 @@ describe('of the sound library', () => {
   });
 });
 
-describe('of a library with a deliberate bug', () => {
+describe('of a library with a mutant', () => {
   test('a failing seed ends with 1, and tells what broke, in which world, and how to see it again', async () => {
     const { code, output } = await simulate(`--seed ${failing}`, buggy);
     expect(code).toBe(EXIT.safety);

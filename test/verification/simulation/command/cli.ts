@@ -29,10 +29,9 @@ const MAX_PRINTED = 3;
 const COMPARED_SEEDS = 20;
 const PROGRESS_EVERY_MS = 2_000;
 
-/** The output of the command line, and the folder that it was compiled to. */
 export interface CommandDeps {
   readonly print: (text: string) => void;
-  /** The folder with the compiled simulator, and those with deliberate bugs in it. */
+  /** The folder with the compiled simulator, and those with mutants in it. */
   readonly home: string;
   readonly bugHomes: BugHomes;
 }
@@ -101,7 +100,7 @@ async function runMany(
   let printed = 0;
   const onProgress = (tally: Tally): boolean => {
     const nowMs = performance.now();
-    // At once: a long run that is broken off has printed them.
+    // Print failures immediately, in case a long run is interrupted.
     for (const { seed, invariant } of tally.failures.slice(printed)) print(`failed  seed ${seed} (${invariant})`);
     printed = tally.failures.length;
     if (nowMs - printedAtMs >= PROGRESS_EVERY_MS) {
@@ -115,7 +114,7 @@ async function runMany(
   return await conclude(tally, print, worlds);
 }
 
-/** Tells of what failed, the worst first, and says how the run is to end. */
+/** Prints the failures of the most severe kind. @returns the exit code. */
 export async function conclude(
   tally: Tally,
   print: (text: string) => void,

@@ -12,7 +12,7 @@ export interface SweepOptions {
   readonly ranges: readonly { readonly from: number; readonly count: number }[];
   /** The number of worker processes. */
   readonly workers: number;
-  /** The folder with the compiled simulator: with a deliberate bug in it, perhaps. */
+  /** The folder with the compiled simulator: with a mutant in it, perhaps. */
   readonly home: string;
   /** Called with everything so far, after each chunk. `true` ends the sweep. */
   readonly onProgress?: (tally: Tally) => boolean;

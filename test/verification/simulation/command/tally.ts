@@ -6,7 +6,7 @@ export interface Tally {
   readonly worlds: number;
   readonly steps: number;
   readonly simulatedMs: number;
-  /** The number of times that each event has happened which must happen sometimes. */
+  /** How often each coverage condition was met. */
   readonly happened: Readonly<Record<string, number>>;
   /** The number of times that each kind of fault was scheduled. */
   readonly faults: Readonly<Record<string, number>>;
@@ -31,7 +31,7 @@ export const EMPTY_TALLY: Tally = Object.freeze({
   failures: [],
 });
 
-/** Runs the world of one seed, and says what it adds. */
+/** Runs the world of one seed, and returns its tally. */
 export async function tallyOf(name: ScenarioName, seed: number): Promise<Tally> {
   const { plan, verdict, breach, harms, steps, simulatedMs, happened } = await SCENARIOS[name].run(seed);
   const { harm = 'none' } = plan;
@@ -119,12 +119,12 @@ const RARE: ReadonlySet<string> = new Set([
   'a vote is given again after a restart',
   'the voter of a lost machine is back, and still votes, after another one has its seat',
 ]);
-/** From so many worlds on, whatever is not rare must have happened: as many as `--ci` runs always (seeds.ts). */
+/** From this many worlds on, every condition that is not rare must have been met. `--ci` always runs this many. */
 export const MANY_WORLDS = 1_500;
-/** From so many on, all of it. */
+/** From this many on, the rare ones too. */
 const ALL_COVERED_WORLDS = 10_000;
 
-/** The events that should have happened and never did. A short run cannot show that, and gives none. */
+/** The coverage conditions that should have been met and were not. Empty for a short run. */
 export function neverHappened({ worlds, happened }: Pick<Tally, 'worlds' | 'happened'>): readonly string[] {
   if (worlds < MANY_WORLDS) return [];
   return Object.keys(happened).filter(

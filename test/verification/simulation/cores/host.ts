@@ -2,21 +2,21 @@ import type { Instant } from '../../../../src/base/instants.js';
 import type { Timeline } from './timeline.js';
 
 /** The number of messages that are kept while the process does not run. */
-const LONGEST_INBOX = 1000;
+const MAX_INBOX = 1000;
 
 export interface HostOptions<Message> {
   readonly timeline: Timeline;
   readonly random: () => number;
   /** The speed of both clocks. */
   readonly rate: number;
-  readonly hear: (message: Message) => void;
-  /** The time has come that {@link Host.setAlarm} was given, or the event loop goes on after a pause. */
+  readonly receive: (message: Message) => void;
+  /** The time has come that {@link Host.setAlarm} was given, or the event loop resumes after a pause. */
   readonly wake: () => void;
-  /** The event loop is about to go on after a pause. */
-  readonly onGoingOn?: () => void;
+  /** The event loop is about to resume after a pause. */
+  readonly onResume?: () => void;
 }
 
-/** The environment of a process: two clocks, one alarm, and an event loop that can be blocked or put to sleep. */
+/** The environment of a process: two clocks, one alarm, and an event loop that can be paused or suspended. */
 export class Host<Message> {
   readonly #options: HostOptions<Message>;
   /** Counts settings of the alarm: one that was set before the last of them is void. */
@@ -24,7 +24,7 @@ export class Host<Message> {
   #inbox: Message[] = [];
   #blockedUntilMs = 0;
   #asleepUntilMs = 0;
-  /** The monotonic clock showed this at `#sinceMs`, and runs from there. Before, it stands still. */
+  /** The monotonic clock showed this at `#sinceMs`, and runs from there. Before that, it is stopped. */
   #monotonicMs: number;
   #sinceMs = 0;
   #wallAheadMs = 0;
@@ -72,10 +72,10 @@ export class Host<Message> {
   block(forMs: number): void {
     const { timeline } = this.#options;
     this.#blockedUntilMs = Math.max(this.#blockedUntilMs, timeline.nowMs + forMs);
-    timeline.in(this.#blockedUntilMs - timeline.nowMs, () => this.#goOn());
+    timeline.in(this.#blockedUntilMs - timeline.nowMs, () => this.#resume());
   }
 
-  /** The machine sleeps: the monotonic clock stands still. */
+  /** The machine sleeps: the monotonic clock stops. */
   suspend(forMs: number): void {
     if (this.asleep) return;
     const { timeline } = this.#options;
@@ -90,8 +90,8 @@ export class Host<Message> {
   }
 
   arrive(message: Message): void {
-    if (!this.blocked) this.#options.hear(message);
-    else if (this.#inbox.length < LONGEST_INBOX) this.#inbox.push(message);
+    if (!this.blocked) this.#options.receive(message);
+    else if (this.#inbox.length < MAX_INBOX) this.#inbox.push(message);
   }
 
   /** Wakes the process at `deadlineMs` by its own monotonic clock, and at no time that was set before. */
@@ -102,22 +102,22 @@ export class Host<Message> {
     const alarm = this.#alarm;
     const asleepMs = Math.max(0, this.#sinceMs - timeline.nowMs);
     const inMs = Math.max(0, deadlineMs - this.instant().nowMs) / rate;
-    // A hair late, as the division may round to a hair early.
+    // Slightly late, because the division may round down.
     timeline.in(asleepMs + inMs + 1e-6, () => {
       if (this.#alarm === alarm && !this.blocked) this.#options.wake();
     });
   }
 
-  /** The process has died: nothing wakes it, and nothing is left of what it has not heard yet. */
+  /** The process has died: nothing wakes it, and its inbox is discarded. */
   stop(): void {
     this.#alarm += 1;
     this.#inbox = [];
   }
 
   /** Messages that piled up come first, then the timers (docs/internals/election.md, section 2). */
-  #goOn(): void {
+  #resume(): void {
     if (this.blocked) return;
-    this.#options.onGoingOn?.();
+    this.#options.onResume?.();
     for (const message of this.#inbox.splice(0)) this.arrive(message);
     this.#options.wake();
   }

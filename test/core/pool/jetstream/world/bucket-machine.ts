@@ -66,10 +66,10 @@ export class BucketMachine {
       timeline,
       random,
       rate,
-      hear: (command) => this.#handle(command),
+      receive: (command) => this.#handle(command),
       wake: () => this.#handle({ kind: 'deadline' }),
       // Before any event, the application may ask whether it leads, and gets an answer by the clocks.
-      onGoingOn: () => invariants.checkLeases(),
+      onResume: () => invariants.checkLeases(),
     });
   }
 
@@ -128,7 +128,7 @@ export class BucketMachine {
     const member = this.#member;
     if (member === undefined) return;
     const { effects, nextDeadlineMs } = member.handle({ ...command, ...this.#host.instant() });
-    for (const effect of effects) this.#owe(effect);
+    for (const effect of effects) this.#perform(effect);
     this.#surroundings.invariants.checkLeases();
     if (this.#member === member) this.#host.setAlarm(nextDeadlineMs);
   }
@@ -144,7 +144,7 @@ export class BucketMachine {
     if (this.#group !== undefined) this.take({ kind: 'joinGroup', group: this.#group });
   }
 
-  #owe(effect: BucketMemberEffect): void {
+  #perform(effect: BucketMemberEffect): void {
     const { links, bucket, machines, invariants, timeline, random } = this.#surroundings;
     const [member, name] = [this.#member, this.name];
     switch (effect.kind) {
