@@ -115,9 +115,9 @@ export abstract class Machine<Runs extends Program, Plan extends { readonly seed
   /** Starts a process, unless there is one. */
   start(): void {
     if (this.#process !== undefined) return;
-    const { plan, clock: trueTime, network, emit } = this.deps;
+    const { clock: trueTime, network, emit } = this.deps;
     this.life += 1;
-    const rng = derivedRng(plan.seed, `process ${this.id} ${this.life}`);
+    const rng = this.createRng();
     // Each process has its own origin of monotonic time, as after a reboot.
     const offsetMs = Math.floor(1e6 * rng.next());
     const clock = new NodeClock(trueTime, { rate: this.#rate, offsetMs, wallOffsetMs: this.#wallOffsetMs });
@@ -197,6 +197,10 @@ export abstract class Machine<Runs extends Program, Plan extends { readonly seed
 
   /** Starts the program, assigns it to `process.program`, and runs the application. Rejects if either fails. */
   protected abstract run(process: SimulatedProcess<Runs>): Promise<void>;
+
+  protected createRng(): Rng {
+    return derivedRng(this.deps.plan.seed, `process ${this.id} ${this.life}`);
+  }
 
   /** Reports a program's `asyncError`. An exception in a listener of the application ends the world. */
   protected reportError(process: SimulatedProcess<Runs>, { code, message, cause }: GraftError): void {

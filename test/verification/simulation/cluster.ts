@@ -11,7 +11,7 @@ import {
 import { type Clock, steplessClock } from '../../../src/runtime/clock.js';
 import { UPTIME_STEP_MS } from '../../../src/runtime/machine-clocks.js';
 import { Machine, type MachineDeps, type SimulatedProcess } from '../../../src/testing/engine/machine.js';
-import { type LinkConditions, type NodeClock, seededRng } from '../../../src/testing/index.js';
+import type { LinkConditions, NodeClock } from '../../../src/testing/index.js';
 import { Disk } from './disk.js';
 import { Invariants, type LeadershipChange } from './invariants.js';
 import { StoryWorld } from './story-world.js';
@@ -64,6 +64,10 @@ class ClusterMachine extends Machine<Node, { readonly seed: number }, never> {
     this.#cluster = cluster;
   }
 
+  protected override createRng(): Rng {
+    return this.#cluster.rng;
+  }
+
   protected async run(process: SimulatedProcess<Node>): Promise<void> {
     process.program = await this.#cluster.startNode(this.id, process);
   }
@@ -74,7 +78,6 @@ class ClusterMachine extends Machine<Node, { readonly seed: number }, never> {
  * invariants are checked after every event, and any error that a node reports fails the run unless it was expected.
  */
 export class Cluster extends StoryWorld {
-  readonly rng: Rng;
   readonly errors: GraftError[] = [];
   readonly #options: ClusterOptions;
   readonly #invariants = new Invariants();
@@ -90,7 +93,6 @@ export class Cluster extends StoryWorld {
 
   private constructor(seed: number, options: ClusterOptions) {
     super(seed, [0.2, ONE_WAY]);
-    this.rng = seededRng(seed);
     this.#options = options;
     this.network.setConditions(options.network ?? {});
     this.#voters = Array.from({ length: options.voters }, (_, index) => String.fromCharCode(97 + index));
@@ -99,7 +101,6 @@ export class Cluster extends StoryWorld {
 
   #add(id: string, disk: Disk): void {
     const machine = new ClusterMachine({ id, rate: this.#options.rates?.[id] ?? 1, disk }, this, this.deps);
-    machine.life = this.#machines.get(id)?.life ?? 0;
     this.#machines.set(id, machine);
     this.addMachine(machine);
   }

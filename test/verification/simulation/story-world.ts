@@ -1,3 +1,4 @@
+import type { Rng } from '../../../src/base/random.js';
 import type { Note } from '../../../src/testing/engine/coverage.js';
 import type { EndOfFault } from '../../../src/testing/engine/fault-injector.js';
 import {
@@ -17,11 +18,15 @@ interface StoryPlan {
 
 /** The engine without a drawn plan, for tests that script every fault themselves. */
 export abstract class StoryWorld extends Simulation<StoryPlan, never, Note, { readonly nowMs: number }> {
+  /** Shared by the network and the story. */
+  readonly rng: Rng;
   readonly #limitMs: number;
 
   /** @param limitMs the default timeout of `until` and `settled`. */
   constructor(seed: number, delayMs: NetworkPlan['delayMs'], limitMs = DEFAULT_LIMIT_MS) {
-    super({ seed, network: { ...CALM_NETWORK, delayMs } }, {}, seededRng(seed));
+    const rng = seededRng(seed);
+    super({ seed, network: { ...CALM_NETWORK, delayMs } }, {}, rng);
+    this.rng = rng;
     this.#limitMs = limitMs;
   }
 
