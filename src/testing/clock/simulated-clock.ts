@@ -179,7 +179,7 @@ function duration(name: string, ms: number): number {
  *
  * `callback` must not throw.
  */
-export function whenSettled(callback: () => void): void {
+function whenSettled(callback: () => void): void {
   process.nextTick(inMicrotask, callback);
 }
 

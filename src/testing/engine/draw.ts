@@ -2,7 +2,7 @@ import type { PlanRandom } from '../random.js';
 import { type CommonFault, type Death, type DiskPlan, type NetworkPlan, type Whom, WRITE_STEPS } from './plan.js';
 
 /** What drawing a common fault depends on. */
-export interface CommonFaultBasis {
+interface CommonFaultBasis {
   /**
    * The shortest and the longest time after which a silent leader is replaced. The lengths of all faults follow from
    * it.

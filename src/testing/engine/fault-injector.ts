@@ -20,7 +20,7 @@ export interface FaultTarget {
   jumpWall(byMs: number): void;
 }
 
-export interface FaultInjectorDeps {
+interface FaultInjectorDeps {
   readonly clock: Clock;
   readonly network: MemoryNetwork;
   /** The conditions of the network outside storms. */

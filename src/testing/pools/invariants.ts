@@ -305,7 +305,7 @@ export const LEASE_PROMISES = 1.1;
 export const POLL_INTERVAL_MS = 10;
 
 /** The longest time that a healed world with this plan may need until all is well, in milliseconds. */
-export function poolHealingMs({ promiseMs, network, disk }: PoolPlan): number {
+function poolHealingMs({ promiseMs, network, disk }: PoolPlan): number {
   return HEALING_PROMISES * (promiseMs + network.delayMs[1] + disk.stepMs);
 }
 

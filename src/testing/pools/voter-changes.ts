@@ -12,7 +12,7 @@ import type { VoterChange } from './plan.js';
 
 const POLLS_PER_PROMISE = 5;
 
-export interface VoterChangeDeps {
+interface VoterChangeDeps {
   readonly deps: PoolDeps;
   /** The machines of all voters, past and present. */
   readonly voters: ReadonlyMap<string, VoterMachine>;

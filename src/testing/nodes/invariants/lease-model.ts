@@ -201,7 +201,7 @@ export class CampaignTimes {
   }
 
   /**
-   * The time at which the request was sent that `response` acks with a lease grant to `candidate`. `-Infinity` if
+   * The time at which the request was sent that `response` answers with a lease grant to `candidate`. `-Infinity` if
    * the response grants no lease.
    */
   sentAtMs(candidate: string, { granted, standsBy, preVote, term, round }: VoteResponse): number {

@@ -8,7 +8,7 @@ import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS } from '.
 import { LeaseModel } from './lease-model.js';
 
 /** The maximum number of elections that a healed world may need to agree on a leader. */
-export const HEALING_ELECTIONS = 5;
+const HEALING_ELECTIONS = 5;
 /** The messages of an election: pre-vote, vote and first heartbeat, each with its response. */
 const MESSAGES = 6;
 /** The writes of an election, the candidate's and the voter's. Each has {@link WRITE_STEPS} steps at most. */

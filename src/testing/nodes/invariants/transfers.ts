@@ -57,7 +57,7 @@ export class NoLeaseDuringTransfer implements Invariant {
  * Source: rule 9; diss. 3.10.
  */
 export class TransfersAreRequested implements Invariant {
-  readonly name = 'transfers are requested for';
+  readonly name = 'transfers are asked for';
   readonly source = 'rule 9; diss. 3.10';
   readonly kind = 'safety';
   readonly hears = ['crashed', 'closed', 'sent', 'delivered'] as const;

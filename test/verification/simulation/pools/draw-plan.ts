@@ -139,7 +139,7 @@ function drawPoolSchedule(
 const STORIES = { none: 76, lostMachine: 12, oneMore: 4, oneFewer: 4, twoMoreAndBack: 4 };
 
 /** Adds changes of the voters to some of the plans with three voters or more (rule P10, replacing voters). */
-export function withVoterChanges(plan: PoolPlan): PoolPlan {
+function withVoterChanges(plan: PoolPlan): PoolPlan {
   const random = new PlanRandom(derivedRng(plan.seed, 'voter changes'));
   const changes = plan.voters.length < 3 ? [] : drawChanges(random, plan);
   if (changes.length === 0) return plan;
