@@ -4,9 +4,10 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import type { ReplicaSeat } from '../../core/membership/seats.js';
 import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
+import { directFileSystem } from '../files/direct-file-system.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
 import { logFailure } from '../files/file-system.js';
-import { makeDirectory, nodeFileSystem } from '../files/node-file-system.js';
+import { makeDirectory } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
 import { type EntryRange, entriesIn } from './entry-places.js';
@@ -62,7 +63,7 @@ export class DirectoryLogStorage implements LogStorage {
     await makeDirectory(this.#directory);
     const directory = await realpath(this.#directory);
     const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
-    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = nodeFileSystem(process.platform) } = this.#options;
+    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = directFileSystem(process.platform) } = this.#options;
     try {
       const release = () => lock.release();
       const nowMs = () => performance.now();

@@ -2,7 +2,7 @@
 import { copyFile, rename, rm, truncate } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
+import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
 import { segmentPath } from '../../../src/storage/segments/segments.js';
@@ -24,7 +24,7 @@ const ACTS: readonly (readonly [what: string, act: (path: string) => Promise<voi
 async function logWithOneEntry() {
   const directory = await scratchDirectory();
   const clock = { nowMs: 0 };
-  const fs = nodeFileSystem(process.platform);
+  const fs = directFileSystem(process.platform);
   const start = { fs, directory, owner, segmentBytes, release: async () => undefined, nowMs: () => clock.nowMs };
   const user = await LogUser.open({ open: (ports) => SegmentedLog.open(start, ports) });
   onTestFinished(() => user.log.close());

@@ -2,7 +2,7 @@
 
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { ReplicatedMap } from '../../../src/replica/index.js';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
+import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { LeaderDuties } from './leader-duties.js';
@@ -24,7 +24,7 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   const leads = () => (trustsEvents ? toldTerm : election?.fencingToken);
   const duties = await LeaderDuties.begin(settings, { history, leads });
   const owner = { cluster: parseClusterName('chaos'), id: parseNodeId(id) };
-  const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, nodeFileSystem(process.platform));
+  const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, directFileSystem(process.platform));
   const map = await ReplicatedMap.start<string>({
     cluster: { name: 'chaos', voters },
     id,
