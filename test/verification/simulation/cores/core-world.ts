@@ -18,7 +18,8 @@ import { seededRandom } from '../../../support/seeded-random.js';
 import { type Links, Weather } from './links.js';
 import { Timeline } from './timeline.js';
 
-type CoreObservers = Observers<Note, { readonly nowMs: number }>;
+type CoreEvent = Note | { readonly kind: 'step' };
+type CoreObservers = Observers<CoreEvent, { readonly nowMs: number }>;
 
 /** The invariants that a world checks, by name. */
 export type InvariantTable = Readonly<Record<string, Omit<InvariantLabel, 'name'>>>;
@@ -31,7 +32,7 @@ export class Checks {
   readonly seen = new Map<string, number>();
   readonly #table: InvariantTable;
   readonly #timeline: Timeline;
-  readonly #monitor: Monitor<Note, { readonly nowMs: number }>;
+  readonly #monitor: Monitor<CoreEvent, { readonly nowMs: number }>;
 
   constructor(table: InvariantTable, timeline: Timeline, observers?: CoreObservers) {
     this.#table = { ...table, 'the world comes to rest': TOO_BUSY };
@@ -55,7 +56,12 @@ export class Checks {
 
   note(text: string): void {
     this.seen.set(text, (this.seen.get(text) ?? 0) + 1);
-    this.#monitor.dispatch({ kind: 'note', text }, this.#timeline);
+    const [monitor, timeline] = [this.#monitor, this.#timeline];
+    // Only a trace subscribes to steps, to number its lines.
+    for (; monitor.step < timeline.count && monitor.wants('step'); monitor.step++) {
+      monitor.dispatch({ kind: 'step' }, timeline);
+    }
+    monitor.dispatch({ kind: 'note', text }, timeline);
   }
 }
 
@@ -177,7 +183,7 @@ const FORMAT: PlanFormat<CorePlan> = {
 export function coreScenario<Fault extends string>(
   create: (options: CoreWorldOptions<never>) => CoreWorld<Fault>,
   coverage: readonly string[],
-): Scenario<CorePlan, Note, { readonly nowMs: number }> {
+): Scenario<CorePlan, CoreEvent, { readonly nowMs: number }> {
   return {
     ...FORMAT,
     coverage: coverage.map((name) => noted(name)),
