@@ -49,7 +49,7 @@ interface ShownLog {
 }
 
 /** Returns a rejection handler that reports a failure to read `path`. */
-export function unreadable(path: string): (cause: Error) => never {
+function unreadable(path: string): (cause: Error) => never {
   return (cause) => {
     if (cause instanceof GraftError) throw cause;
     throw new GraftError('LOG_READ_FAILED', `log ${path} cannot be read: ${cause.message}`, { cause });

@@ -148,7 +148,7 @@ function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] 
     });
 }
 
-export function counted(count: number, what: string): string {
+function counted(count: number, what: string): string {
   return `${count.toLocaleString('en')} ${what}${count === 1 ? '' : 's'}`;
 }
 

@@ -2,7 +2,7 @@ import type { FileIdentity, LogFileHandle, LogFileSystem } from './file-system.j
 import { unlessMissing } from './file-system.js';
 
 /** The mode that Go graft gives its vote file, so that a service's group can share it. */
-export const LOG_FILE_MODE = 0o660;
+const LOG_FILE_MODE = 0o660;
 
 export interface Replacement {
   readonly file: string;

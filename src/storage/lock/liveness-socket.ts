@@ -101,7 +101,7 @@ type UsePath<T> = (path: string) => Promise<T>;
  * during the call; the socket itself is always in its own directory. Changing the working directory would also do, but
  * that affects every thread of the process.
  */
-export async function withShortPath<T>(path: string, use: UsePath<T>): Promise<T> {
+async function withShortPath<T>(path: string, use: UsePath<T>): Promise<T> {
   if (process.platform === 'linux') return withDescriptor(path, use);
   // TMPDIR can itself be too long, or missing.
   return fits(path) ? use(path) : withAlias(path, [...new Set([tmpdir(), '/tmp'])], use);
@@ -176,7 +176,7 @@ const TRUNCATED_LENGTHS: readonly number[] = [103, 104, 107, 108];
 const TRUNCATED_NAME = /^\.graft-lock-[0-9a-f]+$/;
 
 /** Finds the sockets that an earlier release may have made when it was asked to listen at `path`. */
-export async function findTruncatedSockets(path: string): Promise<readonly string[]> {
+async function findTruncatedSockets(path: string): Promise<readonly string[]> {
   const sockets: string[] = [];
   for (const truncated of truncatedPaths(path)) {
     if ((await unlessMissing(lstat(truncated)))?.isSocket() === true) sockets.push(truncated);
@@ -185,7 +185,7 @@ export async function findTruncatedSockets(path: string): Promise<readonly strin
 }
 
 /** Lets an earlier release reach the socket `path`, by a symbolic link at each truncated name. */
-export async function linkTruncatedNames(path: string): Promise<void> {
+async function linkTruncatedNames(path: string): Promise<void> {
   for (const link of truncatedNames(path)) {
     try {
       await symlink(basename(path), link);
@@ -197,7 +197,7 @@ export async function linkTruncatedNames(path: string): Promise<void> {
 }
 
 /** Removes the links of {@link linkTruncatedNames}, and leaves those of other sockets. */
-export async function unlinkTruncatedNames(path: string): Promise<void> {
+async function unlinkTruncatedNames(path: string): Promise<void> {
   for (const link of truncatedNames(path)) {
     const target = await readlink(link).catch(() => undefined);
     if (target === basename(path)) await rm(link, { force: true });
