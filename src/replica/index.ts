@@ -24,6 +24,7 @@ export type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from '.
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
+export type { BackupProgress, SnapshotOptions, SnapshotStream } from './backups.js';
 export type { MapChange } from './map/map-machine.js';
 export { ReplicatedMap } from './map/replicated-map.js';
 export type { ReplicaOptions, ReplicationOptions } from './options.js';

@@ -61,6 +61,10 @@ export interface ReplicationOptions {
    */
   readonly snapshotAfterBytes?: number | undefined;
   /**
+   * How many snapshot files stay in `directory`. Each of them can be given to `restoreSnapshot`. 1 to 1000. Default 1.
+   */
+  readonly keepSnapshots?: number | undefined;
+  /**
    * How the leader confirms, for this replica's reads, that it has not been deposed. `lease` relies on its clock. `quorum`
    * asks a majority (ReadIndex), which costs a round trip and is safe whatever the clocks do. Replicas may differ in this.
    * Default `lease`.
@@ -102,6 +106,8 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
   readonly reads: 'lease' | 'quorum';
 }
 
+export const MAX_KEPT_SNAPSHOTS = 1_000;
+
 /** The options without a rule are checked by {@link parseReplicaOptions}, or like those of a node. */
 const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   cluster: true,
@@ -113,6 +119,7 @@ const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   priority: true,
   timeoutMs: milliseconds(1),
   snapshotAfterBytes: numberIn(1, Number.POSITIVE_INFINITY, 'bytes, at least 1'),
+  keepSnapshots: integerIn(1, MAX_KEPT_SNAPSHOTS),
   reads: oneOf('lease', 'quorum'),
   drainTimeoutMs: true,
   handler: true,
@@ -208,8 +215,8 @@ function checkSynchronous<Command>(machine: StateMachine<Command, unknown>, code
   }
 }
 
-function parseStorage(
-  { directory, storage }: ReplicationOptions,
+export function parseStorage(
+  { directory, storage, keepSnapshots }: Pick<ReplicationOptions, 'directory' | 'storage' | 'keepSnapshots'>,
   owner: { readonly cluster: ClusterName; readonly id: NodeId },
 ): LogStorage {
   if (directory !== undefined && storage !== undefined) {
@@ -218,6 +225,9 @@ function parseStorage(
   if (storage !== undefined && typeof storage?.open !== 'function') {
     throw new GraftError('INVALID_OPTION', `storage is ${describe(storage)}: give a LogStorage, or a directory`);
   }
+  if (storage !== undefined && keepSnapshots !== undefined) {
+    throw new GraftError('INVALID_OPTION', 'keepSnapshots and storage are both given: it applies only to a directory');
+  }
   if (storage !== undefined) return checkedStorage(storage);
-  return new DirectoryLogStorage({ directory: directory ?? '', owner });
+  return new DirectoryLogStorage({ directory: directory ?? '', owner, keepSnapshots });
 }

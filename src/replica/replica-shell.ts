@@ -10,6 +10,7 @@ import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import { ApplyQueue } from './apply-queue.js';
+import { Backups } from './backups.js';
 import type { ReplicaSettings } from './options.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
@@ -40,6 +41,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly reads: Reads;
   readonly queue: ApplyQueue;
   readonly snapshotTaker: SnapshotTaker;
+  readonly backups: Backups;
   readonly #group: RaftGroup;
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
@@ -111,6 +113,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.reads = new Reads(deps, options.reads);
     this.proposals = new Proposals({ ...deps, reads: this.reads });
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes);
+    this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotSender = new SnapshotSender(deps);
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.delay.adviseReplica();

@@ -7,6 +7,7 @@ import { Node } from '../node/node.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions, type SnapshotStream } from './backups.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';
 import { describeRefused, type StateMachine, toBytes } from './state-machine.js';
@@ -117,6 +118,21 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
       // The caller gets the state machine's own error, as from propose().
       throw error instanceof GraftError && error.code === 'STATE_MACHINE_FAILED' ? (error.cause ?? error) : error;
     }
+  }
+
+  /**
+   * Makes a backup, on any member. It has every write that was acknowledged before this call. `restoreSnapshot` starts a
+   * new cluster from it.
+   *
+   * @example
+   * await pipeline(await replica.snapshot(), createWriteStream('backup.snapshot'));
+   * @throws GraftError as {@link read}; `BUSY` while two other backups are being prepared; `STATE_MACHINE_FAILED`. With
+   *   `stale`, `NO_LEADER` only if this replica has applied nothing.
+   */
+  async snapshot(options: SnapshotOptions = {}): Promise<SnapshotStream> {
+    checkWaiting('snapshot', options, SNAPSHOT_OPTIONS);
+    this.#assertOpen('snapshot');
+    return await this.#shell.backups.create(options);
   }
 
   /** Runs `work` whenever this replica leads, as `Node.lead` does. */

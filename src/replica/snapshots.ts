@@ -75,38 +75,57 @@ export class SnapshotTaker {
   }
 
   async #take(): Promise<void> {
-    const { log, loop, queue } = this.#deps;
-    const captured = await queue.betweenEntries(() => this.#capture());
+    const { clock, log, loop, queue } = this.#deps;
+    const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined || captured.index <= previous) return;
     const { term, index, chunks } = captured;
-    await log.saveSnapshot({ term, index, state: await this.#encode(chunks) });
+    await log.saveSnapshot({ term, index, state: joinChunks(await inTurns(clock, collect(chunks))) });
     if (previous > 0) {
       loop.post({ kind: 'compact', upTo: previous });
       await log.dropPrefix(previous);
     }
     this.#bytesBefore = log.diskBytes;
   }
+}
 
-  #capture(): (LogPosition & { readonly chunks: Iterable<Uint8Array> }) | undefined {
-    const { group, queue, state } = this.#deps;
-    const index = queue.applied;
-    const term = group.replicator?.termOf(index);
-    // Right after a snapshot from the leader was installed, there is nothing new.
-    return term === undefined || index === 0 ? undefined : { term, index, chunks: state.capture() };
+/** Captures the state, which must be between two entries. Undefined if there is none, or its term is unknown. */
+export function captureSnapshot({
+  group,
+  queue,
+  state,
+}: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>):
+  | (LogPosition & { readonly chunks: Iterable<Uint8Array> })
+  | undefined {
+  const index = queue.applied;
+  // Right after a snapshot from the leader was installed, the log does not have that entry yet.
+  const term = group.replicator?.termOf(index);
+  return term === undefined || index === 0 ? undefined : { term, index, chunks: state.capture() };
+}
+
+/** Gathers chunks that are encoded lazily, and yields after each. */
+export function* collect(chunks: Iterable<Uint8Array>): Generator<void, readonly Uint8Array[]> {
+  const encoded: Uint8Array[] = [];
+  for (const chunk of chunks) {
+    encoded.push(chunk);
+    yield;
   }
+  return encoded;
+}
 
-  async #encode(chunks: Iterable<Uint8Array>): Promise<Uint8Array> {
-    const { clock } = this.#deps;
-    const encoded: Uint8Array[] = [];
-    let turnEndsAtMs = clock.nowMs() + TURN_MS;
-    for (const chunk of chunks) {
-      encoded.push(chunk);
-      if (clock.nowMs() < turnEndsAtMs) continue;
-      await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
-      turnEndsAtMs = clock.nowMs() + TURN_MS;
-    }
-    return joinChunks(encoded);
+/** Runs `steps` to their end, and gives the event loop a turn regularly, so that heartbeats are not delayed. */
+export async function inTurns<Result>(
+  clock: Clock,
+  steps: Generator<void, Result>,
+  signal?: AbortSignal,
+): Promise<Result> {
+  let turnEndsAtMs = clock.nowMs() + TURN_MS;
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    if (clock.nowMs() < turnEndsAtMs) continue;
+    await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
+    signal?.throwIfAborted();
+    turnEndsAtMs = clock.nowMs() + TURN_MS;
   }
 }
 

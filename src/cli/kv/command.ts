@@ -1,6 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
 import { NodeMetrics } from '../../metrics/index.js';
 import { Replica } from '../../replica/index.js';
+import { MAX_KEPT_SNAPSHOTS } from '../../replica/options.js';
 import { pause, TimeLimit } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, exitCodeOf, UsageError } from '../exit.js';
@@ -23,6 +24,7 @@ const REPLICA_FLAGS = {
     help: 'lease; or quorum, which does not rely on clocks and costs a round trip',
     default: 'lease',
   },
+  'keep-snapshots': { value: 'N', help: 'snapshot files to keep in DIR, for graft snapshot restore', default: '1' },
   'allow-step-down': NODE_FLAGS['allow-step-down'],
 } as const satisfies Flags;
 
@@ -120,6 +122,7 @@ function readReplicaFlags(flags: FlagValues) {
     directory: flags.required('dir'),
     timings: readTimingFlags(flags),
     priority: flags.count('priority', { min: 1, max: 255 }),
+    keepSnapshots: flags.count('keep-snapshots', { min: 1, max: MAX_KEPT_SNAPSHOTS }),
     reads,
   } as const;
 }

@@ -3,6 +3,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { AsyncQueue } from '../../runtime/async-queue.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import type { SnapshotOptions, SnapshotStream } from '../backups.js';
 import { JsonCheck, jsonCodec } from '../json-codec.js';
 import type { ReplicationOptions } from '../options.js';
 import { Replica } from '../replica.js';
@@ -17,7 +18,7 @@ import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
-  readonly replica: Pick<Replica<MapCommand<Value>, boolean>, 'id' | 'election' | 'lead'>;
+  readonly replica: Pick<Replica<MapCommand<Value>, boolean>, 'id' | 'election' | 'lead' | 'snapshot'>;
   readonly #replica: Replica<MapCommand<Value>, boolean, MapMachine<Value>>;
   readonly #machine: MapMachine<Value>;
   readonly #feeds: ChangeFeeds<MapChange<Value>>;
@@ -125,6 +126,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   changes(): AsyncIterableIterator<MapChange<Value>> {
     return this.#feeds.open();
+  }
+
+  /** Makes a backup, as {@link Replica.snapshot} does. */
+  snapshot(options?: SnapshotOptions): Promise<SnapshotStream> {
+    return this.#replica.snapshot(options);
   }
 
   /** Closes the replica, as {@link Replica.close} does. */

@@ -28,6 +28,8 @@ export interface DirectoryLogStorageOptions {
   readonly owner: LogOwner;
   /** The length of a segment, in bytes. Default: 4 MiB. */
   readonly segmentBytes?: number | undefined;
+  /** How many snapshot files to keep. Default 1. */
+  readonly keepSnapshots?: number | undefined;
   /** Lets tests simulate faults. Default: the machine's file system. */
   readonly fs?: SegmentFileSystem | undefined;
 }
@@ -63,11 +65,16 @@ export class DirectoryLogStorage implements LogStorage {
     await makeDirectory(this.#directory);
     const directory = await realpath(this.#directory);
     const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
-    const { owner, segmentBytes = DEFAULT_SEGMENT_BYTES, fs = directFileSystem(process.platform) } = this.#options;
+    const {
+      owner,
+      keepSnapshots,
+      segmentBytes = DEFAULT_SEGMENT_BYTES,
+      fs = directFileSystem(process.platform),
+    } = this.#options;
     try {
       const release = () => lock.release();
       const nowMs = () => performance.now();
-      return await SegmentedLog.open({ fs, directory, owner, segmentBytes, release, nowMs }, ports);
+      return await SegmentedLog.open({ fs, directory, owner, segmentBytes, keepSnapshots, release, nowMs }, ports);
     } catch (error) {
       await lock.release();
       throw error;

@@ -18,10 +18,10 @@ import {
   type StoredSegments,
   segmentPath,
 } from './segments.js';
-import { SnapshotFiles } from './snapshot-files.js';
+import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.js';
 
 /** The arguments of {@link SegmentedLog.open}. */
-export interface SegmentedLogOptions extends SegmentDirectory {
+export interface SegmentedLogOptions extends SegmentDirectory, SnapshotDirectory {
   /** Releases the directory's lock. Called once, after the log has been closed. */
   readonly release: () => Promise<void>;
   /** Reads a monotonic clock, in milliseconds. */

@@ -1,45 +1,45 @@
 import { join } from 'node:path';
-import { causeText, GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.js';
 import type { LogSnapshot } from '../../core/replication/log.js';
-import { refuse } from '../../wire/fields.js';
-import { WireReader, WireWriter } from '../../wire/protobuf.js';
-import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
 import { replaceFile } from '../files/durable-writes.js';
 import type { LogFileHandle } from '../files/file-system.js';
 import { readIfThere } from '../files/file-system.js';
-import { encodeBatchFile, readBatches } from '../wal/batch-file.js';
 import type { SnapshotPlace } from './log-storage.js';
 import type { LogDirectory } from './segments.js';
+import { decodeSnapshotFile, encodeSnapshotFile } from './snapshot-format.js';
 
-/** The newest version of the format, and the only one so far. */
-const VERSION = 1;
 const NAME = /^\d{16}\.snapshot$/;
+
+export interface SnapshotDirectory extends LogDirectory {
+  /** How many snapshots to keep. The older ones are only for `restoreSnapshot` (rule 42, backups). Default 1. */
+  readonly keepSnapshots?: number | undefined;
+}
 
 /**
  * The snapshots next to a log's segments (docs/internals/replication.md, rule 28, snapshots). Each file is named after
  * its last index, and gets that name only once it is complete and durable.
  */
 export class SnapshotFiles {
-  readonly #log: LogDirectory;
+  readonly #log: SnapshotDirectory;
   /** The open directory of the log. */
   readonly #directory: LogFileHandle;
   #newest: SnapshotPlace | undefined;
 
-  private constructor(log: LogDirectory, directory: LogFileHandle, newest: SnapshotPlace | undefined) {
+  private constructor(log: SnapshotDirectory, directory: LogFileHandle, newest: SnapshotPlace | undefined) {
     this.#log = log;
     this.#directory = directory;
     this.#newest = newest;
   }
 
   /**
-   * Finds the newest snapshot, and removes older ones, which a crash may have left.
+   * Finds the newest snapshot, and removes surplus ones, which a crash may have left. It never falls back to an older
+   * one, since the entries after that are gone.
    * @throws GraftError `LOG_CORRUPT`, or the system's error.
    */
-  static async open(log: LogDirectory, directory: LogFileHandle): Promise<SnapshotFiles> {
-    const names = await namesIn(log);
-    const newest = names.pop();
+  static async open(log: SnapshotDirectory, directory: LogFileHandle): Promise<SnapshotFiles> {
+    const newest = (await namesIn(log)).at(-1);
     const snapshot = newest === undefined ? undefined : await read(log, join(log.directory, newest));
-    for (const name of names) await log.fs.rm(join(log.directory, name), { force: true });
+    await removeSurplus(log);
     return new SnapshotFiles(log, directory, snapshot && placeOf(snapshot));
   }
 
@@ -59,18 +59,19 @@ export class SnapshotFiles {
     if (older !== undefined && older.index >= snapshot.index) return;
     const { fs, directory, owner } = this.#log;
     const { term, index, state } = snapshot;
-    const fields = { version: VERSION, cluster: owner.cluster, lastTerm: term, lastIndex: index, state };
-    const writer = writeSnapshotFile(new WireWriter(), fields);
+    const encoding = encodeSnapshotFile({ cluster: owner.cluster, term, index, state: [state] });
+    let step = encoding.next();
+    while (step.done !== true) step = encoding.next();
     const handle = await replaceFile(fs, {
       file: this.#path(snapshot),
       temporaryFile: join(directory, 'snapshot.tmp'),
       directory: this.#directory,
-      bytes: encodeBatchFile(writer.payload(), 0).bytes,
+      bytes: Buffer.concat(step.value),
     });
     await handle.close();
     this.#newest = placeOf(snapshot);
-    // If this fails, the next start removes it.
-    if (older !== undefined) await fs.rm(this.#path(older), { force: true }).catch(() => undefined);
+    // If this fails, the next snapshot or start removes them.
+    await removeSurplus(this.#log).catch(() => undefined);
   }
 
   #path({ index }: Pick<LogSnapshot, 'index'>): string {
@@ -92,28 +93,22 @@ async function namesIn({ fs, directory }: LogDirectory): Promise<string[]> {
   return (await fs.readdir(directory)).filter((name) => NAME.test(name)).sort();
 }
 
+async function removeSurplus(log: SnapshotDirectory): Promise<void> {
+  const { fs, directory, keepSnapshots = 1 } = log;
+  for (const name of (await namesIn(log)).slice(0, -keepSnapshots)) await fs.rm(join(directory, name), { force: true });
+}
+
 function placeOf({ term, index, state }: LogSnapshot): SnapshotPlace {
   return { term, index, bytes: state.length };
 }
 
 async function read({ fs, owner }: LogDirectory, path: string): Promise<LogSnapshot> {
-  const { batches, corruption } = readBatches((await readIfThere(fs, path)) ?? new Uint8Array());
-  const payload = batches[0]?.payload;
-  if (payload === undefined || corruption !== undefined) {
-    const at =
-      corruption === undefined
-        ? ''
-        : ` at byte ${corruption.at}: expected ${corruption.expected}, found ${corruption.found}`;
-    const text = `snapshot ${path} is damaged${at}. Nothing was changed. Move the directory away, and start the node with`;
-    throw new GraftError('LOG_CORRUPT', `${text} an empty one: it then catches up from the other replicas`);
+  const file = decodeSnapshotFile((await readIfThere(fs, path)) ?? new Uint8Array());
+  if (file.kind === 'corrupt') {
+    const text = `snapshot ${path} is damaged: ${file.reason}. Nothing was changed. Move the directory away, and start the`;
+    throw new GraftError('LOG_CORRUPT', `${text} node with an empty one: it then catches up from the other replicas`);
   }
-  try {
-    const raw = readSnapshotFile(new WireReader(payload));
-    if (raw.version !== VERSION) refuse('snapshot', 'Version', raw.version, `${VERSION}`);
-    if (raw.cluster !== owner.cluster) refuse('snapshot', 'Cluster', raw.cluster, owner.cluster);
-    const { lastTerm, lastIndex, state } = checkSnapshotFile('snapshot', raw);
-    return { term: lastTerm, index: lastIndex, state };
-  } catch (cause) {
-    throw new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${causeText(cause)}`, { cause });
-  }
+  if (file.kind === 'intact' && file.cluster === owner.cluster) return file.snapshot;
+  const reason = file.kind === 'intact' ? `it belongs to cluster ${file.cluster}, not ${owner.cluster}` : file.reason;
+  throw new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${reason}`);
 }

@@ -72,13 +72,45 @@ export function encodeBatch(
   memory = new ReusedMemory(),
 ): Buffer {
   const bytes = memory.take(blocksOf(payload.length) * BATCH_BLOCK_BYTES).fill(0, HEADER_BYTES + payload.length);
-  bytes.writeUInt32BE(MAGIC, 0);
-  bytes.writeUInt32BE(number, 4);
-  bytes.writeUInt32BE(payload.length, 8);
-  bytes.writeUInt32BE(fileBlocks, 12);
+  writeHeader(bytes, { number, fileBlocks, length: payload.length });
   bytes.set(payload, HEADER_BYTES);
   bytes.writeUInt32BE(checksumOf(bytes, payload.length, seed), CHECKSUM_AT);
   return bytes;
+}
+
+/** Writes all fields but the checksum. */
+function writeHeader(bytes: Buffer, header: Omit<BatchPosition, 'seed'> & { readonly length: number }): void {
+  bytes.writeUInt32BE(MAGIC, 0);
+  bytes.writeUInt32BE(header.number, 4);
+  bytes.writeUInt32BE(header.length, 8);
+  bytes.writeUInt32BE(header.fileBlocks, 12);
+}
+
+/**
+ * Frames a payload as a file with a single batch, without copying it. Yields after each piece, since the checksum of a
+ * large payload takes long.
+ * @returns the pieces of the file.
+ */
+export function* frameOnlyBatch(payload: readonly Uint8Array[]): Generator<void, readonly Uint8Array[]> {
+  const length = payload.reduce((sum, piece) => sum + piece.length, 0);
+  const fileBlocks = blocksOf(length);
+  const header = Buffer.alloc(HEADER_BYTES);
+  writeHeader(header, { number: 0, fileBlocks, length });
+  let checksum = crc32(header.subarray(0, CHECKSUM_AT));
+  for (const piece of payload) {
+    // zlib resets the checksum when it is given no buffer.
+    if (piece.length > 0) checksum = crc32(piece, checksum);
+    yield;
+  }
+  header.writeUInt32BE(checksum, CHECKSUM_AT);
+  return [header, ...payload, new Uint8Array(fileBlocks * BATCH_BLOCK_BYTES - HEADER_BYTES - length)];
+}
+
+/** Returns the length that a file has according to its first header, which is not verified. */
+export function statedLength(file: Uint8Array): number | undefined {
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
+  if (bytes.length < HEADER_BYTES || bytes.readUInt32BE(0) !== MAGIC) return undefined;
+  return bytes.readUInt32BE(12) * BATCH_BLOCK_BYTES;
 }
 
 /** The initial bytes of a batch file. */

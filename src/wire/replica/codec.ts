@@ -149,16 +149,18 @@ export function votersIn(state: Uint8Array): SeatList | undefined {
 
 const LENGTH_BYTES = 4;
 
+/** Puts its length before each chunk. */
+export function frameChunks(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+  const lengths = Buffer.alloc(chunks.length * LENGTH_BYTES);
+  return chunks.flatMap((chunk, at) => {
+    const end = lengths.writeUInt32BE(chunk.length, at * LENGTH_BYTES);
+    return [lengths.subarray(end - LENGTH_BYTES, end), chunk];
+  });
+}
+
 /** Concatenates chunks, each prefixed with its length. */
 export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
-  const joined = Buffer.alloc(chunks.reduce((sum, { length }) => sum + LENGTH_BYTES + length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    at = joined.writeUInt32BE(chunk.length, at);
-    joined.set(chunk, at);
-    at += chunk.length;
-  }
-  return joined;
+  return Buffer.concat(frameChunks(chunks));
 }
 
 /**

@@ -1,0 +1,145 @@
+import { GraftError } from '../base/errors.js';
+import type { ClusterName } from '../base/names.js';
+import { type OptionTable, ofType, oneOf } from '../base/options.js';
+import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
+import { encodeSnapshotFile } from '../storage/segments/snapshot-format.js';
+import { frameChunks } from '../wire/replica/codec.js';
+import type { Reads } from './reads.js';
+import { captureSnapshot, collect, inTurns, type SnapshotDeps } from './snapshots.js';
+
+/** How much of a backup has been transferred. */
+export interface BackupProgress {
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
+/** The options of `Replica.snapshot`. */
+export interface SnapshotOptions extends Waiting {
+  /** True to take what this replica has applied, without asking a leader. Default false. */
+  readonly stale?: boolean | undefined;
+  /** Called after each part of the stream has been consumed. */
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
+}
+
+/** The bytes of a backup. Pass it to `pipeline()` or `writeFile()`, or read it with `for await`. */
+export interface SnapshotStream extends AsyncIterable<Uint8Array> {
+  /** The length of the whole stream. */
+  readonly bytes: number;
+  /** The last log entry that the backup includes. */
+  readonly index: number;
+  /** The term of that entry. */
+  readonly term: number;
+  /** For a stale backup, how many later entries the replica has in its log. They may be acknowledged writes. Otherwise 0. */
+  readonly unappliedEntries: number;
+}
+
+export const SNAPSHOT_OPTIONS: WaitingGroups = {
+  group: {
+    prefix: '',
+    names: {
+      signal: true,
+      stale: oneOf(true, false),
+      onProgress: ofType('function', 'give a function'),
+    } satisfies OptionTable<SnapshotOptions>,
+  },
+};
+
+export interface BackupDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'queue' | 'state'> {
+  readonly cluster: ClusterName;
+  readonly reads: Pick<Reads, 'readIndex'>;
+  readonly timeoutMs: number;
+}
+
+const PART_BYTES = 256 * 1024;
+/** Each backup holds an encoded copy of the state in memory. */
+const MAX_CONCURRENT = 2;
+
+/**
+ * Makes backups (docs/internals/replication.md, rule 42, backups). They are encoded in memory, so they also work when the
+ * disk is full, and leave the log as it is.
+ */
+export class Backups {
+  readonly #deps: BackupDeps;
+  #running = 0;
+
+  constructor(deps: BackupDeps) {
+    this.#deps = deps;
+  }
+
+  /** See `Replica.snapshot`. */
+  async create(options: SnapshotOptions): Promise<SnapshotStream> {
+    options.signal?.throwIfAborted();
+    if (this.#running >= MAX_CONCURRENT) {
+      throw new GraftError('BUSY', `${MAX_CONCURRENT} backups are being prepared on this replica: try again later`);
+    }
+    this.#running += 1;
+    try {
+      if (options.stale !== true) await this.catchUp(options.signal);
+      return await this.#encode(options);
+    } finally {
+      this.#running -= 1;
+    }
+  }
+
+  /** Waits as a read does, so that the backup has every write that was acknowledged before the call. */
+  protected async catchUp(signal: AbortSignal | undefined): Promise<void> {
+    const { clock, reads, queue, timeoutMs } = this.#deps;
+    const endsAtMs = clock.nowMs() + timeoutMs;
+    const index = await reads.readIndex(signal);
+    await queue.until(index, { timeoutMs: Math.max(0, endsAtMs - clock.nowMs()), signal });
+  }
+
+  async #encode({ stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
+    const { clock, cluster, group, queue } = this.#deps;
+    const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
+    if (captured === undefined) throw this.#noState();
+    const { term, index } = captured;
+    const unappliedEntries = stale === true ? Math.max(0, (group.replicator?.position.index ?? 0) - index) : 0;
+    const state = frameChunks(await inTurns(clock, collect(captured.chunks), signal));
+    const pieces = await inTurns(clock, encodeSnapshotFile({ cluster, term, index, state }), signal);
+    const totalBytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    return {
+      ...{ bytes: totalBytes, index, term, unappliedEntries },
+      async *[Symbol.asyncIterator]() {
+        let bytes = 0;
+        for (const part of inParts(pieces)) {
+          signal?.throwIfAborted();
+          yield part;
+          bytes += part.length;
+          onProgress?.({ bytes, totalBytes });
+        }
+      },
+    };
+  }
+
+  #noState(): GraftError {
+    const { group, queue } = this.#deps;
+    const { id } = group.elector.settings;
+    if (queue.applied > 0) {
+      return new GraftError(
+        'BUSY',
+        `replica ${id} is reopening or replacing its log: try again, or use another replica`,
+      );
+    }
+    const text = `replica ${id} has applied nothing since it started, so a backup would be empty. Wait for a leader`;
+    return new GraftError('NO_LEADER', `${text}. If a majority is lost for good, see graft force-new-cluster --help`);
+  }
+}
+
+/** Regroups pieces of any length into parts of {@link PART_BYTES}. A state machine may yield millions of tiny chunks. */
+function* inParts(pieces: readonly Uint8Array[]): Iterable<Uint8Array> {
+  let part: Uint8Array[] = [];
+  let room = PART_BYTES;
+  for (const piece of pieces) {
+    for (let at = 0; at < piece.length; ) {
+      const slice = piece.subarray(at, at + room);
+      part.push(slice);
+      at += slice.length;
+      room -= slice.length;
+      if (room > 0) continue;
+      yield Buffer.concat(part);
+      [part, room] = [[], PART_BYTES];
+    }
+  }
+  if (part.length > 0) yield Buffer.concat(part);
+}
