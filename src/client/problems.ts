@@ -1,9 +1,11 @@
 import type { NodeId } from '../base/names.js';
 import type { NodeReport } from '../transport/control/node-report.js';
+import { lostMajority } from './lost-majority.js';
 
 /** Describes the signs of a misconfigured or broken cluster that one round of responses shows. */
 export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return [
+    ...lostMajority(nodes, voters),
     ...sharedIds(nodes),
     ...sharedTerms(nodes),
     ...differingVoters(nodes, voters),

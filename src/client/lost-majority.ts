@@ -1,0 +1,28 @@
+import type { NodeId } from '../base/names.js';
+import { quorumSize } from '../base/quorum.js';
+import type { NodeReport } from '../transport/control/node-report.js';
+
+const RUNBOOK = 'docs/operations/recovery.md';
+
+/**
+ * Explains why replicas have no leader, if too few voters still have their log (docs/internals/replication.md, rule 43,
+ * recovery). A voter that responds with an empty directory has lost its log. One that does not respond may only be down,
+ * which only the operator can know.
+ */
+export function lostMajority(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
+  const survivors = nodes.filter(({ replica }) => (replica?.lastIndex ?? 0) > 0).map(({ id }) => id);
+  // At a first start, all directories are empty.
+  if (voters === undefined || survivors.length === 0 || nodes.some(({ isLeader }) => isLeader)) return [];
+  const absent = voters.filter((voter) => !survivors.includes(voter));
+  const emptied = absent.filter((voter) => nodes.some(({ id, replica }) => id === voter && replica?.counts === false));
+  const silent = absent.filter((voter) => !nodes.some(({ id }) => id === voter));
+  const spare = voters.length - quorumSize(voters.length);
+  if (emptied.length + silent.length <= spare) return [];
+  const where = survivors.length === 1 ? survivors.join() : `the one of ${survivors.join(', ')} with the newest log`;
+  const advice = `stop all replicas, and run graft force-new-cluster --dir DIR on ${where} (${RUNBOOK})`;
+  return [
+    emptied.length > spare
+      ? `a majority is lost: the directories of ${emptied.join(', ')} are empty. Unless the originals come back, ${advice}`
+      : `no majority has its log: start ${silent.join(', ')}. If the directories are lost for good, ${advice}`,
+  ];
+}
