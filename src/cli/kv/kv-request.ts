@@ -87,8 +87,9 @@ function readCondition({ headers }: IncomingMessage): KvCommand['only'] {
   if (match === undefined) return undefined;
   if (match === '*') return 'present';
   // The quotes are optional, since a shell easily strips them.
-  const version = /^("?)(\d{1,15})\1$/.exec(match)?.[2];
-  if (version === undefined) throw badRequest(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
+  const version = /^("?)(\d{1,16})\1$/.exec(match)?.[2];
+  if (!Number.isSafeInteger(Number(version)))
+    throw badRequest(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
   return Number(version);
 }
 

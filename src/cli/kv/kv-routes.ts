@@ -33,6 +33,7 @@ export class KvRoutes {
    */
   async answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     if (request.kind === 'change') return await this.#change(request.command, response, signal);
+    if (request.isStale) this.#checkLocalState(response);
     if (request.kind !== 'get') return await this.#stream(request, response, signal);
     const found = await this.#read(request, signal, ({ values }) => values.get(request.key));
     if (found === undefined) throw noSuchKey(request.key);
@@ -44,6 +45,21 @@ export class KvRoutes {
   close(): void {
     for (const stream of this.#streams)
       stream.end({ code: 'NODE_CLOSED', message: 'this node is shutting down: use another one' });
+  }
+
+  /**
+   * A node applies its log only once a leader says what is committed. Without one, a restarted node has just its last
+   * snapshot, or nothing, and that must not pass for an empty map.
+   */
+  #checkLocalState(response: ServerResponse): void {
+    const { replica, machine } = this.#options;
+    const { leader, replica: log } = replica.election.status();
+    const { appliedIndex = 0, lastIndex = 0 } = log ?? {};
+    const unapplied = Math.max(0, lastIndex - appliedIndex);
+    response.setHeader('graft-unapplied-entries', unapplied);
+    if (machine.values.size > 0 || (appliedIndex > 0 && (unapplied === 0 || leader !== undefined))) return;
+    const text = `this node has no values yet: it needs a leader to apply the ${unapplied} entries in its log, or to fill it`;
+    throw new KvError('NO_LEADER', `${text}. If a majority is lost for good, see graft force-new-cluster --help`);
   }
 
   async #change(command: KvCommand, response: ServerResponse, signal: AbortSignal): Promise<void> {

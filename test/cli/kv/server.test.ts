@@ -22,13 +22,11 @@ const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 3
 async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: string) {
   const machine = new KvMachine();
   /** Each call of the replica waits for `gate`, and fails if that does. */
-  const state = { index: 0, gate: async (): Promise<unknown> => undefined };
+  const state = { index: 0, unapplied: 0, gate: async (): Promise<unknown> => undefined };
   const replica: KvReplica = {
     propose: (command) => state.gate().then(() => machine.apply(command, { index: ++state.index, timeMs: 0 })),
     read: (query) => state.gate().then(() => query(machine)),
-    get election(): never {
-      throw new Error('the server needs no election');
-    },
+    election: { status: () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } }) },
   };
   const host = '127.0.0.1';
   const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
@@ -81,6 +79,25 @@ describe('keys', () => {
     expect(await ask('DELETE /kv/k', '', { 'if-match': '"2"' })).toBe('412 "4" CONDITION_FAILED');
     expect(await ask('PUT /kv/k', 'c')).toBe('200 "7"');
     expect(await ask('DELETE /kv/k', '', { 'if-match': '7' })).toBe('200');
+  });
+
+  test('are not reported as absent by a node that has not applied its log, but are by one whose map is empty', async () => {
+    const { ask, open, state } = await serve();
+    state.unapplied = 7;
+    for (const path of ['/kv?stale', '/kv/k?stale']) expect(await ask(`GET ${path}`)).toBe('503 NO_LEADER');
+    Object.assign(state, { index: 7, unapplied: 0 });
+    expect([await ask('GET /kv?stale'), await ask('GET /kv/k?stale')]).toEqual(['200', '404 NO_SUCH_KEY']);
+    await ask('PUT /kv/k', 'a');
+    state.unapplied = 3;
+    expect((await open('HEAD /kv/k?stale')).headers).toMatchObject({ etag: '"8"', 'graft-unapplied-entries': '3' });
+  });
+
+  test('take the versions of a recovered cluster, which have 16 digits, as a condition', async () => {
+    const { ask, state } = await serve();
+    state.index = 1_800_000_000_000_000;
+    expect(await ask('PUT /kv/k', 'a')).toBe('200 "1800000000000001"');
+    expect(await ask('PUT /kv/k', 'b', { 'if-match': '"1800000000000001"' })).toBe('200 "1800000000000002"');
+    expect(await ask('PUT /kv/k', 'c', { 'if-match': '"9999999999999999"' })).toBe('400 BAD_REQUEST');
   });
 
   test('are read without a leader only on request, and a change says whether it may have been made', async () => {

@@ -65,9 +65,7 @@ function withoutLog(machine: KvMachine): KvReplica {
   return {
     propose: async (command) => machine.apply(command, { index: ++index, timeMs: 0 }),
     read: async (query) => query(machine),
-    get election(): never {
-      throw new Error('the server needs no election');
-    },
+    election: { status: () => ({ replica: { appliedIndex: index + 1, lastIndex: index + 1 } }) },
   };
 }
 
