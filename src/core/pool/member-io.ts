@@ -17,7 +17,10 @@ export type MemberCall =
    * the lease still holds (rule P8, handover).
    */
   | { readonly kind: 'leave'; readonly election: ElectionName }
-  /** Joins every election of the group, to lead a fair share of them (rule P12, fair share). */
+  /**
+   * Joins every election of the group, to lead a fair share of them (rule P12, fair share). Given again, it replaces
+   * the group's list and settings. Shards that this member leads are unaffected until it leaves them.
+   */
   | { readonly kind: 'joinGroup'; readonly group: ShardGroup }
   /** Accepts no further shards of the group. Those that this member leads are unaffected. */
   | { readonly kind: 'leaveGroup'; readonly group: ElectionName }

@@ -6,7 +6,8 @@ import type { OptionNames } from '../../base/options.js';
 import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
 import type { LossReason } from '../../core/pool/member-io.js';
-import { groupOf, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
+import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import { groupOf, MAX_GROUPS, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
 import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
@@ -65,6 +66,8 @@ export class Pool implements AsyncDisposable {
   readonly #member: AnyPoolMember;
   readonly #reporter: Reporter<PoolEvents>;
   readonly #works: WorkRegistry;
+  /** The number of pending `lead()` calls for each election that is not a shard. */
+  readonly #leadCalls = new Map<ElectionName, number>();
   readonly #shardGroups = new Map<string, ShardedWork>();
   /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
   readonly #unwanted = new Set<ElectionName>();
@@ -170,7 +173,8 @@ export class Pool implements AsyncDisposable {
    * @returns a promise that resolves when the pool has closed, and rejects with the reason of `signal` if that aborts.
    *   In both cases the work has returned by then.
    * @throws GraftError `POOL_CLOSED` if the pool is already closed; `WORK_FAILED` if the work throws; `DRIVER_CLOSED`
-   *   if the pool closes because its driver has failed permanently; `INVALID_OPTION`.
+   *   if the pool closes because its driver has failed permanently; `POOL_FULL` for more than 1000 elections or 100
+   *   groups of shards; `INVALID_OPTION`.
    */
   lead(election: string, work: Work, options?: LeadOptions): Promise<void>;
   /**
@@ -192,16 +196,26 @@ export class Pool implements AsyncDisposable {
       throw new GraftError('POOL_CLOSED', `lead() was called on pool ${this.name}, which is closed or closing`);
     }
     if (typeof name === 'string') await this.#leadOne(name, work as Work, settings);
-    else await this.#leadShards(name, work, options);
+    else await this.#leadShards({ ...name, backoff: settings.backoff?.options }, work, options);
   }
 
   async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {
+    if (!this.#leadCalls.has(name) && this.#leadCalls.size >= MAX_CLAIMS) {
+      const text =
+        `election ${name} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its ` +
+        'shards. For more, lead a group of shards';
+      throw new GraftError('POOL_FULL', text);
+    }
+    this.#leadCalls.set(name, (this.#leadCalls.get(name) ?? 0) + 1);
     const electionWork = this.#works.getOrCreate(name);
     try {
       await electionWork.run(work, settings);
     } finally {
       // A service that keeps using new election names would leak memory otherwise.
       if (electionWork.state === 'none') this.#works.all.delete(name);
+      const calls = (this.#leadCalls.get(name) ?? 1) - 1;
+      if (calls === 0) this.#leadCalls.delete(name);
+      else this.#leadCalls.set(name, calls);
       // The caller may exit as soon as this settles, which must not cut the handover short.
       await this.#closing;
     }
@@ -214,6 +228,12 @@ export class Pool implements AsyncDisposable {
         'INVALID_OPTION',
         `shards ${name} are already being led: call lead() once for each group of shards`,
       );
+    }
+    if (this.#shardGroups.size >= MAX_GROUPS) {
+      const text =
+        `shards ${name} were not joined: a member leads ${MAX_GROUPS} groups of shards at most. Use fewer groups ` +
+        'with more shards each';
+      throw new GraftError('POOL_FULL', text);
     }
     const sharded = new ShardedWork(group, work, options, { member: this.#member, works: this.#works });
     this.#shardGroups.set(name, sharded);

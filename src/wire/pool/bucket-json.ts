@@ -14,7 +14,15 @@ import type {
   SessionRecord,
   ShardCount,
 } from '../../core/pool/jetstream/records.js';
-import { MAX_GROUPS, MAX_SHARDS, type ShardGroup } from '../../core/pool/shards.js';
+import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import {
+  isShardName,
+  MAX_GROUPS,
+  MAX_REFUSED,
+  MAX_SHARD_NAMES,
+  MAX_SHARDS,
+  type ShardGroup,
+} from '../../core/pool/shards.js';
 
 /** The inbox shared by all members of a pool; see `BucketContext`. */
 export const MEMBERS_EAR = 'members';
@@ -154,8 +162,17 @@ function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElec
   return { election, term: isCount(term) ? term : undefined, leaseLeftMs };
 }
 
-function readShardCount({ group, led }: Fields): ShardCount | undefined {
-  return isElectionName(group) && isCount(led) ? { group, led } : undefined;
+function readShardCount({ group, led, shards, limit, refused, digest, names }: Fields): ShardCount | undefined {
+  if (!isElectionName(group) || !isCount(led)) return undefined;
+  return {
+    group,
+    led,
+    ...(isCount(shards) && shards <= MAX_CLAIMS && { shards }),
+    ...(isCount(limit) && { limit }),
+    ...(isCount(digest) && { digest }),
+    ...(Array.isArray(refused) && { refused: refused.slice(0, MAX_REFUSED).filter(isShardName) }),
+    ...(Array.isArray(names) && { names: names.slice(0, MAX_SHARD_NAMES).filter(isShardName) }),
+  };
 }
 
 function readReleased({ election, revision, record, isDrained }: Fields): ReleasedElection | undefined {

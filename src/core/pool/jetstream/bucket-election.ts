@@ -1,10 +1,13 @@
 import type { Term } from '../../../base/messages.js';
+import type { OwnShard } from '../balance/own-groups.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { PendingRequest } from './bucket-member-io.js';
 import type { ElectionRecord, Revision } from './records.js';
 
 /** How long a deposed stream leader may serve stale reads. An isolated nats-server steps down after ten seconds. */
 export const MAX_STALE_READ_MS = 15_000;
+/** How long a member waits for each one ahead of it in the order (rule J7, order). */
+export const TURN_MS = 500;
 /** The backoff after a stale read. */
 const READ_AGAIN_MS = 1_000;
 
@@ -30,9 +33,11 @@ export interface Turn {
 export class BucketElection {
   readonly election: ElectionName;
   /** `undefined` unless the election is a shard (rule J9, fair share). */
-  readonly group: ElectionName | undefined;
-  /** Set once `handOver` was emitted because this member leads more than its share. */
-  isHandedOver = false;
+  shard: OwnShard | undefined;
+  /** Another member's write to a shard's key, which counts as having succeeded until the key is read at `untilMs`. */
+  rumour: { readonly holder: Session; readonly untilMs: number } | undefined;
+  /** After a step-down, this member leaves a shard to others until then, or until one of them has taken it. */
+  yieldsUntilMs = Number.NEGATIVE_INFINITY;
   /** The last term whose leader released this shard on request, not to rebalance. */
   drainedTerm: Term | undefined;
   /** Whether the application wants this member to take part. */
@@ -60,13 +65,13 @@ export class BucketElection {
   /** Since when reads have returned older values than this member knows. */
   #olderSinceMs: number | undefined;
 
-  constructor(election: ElectionName, group: ElectionName | undefined) {
+  constructor(election: ElectionName, shard: OwnShard | undefined) {
     this.election = election;
-    this.group = group;
+    this.shard = shard;
   }
 
   inNewBucket(): BucketElection {
-    const next = new BucketElection(this.election, this.group);
+    const next = new BucketElection(this.election, this.shard);
     next.isWanted = this.isWanted;
     next.greatestTerm = this.greatestTerm;
     next.formerTerm = this.greatestTerm;
@@ -115,14 +120,21 @@ export class BucketElection {
     this.#entry = entry;
     this.#changedMs = nowMs;
     this.turn = undefined;
+    this.rumour = undefined;
+    if (entry.record?.isFree === false) this.yieldsUntilMs = Number.NEGATIVE_INFINITY;
     this.freeMs = Number.POSITIVE_INFINITY;
     if (entry.revision !== this.claim?.expected && !this.#isClaimed(entry)) this.claim = undefined;
     return order < 0 ? 'lost' : 'new';
   }
 
-  /** Whether a member may take this shard beyond its share. Otherwise only its former leader would have room for it. */
+  /** Tells members of release 03c27d7 to take this shard beyond their share, since its former leader will not. */
   get isDrained(): boolean {
     return this.drainedTerm !== undefined && this.drainedTerm === this.#entry.record?.term;
+  }
+
+  /** Whether this member has released the election, and the key is not known to show that yet. */
+  get isReleased(): boolean {
+    return this.freeMs !== Number.POSITIVE_INFINITY;
   }
 
   get isTaken(): boolean {

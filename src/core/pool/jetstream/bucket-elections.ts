@@ -1,10 +1,11 @@
 import type { Instant } from '../../../base/instants.js';
+import { OwnGroups, type OwnShard } from '../balance/own-groups.js';
 import type { ElectionName } from '../ids.js';
 import type { LossReason } from '../member-io.js';
 import { MAX_CLAIMS } from '../messages.js';
 import { electionOf, type ShardGroup } from '../shards.js';
 import type { MemberElectionStatus } from '../status.js';
-import { BucketElection, type ElectionClaim, type ElectionEntry, type Turn } from './bucket-election.js';
+import { BucketElection, type ElectionClaim, type ElectionEntry, TURN_MS, type Turn } from './bucket-election.js';
 import type { BucketIdentity, OtherBuckets } from './bucket-identity.js';
 import type { BucketDeps, BucketOutbox } from './bucket-member-io.js';
 import { BucketShares } from './bucket-shares.js';
@@ -13,12 +14,6 @@ import { Holders } from './other-sessions.js';
 import { type OwnSession, renewEveryMs } from './own-session.js';
 import type { ObservedWrite, ReleasedElection, ShardCount } from './records.js';
 
-/** How long a member waits for each one ahead of it in the order (rule J7, order). */
-const TURN_MS = 500;
-/** The interval between rebalancing steps (rule J9, fair share). */
-const BALANCE_EVERY_MS = 100;
-/** For how many `promiseMs` a member must have been present before others hand shards to it. */
-const SETTLED_AFTER = 2;
 /** Keeps a notice to about 30 KB. */
 const MAX_RELEASED_PER_NOTICE = 200;
 
@@ -35,15 +30,14 @@ export class BucketElections {
   protected readonly deps: BucketElectionsDeps;
   readonly #holders: Holders;
   readonly #elections = new Map<ElectionName, BucketElection>();
-  readonly #shares = new BucketShares();
+  readonly #groups = new OwnGroups();
+  readonly #shares: BucketShares;
   #auditMs = Number.NEGATIVE_INFINITY;
-  #balanceMs = Number.NEGATIVE_INFINITY;
-  /** How many more shards this member may take, by group. Valid for one pass. */
-  readonly #room = new Map<ElectionName, number>();
 
   constructor(deps: BucketElectionsDeps) {
     this.deps = deps;
     this.#holders = new Holders(deps);
+    this.#shares = new BucketShares(deps, this.#groups, this.#elections);
   }
 
   get size(): number {
@@ -67,7 +61,7 @@ export class BucketElections {
 
   /** Whether a released election may not be free for others yet. */
   get isHandingOver(): boolean {
-    return [...this.#elections.values()].some(({ freeMs }) => freeMs !== Number.POSITIVE_INFINITY);
+    return [...this.#elections.values()].some(({ isReleased }) => isReleased);
   }
 
   get holders(): ReadonlySet<number | undefined> {
@@ -75,26 +69,24 @@ export class BucketElections {
   }
 
   get hasGroups(): boolean {
-    return this.#shares.groups.length > 0;
+    return this.#groups.size > 0;
   }
 
-  /**
-   * The groups in which this member wants a share, with the number of shards it leads. A group in which it rejects a
-   * shard is omitted; otherwise an instance on which everything fails would be given one shard after another. A member
-   * that cannot reach the bucket can take nothing.
-   */
-  get groups(): readonly ShardCount[] | undefined {
-    if (this.deps.requests.isSilent || this.deps.otherBuckets.isBlocked) return undefined;
-    const wanted = this.#shares.groups.filter(({ isPaused }) => isPaused !== true);
-    if (wanted.length === 0) return undefined;
-    return wanted.map(({ group }) => ({ group, led: this.#takenOf(group).length }));
+  /** Whether the others need a notice of this member's groups before the next regular one. */
+  get hasNews(): boolean {
+    return this.#shares.hasNews;
+  }
+
+  /** The groups for a presence notice. */
+  announceGroups(): readonly ShardCount[] | undefined {
+    return this.#shares.announce();
   }
 
   status(at: Instant): readonly MemberElectionStatus[] {
     const { own } = this.deps;
     // Omits shards that this member only waits for: there may be thousands.
-    const wanted = [...this.#elections.values()].filter(({ isWanted, group, isTaken }) => {
-      return isWanted && (group === undefined || isTaken);
+    const wanted = [...this.#elections.values()].filter(({ isWanted, shard, isTaken }) => {
+      return isWanted && (shard === undefined || isTaken);
     });
     return wanted.map((one) => {
       const { election, leads } = one;
@@ -120,26 +112,25 @@ export class BucketElections {
   // ------------------------------------------------------------ calls of the application
 
   joinGroup(given: ShardGroup): void {
-    this.#shares.join(given);
-    for (let shard = 0; shard < given.shards; shard++) this.join(electionOf(given.group, shard));
+    const own = this.#groups.join(given);
+    for (const key of own.list.keys()) if (own.wants(key)) this.join(electionOf(own.group, key));
   }
 
   /** Accepts no further shards. Those that this member leads are left one by one as their work ends. */
-  leaveGroup(group: ElectionName, at: Instant): void {
-    this.#shares.leave(group);
-    for (const one of this.#elections.values()) {
-      if (one.group === group && one.leads === undefined) this.leave(one.election, at);
-    }
+  leaveGroup(group: ElectionName): void {
+    this.#groups.get(group)?.update({ group, shards: 0 });
+    this.#groups.leave(group);
   }
 
   join(election: ElectionName): void {
-    this.#shares.accept(election);
     const known = this.#elections.get(election);
-    const group = this.#shares.groupOf(election);
+    const shard = this.#groups.find(election);
+    shard?.own.accept(shard.key);
     if (known !== undefined) {
       known.isWanted = true;
-    } else if (group !== undefined || this.size < MAX_CLAIMS || this.#countNamed() < MAX_CLAIMS) {
-      this.#elections.set(election, new BucketElection(election, group));
+      known.shard = shard;
+    } else if (shard !== undefined || this.size < MAX_CLAIMS || this.#countNamed() < MAX_CLAIMS) {
+      this.#elections.set(election, new BucketElection(election, shard));
     } else {
       const text = `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most`;
       this.deps.outbox.report('POOL_FULL', text);
@@ -148,11 +139,12 @@ export class BucketElections {
 
   /** Shards have a separate limit. */
   #countNamed(): number {
-    return [...this.#elections.values()].filter(({ group }) => group === undefined).length;
+    return [...this.#elections.values()].filter(({ shard }) => shard === undefined).length;
   }
 
   leave(election: ElectionName, at: Instant): void {
-    this.#shares.refuse(election);
+    const shard = this.#groups.find(election);
+    shard?.own.refuse(shard.key, at.nowMs, this.#shares.isRefusedElsewhere(shard));
     const left = this.#elections.get(election);
     if (left === undefined) return;
     left.isWanted = false;
@@ -162,8 +154,16 @@ export class BucketElections {
   stepDown(election: ElectionName, at: Instant): void {
     const led = this.#elections.get(election);
     if (led?.leads === undefined) return;
-    led.returnMs = at.nowMs + this.deps.settings.promiseMs;
-    if (led.group !== undefined && !led.isHandedOver) led.drainedTerm = led.leads;
+    const { promiseMs } = this.deps.settings;
+    if (led.shard === undefined) {
+      led.returnMs = at.nowMs + promiseMs;
+    } else if (led.shard.own.isHandingOver(led.shard.key)) {
+      // Long enough to mark the key free, in case the notice is lost.
+      led.yieldsUntilMs = at.nowMs + 2 * TURN_MS;
+    } else {
+      led.yieldsUntilMs = at.nowMs + promiseMs;
+      led.drainedTerm = led.leads;
+    }
     this.#release([led], at);
   }
 
@@ -174,13 +174,22 @@ export class BucketElections {
   // ------------------------------------------------------------ writes and notices of others
 
   /** Handles another member's write to an election key. The bucket may still reject it. */
-  receive({ election, record }: Extract<ObservedWrite, { readonly kind: 'writeElection' }>): void {
+  receive({ election, record }: Extract<ObservedWrite, { readonly kind: 'writeElection' }>, { nowMs }: Instant): void {
     const one = this.#elections.get(election);
     if (one === undefined || record.session === this.deps.own.session) return;
     one.greatestTerm = Math.max(one.greatestTerm, record.term);
     // A takeover is expected after a release, and must never happen while this member leads. Either way, only the key
     // shows whether the write succeeded.
-    if (one.leads !== undefined || one.freeMs !== Number.POSITIVE_INFINITY) one.forgetReading();
+    if (one.leads !== undefined || one.isReleased) one.forgetReading();
+    if (one.shard === undefined || one.leads !== undefined) return;
+    // Balancing needs to know who holds each shard. A read right now could overtake the write.
+    const known = one.entry.record;
+    const isNews = record.isFree
+      ? record.term >= (known?.term ?? 0) && known?.isFree !== true
+      : record.term > (known?.term ?? 0);
+    if (isNews && (one.rumour?.holder ?? 0) === 0) {
+      one.rumour = { holder: record.isFree ? 0 : record.session, untilMs: nowMs + TURN_MS / 2 };
+    }
   }
 
   /** A release stays true for its revision, however late the notice arrives. */
@@ -216,7 +225,7 @@ export class BucketElections {
     if (one.leads === undefined) return;
     this.deps.outbox.lose(one.election, one.leads, reason);
     one.leads = undefined;
-    one.isHandedOver = false;
+    one.shard?.own.lose(one.shard.key);
   }
 
   /** Ends leadership first, then notifies the others directly, bypassing the bucket (rule J6, handover). */
@@ -250,6 +259,7 @@ export class BucketElections {
     if (this.#leaseLeftMs(at) <= settings.promiseMs / 4) return;
     one.leads = record.term;
     one.claim = undefined;
+    one.shard?.own.win(one.shard.key, at.nowMs);
     outbox.win(one.election, record.term);
   }
 
@@ -258,7 +268,7 @@ export class BucketElections {
   /** One pass over all elections. Returns whether this member needs a live session. */
   advance(at: Instant): boolean {
     let needsSession = false;
-    this.#room.clear();
+    this.#shares.update(at.nowMs);
     for (const one of this.#elections.values()) needsSession = this.#advanceElection(one, at) || needsSession;
     this.balance(at);
     this.#audit(at);
@@ -268,6 +278,7 @@ export class BucketElections {
   #advanceElection(one: BucketElection, at: Instant): boolean {
     const { requests, deadline, own, identity, otherBuckets } = this.deps;
     this.#reportTaken(one);
+    if (one.shard !== undefined) this.#advanceShard(one, one.shard, at);
     const isActive = one.claim !== undefined || (one.isWanted && one.isHeldBy(own.session));
     if (one.request?.isPending === true) return isActive;
     if (one.readMs === undefined || one.readMs < requests.resumedMs || at.nowMs >= one.readAgainMs) {
@@ -278,14 +289,27 @@ export class BucketElections {
     if (one.leads !== undefined) return true;
     // A new bucket reuses revisions, so a write based on old knowledge could overwrite its leader (rule J11).
     if (identity.leaseLeftMs(at) <= 0) return isActive;
-    if (!one.isWanted || at.nowMs < one.returnMs) {
+    if (!one.isWanted || at.nowMs < Math.max(one.returnMs, one.yieldsUntilMs)) {
       this.#handOver(one, at);
       return false;
     }
-    if (otherBuckets.isBlocked || !identity.hasWaited(at)) return false;
+    if (otherBuckets.isBlocked || !identity.hasWaited(at)) {
+      this.#shares.restartTurns(at.nowMs);
+      return false;
+    }
     if (!one.isElected(own.session)) return this.#takeOver(one, at);
     this.#lead(one, at);
     return true;
+  }
+
+  #advanceShard(one: BucketElection, { own, key }: OwnShard, at: Instant): void {
+    if (one.isWanted && one.leads === undefined && !own.wants(key)) {
+      one.isWanted = false;
+      this.#release([one], at);
+    }
+    if (one.rumour === undefined) return;
+    if (at.nowMs < one.rumour.untilMs) this.deps.deadline.atLatest(one.rumour.untilMs);
+    else if (one.request?.isPending !== true) this.#read(one, at);
   }
 
   /** Takes over a vacant election when this member's turn has come. Returns whether it is doing so. */
@@ -294,15 +318,9 @@ export class BucketElections {
     const holder = this.#holderOf(one, at);
     const sinceMs = holder === undefined ? one.changedMs : this.#holders.vacantSinceMs(holder, at);
     if (sinceMs === Number.POSITIVE_INFINITY) return false;
-    const turn = this.#turnOf(one, sinceMs, at);
+    const turn = one.shard === undefined ? this.#turnOf(one, sinceMs, at) : this.#shares.turnOf(one, sinceMs, at.nowMs);
     if (at.nowMs < turn.dueMs) {
       deadline.atLatest(turn.dueMs);
-      return false;
-    }
-    // A member that has its share leaves the shard to others, unless nobody takes it (rule J9, fair share).
-    const lastMs = turn.dueMs + this.deps.settings.promiseMs;
-    if (at.nowMs < lastMs && !one.isDrained && this.#hasItsShare(one, at)) {
-      deadline.atLatest(lastMs);
       return false;
     }
     // A member earlier in the order may have taken over.
@@ -328,67 +346,14 @@ export class BucketElections {
     if (turn?.vacantSinceMs === vacantSinceMs) return turn;
     // Keep a turn that is due. It would otherwise be recomputed once the silent session is ended.
     if (turn !== undefined && nowMs >= turn.dueMs && nowMs >= vacantSinceMs) return turn;
-    const rivals = one.group === undefined ? undefined : this.#rivalsFor(one.group, nowMs);
-    const before = others.countBefore(one.election, {
-      own: own.session,
-      holder: entry.record?.session,
-      nowMs,
-      ...(rivals && { rivals }),
-    });
+    const before = others.countBefore(one.election, { own: own.session, holder: entry.record?.session, nowMs });
     one.turn = { vacantSinceMs, dueMs: vacantSinceMs + before * TURN_MS, isFirst: before === 0 };
     return one.turn;
   }
 
-  // ------------------------------------------------------------ shares
-
-  #takenOf(group: ElectionName): readonly BucketElection[] {
-    return [...this.#elections.values()].filter((one) => one.group === group && one.isTaken);
-  }
-
-  #shareOf(group: ElectionName, others: readonly OtherSession[]): number {
-    const { settings, own } = this.deps;
-    return this.#shares.shareOf(group, { member: settings.name, session: own.session }, others);
-  }
-
-  /** Counts the shards once per pass. */
-  #hasItsShare({ group }: BucketElection, { nowMs }: Instant): boolean {
-    if (group === undefined) return false;
-    const room =
-      this.#room.get(group) ??
-      this.#shareOf(group, this.deps.others.sharing(group, nowMs)) - this.#takenOf(group).length;
-    this.#room.set(group, room);
-    return room <= 0;
-  }
-
-  /** The members that may take a free shard: those that last reported fewer than their share. */
-  #rivalsFor(group: ElectionName, nowMs: number): readonly OtherSession[] {
-    const sharing = this.deps.others.sharing(group, nowMs);
-    const { shards = 0 } = this.#shares.groups.find((each) => each.group === group) ?? {};
-    const max = Math.ceil(shards / (sharing.length + 1));
-    return sharing.filter(({ groups }) => groups.some((each) => each.group === group && each.led < max));
-  }
-
-  /** Hands over surplus shards, at most one percent of a group at a time. */
-  protected balance(at: Instant): void {
-    if (at.nowMs < this.#balanceMs) return;
-    const { settings, others, outbox, deadline } = this.deps;
-    const settledMs = at.nowMs - SETTLED_AFTER * settings.promiseMs;
-    for (const { group, shards } of this.#shares.groups) {
-      const led = this.#takenOf(group).filter(({ leads }) => leads !== undefined);
-      const staying = led.filter(({ isHandedOver }) => !isHandedOver);
-      const settled = others.sharing(group, at.nowMs).filter(({ sinceMs }) => sinceMs <= settledMs);
-      const surplus = staying.length - this.#shareOf(group, settled);
-      if (surplus <= 0) continue;
-      this.#balanceMs = at.nowMs + BALANCE_EVERY_MS;
-      deadline.atLatest(this.#balanceMs);
-      const room = Math.ceil(shards / 100) - (led.length - staying.length);
-      // The longest-held shards go first.
-      const oldest = [...staying].sort((one, other) => one.changedMs - other.changedMs);
-      for (const one of oldest.slice(0, Math.max(0, Math.min(surplus, room)))) {
-        one.isHandedOver = true;
-        outbox.handOver(one.election);
-      }
-    }
+  /** Hands over the shards that exceed this member's share (rule J9, fair share). */
+  protected balance({ nowMs }: Instant): void {
+    for (const election of this.#shares.handOver(nowMs)) this.deps.outbox.handOver(election);
   }
 
   /** Frees an election that this member does not want. An earlier claim may still elect it. */
@@ -397,7 +362,7 @@ export class BucketElections {
     if (one.isElected(own.session)) this.#release([one], at);
     if (this.mayCount(one.claim)) one.freeMs = Math.min(one.freeMs, at.nowMs);
     if (one.freeMs === Number.POSITIVE_INFINITY) {
-      if (one.isWanted) deadline.atLatest(one.returnMs);
+      if (one.isWanted) deadline.atLatest(Math.max(one.returnMs, one.yieldsUntilMs));
       else if (one.takenMs === undefined) this.#elections.delete(one.election);
     } else if (at.nowMs < one.freeMs) {
       deadline.atLatest(one.freeMs);
@@ -413,8 +378,11 @@ export class BucketElections {
   #read(one: BucketElection, at: Instant): void {
     const { requests } = this.deps;
     if (!requests.hasRoom) return;
-    one.request = requests.send({ kind: 'readElection', election: one.election }, at, (answer, now) => {
-      if (answer.kind === 'value') this.#learn(one, { revision: answer.revision, record: answer.election }, now);
+    const { election, rumour } = one;
+    one.request = requests.send({ kind: 'readElection', election }, at, (answer, now) => {
+      if (answer.kind !== 'value') return;
+      if (one.rumour === rumour && at.nowMs >= (rumour?.untilMs ?? 0)) one.rumour = undefined;
+      this.#learn(one, { revision: answer.revision, record: answer.election }, now);
     });
   }
 
@@ -431,8 +399,6 @@ export class BucketElections {
       }
       const { name: member, promiseMs } = settings;
       one.claim = { expected: revision, record: { session: own.session, member, term, promiseMs, isFree: false } };
-      const room = one.group === undefined ? undefined : this.#room.get(one.group);
-      if (one.group !== undefined && room !== undefined) this.#room.set(one.group, room - 1);
     }
     this.#write(one, one.claim, at);
   }

@@ -15,6 +15,8 @@ import type { BucketNotice, KnownBucket, Notice, ObservedWrite } from './records
 const MAX_REQUEST_TIMEOUT_MS = 1_000;
 /** The interval of presence notices from all members combined, so that a pool of hundreds is not flooded. */
 const PRESENT_EVERY_MS = 100;
+/** The fraction of a member's interval after which a change of its groups may be announced. */
+const NEWS_AFTER = 1 / 40;
 
 export interface BucketMemberOptions {
   readonly settings: BucketMemberSettings;
@@ -28,7 +30,7 @@ export interface BucketMemberOptions {
  * ```text
  * BucketMemberRules ── OwnSession       its session key and lease
  *          ├────────── OtherSessions    other members' signs of life
- *          ├────────── BucketElections  claims, takeovers, releases and rebalancing
+ *          ├────────── BucketElections  claims, takeovers and releases; BucketShares balances the shards
  *          ├────────── BucketIdentity   whether the bucket is still the same one
  *          ├────────── OtherBuckets     members that use a different bucket
  *          └────────── BucketRequests   requests in flight
@@ -45,6 +47,8 @@ export class BucketMemberRules {
   readonly #identity: BucketIdentity;
   readonly #otherBuckets: OtherBuckets;
   #presentMs = Number.POSITIVE_INFINITY;
+  /** When the groups were last announced. */
+  #presentedMs = Number.NEGATIVE_INFINITY;
   #everyMs: number;
   /** `undefined` when the next announcement of the bucket is due. */
   #announced: BucketNotice | undefined;
@@ -155,12 +159,9 @@ export class BucketMemberRules {
         break;
       case 'joinGroup':
         if (this.#closeMs === Number.POSITIVE_INFINITY) this.#elections.joinGroup(input.group);
-        // Announce it now, so that the others leave this member a share.
-        this.#presentMs = input.nowMs;
         break;
       case 'leaveGroup':
-        this.#elections.leaveGroup(input.group, input);
-        this.#presentMs = input.nowMs;
+        this.#elections.leaveGroup(input.group);
         break;
       case 'leave':
         this.#elections.leave(input.election, input);
@@ -194,10 +195,10 @@ export class BucketMemberRules {
       this.#outbox.send({ kind: 'notify', notice: { kind: 'confirmed', session: this.session, renewal } });
   }
 
-  #onWrite(write: ObservedWrite, { nowMs }: Instant): void {
+  #onWrite(write: ObservedWrite, at: Instant): void {
     this.#identity.notePromise(write.record.promiseMs);
-    if (write.kind === 'writeElection') this.#elections.receive(write);
-    else if (write.session !== this.session) this.#others.receive(write.session, write.record, nowMs);
+    if (write.kind === 'writeElection') this.#elections.receive(write, at);
+    else if (write.session !== this.session) this.#others.receive(write.session, write.record, at.nowMs);
   }
 
   #onNotice(notice: Notice, at: Instant): void {
@@ -288,7 +289,9 @@ export class BucketMemberRules {
     this.#identity.verifySince(this.#own.sentMs);
     // Renewals double as presence notices, but they name no groups.
     const isSilent = needsSession && !this.#elections.hasGroups;
-    if (at.nowMs >= this.#presentMs) this.#announcePresence(at, { mustSend: !isSilent });
+    const { hasNews } = this.#elections;
+    if (hasNews) this.#presentMs = Math.min(this.#presentMs, this.#presentedMs + this.#everyMs * NEWS_AFTER);
+    if (at.nowMs >= this.#presentMs) this.#announcePresence(at, { mustSend: hasNews || !isSilent });
     this.#deadline.atLatest(this.#presentMs);
     this.#announce(bucket, at);
   }
@@ -330,7 +333,8 @@ export class BucketMemberRules {
     this.#everyMs = everyMs;
     this.#announced = undefined;
     if (!mustSend) return;
-    const { groups } = this.#elections;
+    const groups = this.#elections.announceGroups();
+    if (groups !== undefined) this.#presentedMs = nowMs;
     this.#outbox.send({ kind: 'notify', notice: { kind: 'present', session: this.session, member, everyMs, groups } });
   }
 }

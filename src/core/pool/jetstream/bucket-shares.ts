@@ -1,63 +1,227 @@
-import type { NodeId } from '../../../base/names.js';
+import { type AssignmentRound, GroupLedger } from '../balance/group-ledger.js';
+import type { OwnGroup, OwnGroups, OwnShard } from '../balance/own-groups.js';
+import { listIdOf, ShardList } from '../balance/shard-list.js';
 import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../ids.js';
-import { type ShardGroup, type ShardOffer, shardOf } from '../shards.js';
+import { electionOf, type ShardOffer } from '../shards.js';
+import { type BucketElection, TURN_MS, type Turn } from './bucket-election.js';
+import type { OtherBuckets } from './bucket-identity.js';
+import type { BucketDeps } from './bucket-member-io.js';
+import type { OtherSession, OtherSessions } from './other-sessions.js';
+import type { OwnSession } from './own-session.js';
+import type { ShardCount } from './records.js';
 
-interface OwnGroup {
-  readonly shards: number;
-  /** Shards that this member will not take, for example because its work on them has just failed. */
-  readonly refused: Set<ElectionName>;
+/** For how many `promiseMs` a member must have been present before others hand shards over for it. */
+const SETTLED_AFTER = 2;
+
+export interface BucketSharesDeps extends BucketDeps {
+  readonly own: OwnSession;
+  readonly others: OtherSessions;
+  readonly otherBuckets: OtherBuckets;
 }
 
-export interface Sharer {
-  readonly member: NodeId;
-  readonly session: Session;
+interface GroupView {
+  readonly ledger: GroupLedger;
+  /** The assignment of free shards in the current pass. */
+  round: AssignmentRound | undefined;
+  /** Whether some member has another list than this one. */
+  isDisputed: boolean;
+  /** The latest notice of each member that has been compared with the keys, and whether they disagreed. */
+  readonly compared: Map<Session, { readonly count: ShardCount; readonly differs: boolean }>;
 }
 
+/**
+ * Balances the shards of a member on JetStream (rule J9, fair share). There is no voter to keep a {@link GroupLedger},
+ * so every member keeps one: offers come from presence notices, and holders from the keys. Members that know the same
+ * reach the same assignment, and each claims its part without waiting for a turn.
+ */
 export class BucketShares {
-  readonly #groups = new Map<ElectionName, OwnGroup>();
+  readonly #deps: BucketSharesDeps;
+  readonly #groups: OwnGroups;
+  readonly #elections: ReadonlyMap<ElectionName, BucketElection>;
+  readonly #views = new Map<OwnGroup, GroupView>();
+  #offers: readonly ShardOffer[] = [];
+  /** The offers in the last notice, as JSON. */
+  #announced = '[]';
+  #hasNewcomer = false;
+  /** No turn starts before this, since no member could claim a shard until then. */
+  #turnsFromMs = Number.NEGATIVE_INFINITY;
 
-  get groups(): readonly ShardOffer[] {
-    return [...this.#groups].map(([group, { shards, refused }]) => ({ group, shards, isPaused: refused.size > 0 }));
+  constructor(deps: BucketSharesDeps, groups: OwnGroups, elections: ReadonlyMap<ElectionName, BucketElection>) {
+    this.#deps = deps;
+    this.#groups = groups;
+    this.#elections = elections;
   }
 
-  join({ group, shards }: ShardGroup): void {
-    this.#groups.set(group, { shards, refused: new Set() });
+  // ------------------------------------------------------------ notices
+
+  /** Whether this member's offers have changed since it last announced them, or a new member has yet to learn them. */
+  get hasNews(): boolean {
+    return this.#hasNewcomer || JSON.stringify(this.#openOffers()) !== this.#announced;
   }
 
-  leave(group: ElectionName): void {
-    this.#groups.delete(group);
-  }
-
-  /** `undefined` unless the election is a shard of a group that this member has joined. */
-  groupOf(election: ElectionName): ElectionName | undefined {
-    const place = shardOf(election);
-    if (place === undefined) return undefined;
-    return place.shard < (this.#groups.get(place.group)?.shards ?? 0) ? place.group : undefined;
-  }
-
-  refuse(election: ElectionName): void {
-    this.#of(election)?.refused.add(election);
-  }
-
-  accept(election: ElectionName): void {
-    this.#of(election)?.refused.delete(election);
-  }
-
-  /** The group's shards divided by its members. The first members in the group's order get the remainder. */
-  shareOf(group: ElectionName, own: Sharer, others: readonly Sharer[]): number {
-    const { shards = 0 } = this.#groups.get(group) ?? {};
-    const members = others.length + 1;
-    const place = placeInOrder(group, own.member);
-    const before = others.filter(({ member, session }) => {
-      const otherPlace = placeInOrder(group, member);
-      return otherPlace < place || (otherPlace === place && session < own.session);
+  announce(): readonly ShardCount[] | undefined {
+    const offers = this.#openOffers();
+    this.#announced = JSON.stringify(offers);
+    this.#hasNewcomer = false;
+    if (offers.length === 0) return undefined;
+    return offers.map((offer) => {
+      const own = this.#groups.get(offer.group);
+      const names = own !== undefined && this.#views.get(own)?.isDisputed === true ? own.list.names : undefined;
+      const led = this.#count(own, ({ isTaken }) => isTaken);
+      return { ...offer, led, ...(names && { names }) };
     });
-    return Math.floor(shards / members) + (before.length < shards % members ? 1 : 0);
   }
 
-  #of(election: ElectionName): OwnGroup | undefined {
-    const group = this.groupOf(election);
-    return group === undefined ? undefined : this.#groups.get(group);
+  /**
+   * Omits the groups in which this member takes no shards, which is all that release 03c27d7 understands. A member that
+   * cannot reach the bucket can take nothing.
+   */
+  #openOffers(): readonly ShardOffer[] {
+    const { requests, otherBuckets } = this.#deps;
+    return requests.isSilent || otherBuckets.isBlocked ? [] : this.#offers.filter(({ isPaused }) => isPaused !== true);
+  }
+
+  // ------------------------------------------------------------ ledgers
+
+  /** Brings the ledgers up to date at the start of a pass. */
+  update(nowMs: number): void {
+    this.#offers = this.#groups.offers(nowMs);
+    for (const own of this.#views.keys()) {
+      if (this.#groups.get(own.group) !== own || own.list.size === 0) this.#views.delete(own);
+    }
+    if (this.#offers.length === 0) return;
+    const alive = this.#deps.others.offering(nowMs);
+    const silent = this.#silentHolders(nowMs);
+    const others = alive.filter(({ session }) => !silent.has(session));
+    for (const { offersUntilMs } of others) this.#deps.deadline.atLatest(offersUntilMs);
+    for (const offer of this.#offers) this.#updateOffers(offer, others, nowMs);
+    for (const one of this.#elections.values()) {
+      if (one.shard === undefined) continue;
+      const holder = this.#holderOf(one);
+      this.#views.get(one.shard.own)?.ledger.hold(one.shard.key, silent.has(holder) ? 0 : holder);
+    }
+    for (const [own, view] of this.#views) this.#compare(own, view, others);
+  }
+
+  /** The sessions that keys name, but that have ended or may be ended. */
+  #silentHolders(nowMs: number): ReadonlySet<Session> {
+    const silent = new Set<Session>();
+    for (const one of this.#elections.values()) {
+      // A member that has led nothing for a while has not renewed its session, but a claim shows that it is alive.
+      const other = one.rumour === undefined ? this.#deps.others.get(this.#holderOf(one)) : undefined;
+      if (other !== undefined && (other.isOver || nowMs >= other.endableMs)) silent.add(other.session);
+    }
+    return silent;
+  }
+
+  /** `0` for none. */
+  #holderOf(one: BucketElection): Session {
+    const { record } = one.entry;
+    if (one.isTaken) return this.#deps.own.session;
+    return one.rumour?.holder ?? (record === undefined || record.isFree ? 0 : record.session);
+  }
+
+  #updateOffers(offer: ShardOffer, others: readonly OtherSession[], nowMs: number): void {
+    const { settings, own: ownSession, deadline } = this.#deps;
+    const { name, promiseMs } = settings;
+    const own = this.#groups.get(offer.group);
+    if (own === undefined) return;
+    const settleMs = SETTLED_AFTER * promiseMs;
+    const view = this.#views.get(own) ?? {
+      ledger: new GroupLedger(own.group, { promiseMs, settleMs }),
+      round: undefined,
+      isDisputed: false,
+      compared: new Map(),
+    };
+    this.#views.set(own, view);
+    const { ledger } = view;
+    const wasDisputed = view.isDisputed;
+    const present = new Set([ownSession.session]);
+    view.round = undefined;
+    view.isDisputed = false;
+    ledger.join({ session: ownSession.session, member: name, joinedMs: nowMs, list: own.list, offer }, nowMs);
+    for (const { session, member, sinceMs: joinedMs, groups } of others) {
+      const count = groups.find(({ group }) => group === own.group);
+      if (count === undefined) continue;
+      const theirs = { ...count, shards: count.shards ?? own.list.size };
+      const isKnown = theirs.digest === undefined || theirs.names !== undefined;
+      // Until its names arrive, a member with another list is assumed to have the one that it had.
+      const list = ledger.listById(listIdOf(theirs)) ?? (isKnown ? new ShardList(theirs) : ledger.get(session)?.list);
+      view.isDisputed ||= listIdOf(theirs) !== own.list.id;
+      if (list === undefined) continue;
+      this.#hasNewcomer ||= ledger.get(session) === undefined;
+      present.add(session);
+      ledger.join({ session, member, joinedMs, list, offer: theirs }, nowMs);
+      if (joinedMs + settleMs > nowMs) deadline.atLatest(joinedMs + settleMs);
+    }
+    this.#hasNewcomer ||= view.isDisputed && !wasDisputed;
+    for (const { session } of [...ledger.sharers()]) {
+      if (present.has(session)) continue;
+      ledger.leave(session);
+      view.compared.delete(session);
+    }
+  }
+
+  /** Reads the group's keys again if two notices in a row contradict them, as they do after lost messages. */
+  #compare(own: OwnGroup, { ledger, compared }: GroupView, others: readonly OtherSession[]): void {
+    for (const { session, groups } of others) {
+      const count = groups.find(({ group }) => group === own.group);
+      const last = compared.get(session);
+      if (count === undefined || count === last?.count || ledger.get(session)?.list.id !== own.list.id) continue;
+      const differs = count.led !== ledger.heldBy(session) && count.refused === undefined;
+      const isStale = differs && last?.differs === true && last.count.led === count.led;
+      compared.set(session, { count, differs: differs && !isStale });
+      if (!isStale) continue;
+      for (const one of this.#elections.values()) if (one.shard?.own === own && !one.isTaken) one.forgetReading();
+    }
+  }
+
+  #count(own: OwnGroup | undefined, counts: (one: BucketElection) => boolean): number {
+    return [...this.#elections.values()].filter((one) => one.shard?.own === own && counts(one)).length;
+  }
+
+  isRefusedElsewhere({ own, key }: OwnShard): boolean {
+    return this.#views.get(own)?.ledger.isRefusedElsewhere(key, this.#deps.own.session) === true;
+  }
+
+  // ------------------------------------------------------------ decisions
+
+  restartTurns(nowMs: number): void {
+    this.#turnsFromMs = nowMs;
+  }
+
+  /** When this member may take a shard that is vacant from `vacantSinceMs`. Call it once per shard and pass. */
+  turnOf(one: BucketElection, vacantSinceMs: number, nowMs: number): Turn {
+    const { settings, own, requests } = this.#deps;
+    const { shard, rumour, entry } = one;
+    const view = shard && this.#views.get(shard.own);
+    // It resumes its own claim, or a leadership that has lapsed.
+    if (shard === undefined || view === undefined || one.isTaken || one.isHeldBy(own.session)) {
+      return { vacantSinceMs, dueMs: vacantSinceMs, isFirst: true };
+    }
+    if (rumour !== undefined) return { vacantSinceMs, dueMs: Number.POSITIVE_INFINITY, isFirst: false };
+    const openMs = Math.max(vacantSinceMs, view.ledger.gatherUntilMs);
+    if (nowMs < openMs) return { vacantSinceMs, dueMs: openMs, isFirst: false };
+    view.round ??= view.ledger.startRound();
+    const former = new Set([entry.record?.session ?? 0]);
+    // The member that has released a shard gets it back only if nobody else can take it.
+    const isHandedOver = entry.record?.isFree === true && view.round.first(shard.key, former) !== undefined;
+    const skipped = isHandedOver ? former : new Set<Session>();
+    const { before, isFull } = view.round.placeOf(shard.key, own.session, skipped);
+    // A member that has its share leaves the shard to others, unless nobody takes it.
+    const waitMs = before * TURN_MS + (isFull ? settings.promiseMs : 0);
+    const dueMs = before === 0 ? openMs : Math.max(openMs, this.#turnsFromMs, requests.resumedMs) + waitMs;
+    view.round.assign(shard.key, nowMs >= dueMs ? own.session : (view.round.first(shard.key, skipped) ?? 0));
+    return { vacantSinceMs, dueMs, isFirst: before === 0 };
+  }
+
+  /** The shards that this member starts to hand over now. */
+  handOver(nowMs: number): readonly ElectionName[] {
+    return [...this.#views].flatMap(([own, { ledger }]) => {
+      const surplus = ledger.surplusOf(this.#deps.own.session, nowMs);
+      // A move lasts until the key names another member.
+      const released = surplus === undefined ? 0 : this.#count(own, ({ isReleased }) => isReleased);
+      return own.handOver(surplus, own.maxMoves - released).map((key) => electionOf(own.group, key));
+    });
   }
 }

@@ -11,11 +11,13 @@ const MAX_PRESENT = 10_000;
 /** A member is considered gone after missing this many notices. */
 export const NOTICES_MISSED = 3;
 
+/** A member gets no shards once its next notice is overdue by this fraction of the interval. */
+const NOTICE_GRACE = 0.25;
+
 interface OrderQuery {
   readonly own: Session;
   readonly holder: Session | undefined;
   readonly nowMs: number;
-  readonly rivals?: Iterable<OtherSession>;
 }
 
 export class OtherSessions {
@@ -49,12 +51,15 @@ export class OtherSessions {
     const other = this.#register({ session, member, promiseMs, nowMs });
     if (other === undefined) return;
     other.presentUntilMs = nowMs + everyMs * NOTICES_MISSED;
+    other.offersUntilMs = nowMs + everyMs * (1 + NOTICE_GRACE);
     other.groups = groups;
   }
 
   noteAbsence(session: Session): void {
     const other = this.#sessions.get(session);
-    if (other !== undefined) other.presentUntilMs = Number.NEGATIVE_INFINITY;
+    if (other === undefined) return;
+    other.presentUntilMs = Number.NEGATIVE_INFINITY;
+    other.offersUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Keeps `holders`, which may still lead. */
@@ -83,20 +88,16 @@ export class OtherSessions {
     return count;
   }
 
-  sharing(group: ElectionName, nowMs: number): readonly OtherSession[] {
-    return [...this.#sessions.values()].filter(({ groups, presentUntilMs }) => {
-      return nowMs < presentUntilMs && groups.some((each) => each.group === group);
-    });
+  /** The sessions whose latest notice of their groups is current. */
+  offering(nowMs: number): readonly OtherSession[] {
+    return [...this.#sessions.values()].filter(({ offersUntilMs }) => nowMs < offersUntilMs);
   }
 
-  /**
-   * Counts the members ahead of this one in the election's order (rule J7, order), except its `holder`. `rivals` are
-   * the sessions that may take over; by default, all that are present.
-   */
-  countBefore(election: ElectionName, { own, holder, nowMs, rivals = this.#sessions.values() }: OrderQuery): number {
+  /** Counts the present members ahead of this one in the election's order (rule J7, order), except its `holder`. */
+  countBefore(election: ElectionName, { own, holder, nowMs }: OrderQuery): number {
     const place = placeInOrder(election, this.#settings.name);
     let count = 0;
-    for (const { session, member, presentUntilMs } of rivals) {
+    for (const { session, member, presentUntilMs } of this.#sessions.values()) {
       if (session === holder || nowMs >= presentUntilMs) continue;
       const otherPlace = placeInOrder(election, member);
       if (otherPlace < place || (otherPlace === place && session < own)) count += 1;
@@ -132,6 +133,8 @@ export class OtherSession {
   presentUntilMs = Number.NEGATIVE_INFINITY;
   /** The groups in its latest presence notice (rule J9, fair share). */
   groups: readonly ShardCount[] = [];
+  /** Until when {@link groups} counts. */
+  offersUntilMs = Number.NEGATIVE_INFINITY;
   /** When this member first saw the session. */
   readonly sinceMs: number;
   /** When this member learned that the session has ended; `Infinity` until then. */
@@ -162,6 +165,7 @@ export class OtherSession {
   /** Handles a write to the session's key. The write may be rejected, but its `confirmed` field is true either way. */
   receive({ member, renewal, confirmed, promiseMs, isOver }: SessionRecord, nowMs: number): void {
     if (isOver) {
+      this.offersUntilMs = Number.NEGATIVE_INFINITY;
       this.forgetKey();
       return;
     }
@@ -210,6 +214,7 @@ export class OtherSession {
   }
 
   end(nowMs: number): void {
+    if (!this.isOver) this.offersUntilMs = Number.NEGATIVE_INFINITY;
     this.overSinceMs = Math.min(this.overSinceMs, nowMs);
   }
 

@@ -1,6 +1,7 @@
 import type { Term } from '../../../base/messages.js';
 import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Session } from '../ids.js';
+import type { ShardOffer } from '../shards.js';
 
 /**
  * The sequence number of a write, across all keys of the bucket. A write names the revision that it expects its key to
@@ -96,10 +97,11 @@ export interface ReleasedElection {
   readonly isDrained?: boolean | undefined;
 }
 
-/** The number of shards that a member leads of a group (rule J9, fair share). */
-export interface ShardCount {
-  readonly group: ElectionName;
+/** A member's offer in a group, and how many of its shards it leads (rule J9, fair share). */
+export interface ShardCount extends Omit<ShardOffer, 'shards' | 'isPaused' | 'isDraining'> {
   readonly led: number;
+  /** Release 03c27d7 leaves it out, and is assumed to have the reader's shards. */
+  readonly shards?: number | undefined;
 }
 
 /** Announces the bucket that a member uses (rule J13, one bucket). The next one follows after `everyMs`. */

@@ -43,7 +43,7 @@ export class HeartbeatSchedule {
     return this.#hurriedMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** Sends soon, because a voter has a new epoch. The short delay lets the other voters' new epochs arrive too. */
+  /** Sends soon, because a voter has a new epoch or needs names. The short delay lets the other voters respond too. */
   expectEpochs(nowMs: number): void {
     this.#hurriedMs = Math.min(this.#hurriedMs, nowMs + this.#voters.pace.repeatMs / 10);
   }

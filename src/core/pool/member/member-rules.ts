@@ -1,11 +1,13 @@
 import type { Instant } from '../../../base/instants.js';
 import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
+import { type OwnGroup, OwnGroups } from '../balance/own-groups.js';
 import type { ElectionName, FrameNumber, Session } from '../ids.js';
 import type { LossReason, MemberInput, MemberOutcome, MemberRulesOptions } from '../member-io.js';
 import { MemberOutbox } from '../member-io.js';
 import { type Answer, type ClaimKind, type Frame, type Invitation, MAX_CLAIMS } from '../messages.js';
 import type { MemberSettings } from '../options.js';
+import { electionOf } from '../shards.js';
 import type { MemberStatus } from '../status.js';
 import { type ClaimNeed, ClaimQueue, type HeartbeatNeeds, HeartbeatSchedule } from './heartbeats.js';
 import { ExpiryGroups, Invitations, NEVER, Participation } from './participation.js';
@@ -25,7 +27,8 @@ const MAX_LEFT_TERMS = 20_000;
  *       ├─────── Participation      per election: the claim, the voters that grant it, the lease
  *       ├─────── ExpiryGroups       which of these expire together, so that no response touches them all
  *       ├─────── Invitations        the voters that have invited this member, until they are a quorum
- *       ├─────── Shares             this member's share of each shard group
+ *       ├─────── OwnGroups          the shards that it leads, refuses and hands over
+ *       ├─────── Shares             the voters' advice on its share of each group
  *       ├─────── ClaimQueue         the claims that some voter has not acknowledged
  *       └─────── HeartbeatSchedule  when to send the next heartbeat
  * ```
@@ -42,9 +45,12 @@ export class MemberRules {
   readonly #participations = new Map<ElectionName, Participation>();
   readonly #expiries = new ExpiryGroups();
   readonly #claims = new ClaimQueue();
-  readonly #shares = new Shares();
+  readonly #groups = new OwnGroups();
+  readonly #shares = new Shares(this.#groups);
   /** The first heartbeat that names the current shard groups. */
   #groupsIn: FrameNumber = 0;
+  /** The first of the heartbeats that have had named groups ever since. */
+  #namedGroupsIn: FrameNumber = Number.POSITIVE_INFINITY;
   /**
    * The latest term of each election that this member has left. A delayed invitation names an older one, and voters
    * repeat a vote for the same member, so without this it could lead twice with one token (rule P1, votes).
@@ -155,9 +161,9 @@ export class MemberRules {
     return this.voters.quorum;
   }
 
-  /** At most one percent of a group is handed over at a time (rule P12, fair share). */
-  protected maxHandedOver(shards: number): number {
-    return Math.ceil(shards / 100);
+  /** How many shards of a group may be handed over at a time (rule P12, fair share). */
+  protected maxHandedOver({ maxMoves }: OwnGroup): number {
+    return maxMoves;
   }
 
   /**
@@ -165,7 +171,7 @@ export class MemberRules {
    * members resend all their shards, and the other voters have to read them too (rule P11, limits).
    */
   protected maxResent(): number {
-    return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#shares.shards));
+    return Math.ceil((MAX_CLAIMS * this.#participations.size) / Math.max(MAX_CLAIMS, this.#groups.shards));
   }
 
   /**
@@ -188,18 +194,16 @@ export class MemberRules {
         this.#join(input.election, nowMs);
         break;
       case 'leave':
-        this.#shares.refuse(input.election);
-        this.#release(this.#participations.get(input.election), 'leaves', nowMs);
+        this.#leave(input.election, nowMs);
         break;
       case 'joinGroup':
         if (this.#closeMs !== Number.POSITIVE_INFINITY) break;
-        this.#shares.join(input.group);
-        this.#announceGroups(nowMs);
+        this.#groups.join(input.group);
+        this.#onGroupsChanged(nowMs);
         break;
       case 'leaveGroup':
-        this.#shares.leave(input.group);
-        this.invitations.keepOnly((election) => this.#isWilling(election));
-        this.#announceGroups(nowMs);
+        this.#groups.leave(input.group);
+        this.#onGroupsChanged(nowMs);
         break;
       case 'stepDown':
         this.#stepDown(this.#participations.get(input.election), nowMs);
@@ -213,7 +217,7 @@ export class MemberRules {
       case 'deadline':
         break;
       case 'close':
-        this.#shares.clear();
+        this.#groups.clear();
         for (const participation of this.#participations.values()) this.#release(participation, 'leaves', nowMs);
         this.#closeMs = nowMs + this.voters.pace.promiseMs;
         break;
@@ -222,8 +226,9 @@ export class MemberRules {
 
   #join(election: ElectionName, nowMs: number): void {
     if (this.#closeMs !== Number.POSITIVE_INFINITY) return;
-    if (this.#shares.has(election)) {
-      this.#shares.accept(election);
+    const shard = this.#groups.find(election);
+    if (shard !== undefined) {
+      shard.own.accept(shard.key);
       return;
     }
     let participation = this.#participations.get(election);
@@ -241,6 +246,20 @@ export class MemberRules {
     }
     participation.isShard = false;
     this.#release(participation, 'waits', nowMs);
+  }
+
+  #leave(election: ElectionName, nowMs: number): void {
+    const participation = this.#participations.get(election);
+    const shard = this.#groups.find(election);
+    shard?.own.refuse(shard.key, nowMs, participation?.isFailingElsewhere === true);
+    this.#release(participation, 'leaves', nowMs);
+  }
+
+  #onGroupsChanged(nowMs: number): void {
+    this.#shares.clear();
+    this.invitations.keepOnly((election) => this.#isWilling(election));
+    this.#announceGroups(nowMs);
+    this.#handOver();
   }
 
   #isFull(): boolean {
@@ -265,7 +284,8 @@ export class MemberRules {
   ): void {
     if (participation === undefined) return;
     if (participation.kind === 'leads') {
-      this.#shares.lose(participation.election);
+      const shard = this.#groups.find(participation.election);
+      shard?.own.lose(shard.key);
       this.#outbox.lose(participation.election, participation.term, reason);
     }
     this.invitations.delete(participation.election);
@@ -364,7 +384,7 @@ export class MemberRules {
       if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
     }
     for (const elections of [...this.#expiries.campaigning()]) this.#countGrants(elections, at);
-    if (this.#shares.size > 0) this.#onShares(answer);
+    if (this.#groups.size > 0) this.#onShares(answer, at.nowMs);
   }
 
   /** Ends every leadership and candidacy, and tells the voters whether this member accepts shards. */
@@ -397,7 +417,7 @@ export class MemberRules {
     this.#groupsIn = this.voters.nextFrame;
     if (link.epoch === 0) {
       this.#outbox.reportOnce('POOL_FULL', 'the pool has no room for another member: raise maxSessions of the voters');
-    } else if (this.#participations.size + this.#shares.size > 0) {
+    } else if (this.#participations.size + this.#groups.size > 0) {
       this.#schedule.expectEpochs(nowMs);
     }
   }
@@ -415,7 +435,8 @@ export class MemberRules {
       if (leaseLeftMs(this.#leaseOf(participation), at) <= this.voters.pace.heartbeatMs) return;
       participation.change('leads', participation.term, this.voters.nextFrame);
       this.#queueClaim(participation);
-      if (participation.isShard) this.#shares.win(election);
+      const shard = participation.isShard ? this.#groups.find(election) : undefined;
+      shard?.own.win(shard.key, at.nowMs);
       this.#outbox.win(election, participation.term);
     }
   }
@@ -447,6 +468,7 @@ export class MemberRules {
       }
       const participation = known ?? this.#enterShard(election);
       participation.newestTerm = newestTerm;
+      participation.isFailingElsewhere = invited.isFailing === true;
       // Shard candidacies that start together expire together. Otherwise each expiry would cost a heartbeat.
       if (participation.isShard) shardsMs ??= this.candidacyMs();
       const lastsMs = participation.isShard && shardsMs !== undefined ? shardsMs : this.candidacyMs();
@@ -465,16 +487,30 @@ export class MemberRules {
 
   #isWilling(election: ElectionName): boolean {
     const known = this.#participations.get(election);
-    if (known === undefined || (known.kind === 'leaves' && known.isShard)) return this.#shares.wants(election);
-    return known.kind === 'waits';
+    if (known !== undefined && (known.kind !== 'leaves' || !known.isShard)) return known.kind === 'waits';
+    const shard = this.#groups.find(election);
+    return shard?.own.wants(shard.key) === true;
+  }
+
+  #onShares(answer: Answer, nowMs: number): void {
+    const { voter, frame, epoch, shares = [], neededNames, readsNames } = answer;
+    this.#shares.receive(answer);
+    for (const { group, isRefused } of shares) if (isRefused) this.#reportFull(`shard group ${group}`);
+    if (neededNames !== undefined) this.#schedule.expectEpochs(nowMs);
+    if (frame >= this.#namedGroupsIn && epoch !== 0 && readsNames !== true) {
+      const text = `voter ${voter} is too old for shards with names, and does not vote on them: upgrade the voters`;
+      this.#outbox.reportOnce('INVALID_OPTION', text);
+    }
+    this.#handOver();
   }
 
   /** Hands over shards if this member leads more than its share (rule P12, fair share). */
-  #onShares({ voter, shares }: Answer): void {
-    this.#shares.receive(voter, shares);
-    for (const { group, isRefused } of shares ?? []) if (isRefused) this.#reportFull(`shard group ${group}`);
-    const surplus = this.#shares.surplus(this.shareQuorum(), (count) => this.maxHandedOver(count));
-    for (const election of surplus) this.#outbox.handOver(election);
+  #handOver(): void {
+    for (const own of this.#groups.all()) {
+      const surplus = this.#shares.surplusOf(own.group, this.shareQuorum());
+      for (const key of own.handOver(surplus, this.maxHandedOver(own)))
+        this.#outbox.handOver(electionOf(own.group, key));
+    }
   }
 
   // ------------------------------------------------------------ heartbeats
@@ -497,10 +533,10 @@ export class MemberRules {
       number: voters.send(at),
       epochs: voters.epochs(),
       claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
-      groups: this.isContested()
-        ? this.#shares.claims?.map((group) => ({ ...group, isPaused: true }))
-        : this.#shares.claims,
+      ...this.#shares.announce(at.nowMs, { isPaused: this.isContested() }),
     };
+    this.#namedGroupsIn =
+      frame.namedGroups === undefined ? Number.POSITIVE_INFINITY : Math.min(this.#namedGroupsIn, frame.number);
     this.#outbox.send({ kind: 'broadcast', frame });
     this.#schedule.sent(at.nowMs, this.#claims.hasUnsent);
   }
@@ -525,7 +561,7 @@ export class MemberRules {
     for (const election of this.#claims.all()) {
       if ((this.#participations.get(election)?.acknowledgedBy.size ?? quorum) < quorum) return true;
     }
-    return this.#shares.size > 0 && !this.#isAcknowledged(this.#groupsIn);
+    return this.#groups.size > 0 && !this.#isAcknowledged(this.#groupsIn);
   }
 
   /** Whether a quorum has responded to this heartbeat or a later one. */

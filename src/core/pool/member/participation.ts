@@ -17,6 +17,8 @@ export class Participation {
   kind: ClaimKind = 'waits';
   /** Whether this member takes part only as a member of a shard group (rule P12, fair share). */
   isShard = false;
+  /** Whether another member refused this shard when this one was invited to it. */
+  isFailingElsewhere = false;
   term: Term = 0;
   /** The highest term that any voter has reported. */
   newestTerm: Term = 0;

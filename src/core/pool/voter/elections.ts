@@ -1,3 +1,12 @@
+import { MAX_NAME_LENGTH } from '../../../base/names.js';
+import {
+  type AssignmentRound,
+  GroupLedger,
+  type LedgerTimings,
+  type ListChanges,
+  type Sharer,
+} from '../balance/group-ledger.js';
+import { listIdOf, orderOf, ShardList } from '../balance/shard-list.js';
 import type { ElectionName, Session } from '../ids.js';
 import { placeInOrder } from '../ids.js';
 import type { GroupShare } from '../messages.js';
@@ -5,8 +14,25 @@ import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.
 import { electionOf, type ShardOffer } from '../shards.js';
 import type { ShardSpread } from '../status.js';
 import { FreeElections, type KnownElection } from './free-elections.js';
-import { KnownGroup, type ShardChoice, type SharingMember } from './known-group.js';
 import type { KnownSession, Sessions } from './sessions.js';
+
+/** Per response, which must fit into one message. The rest are named once these have moved. */
+const MAX_MOVABLE = 500;
+
+/** The groups of a heartbeat that a voter could not adopt. */
+export interface UnmetGroups {
+  /** Those for which it has no room. */
+  readonly refused: readonly ElectionName[];
+  /** One whose list of names it does not know. */
+  readonly neededNames: ElectionName | undefined;
+}
+
+export interface InvitedSession {
+  readonly election: ElectionName;
+  readonly session: Session;
+  /** Whether this is a shard that another member refuses. */
+  readonly isFailing: boolean;
+}
 
 export interface InvitationLimits {
   readonly settleMs: number;
@@ -17,11 +43,13 @@ export interface InvitationLimits {
 export class Elections {
   readonly #sessions: Sessions;
   readonly #intervals: PoolIntervals;
-  readonly #settleMs: number;
+  readonly #timings: LedgerTimings;
   readonly #maxElections: number;
   readonly #known = new Map<ElectionName, KnownElection>();
   readonly #free: FreeElections;
-  readonly #groups = new Map<ElectionName, KnownGroup>();
+  readonly #groups = new Map<ElectionName, GroupLedger>();
+  /** New groups that wait for further members. Their shards are not queued, so they hold up no other election. */
+  readonly #gathering = new Set<GroupLedger>();
   /** Elections that have lost their last session since the last {@link takeRecent}. */
   readonly #recent = new Set<ElectionName>();
   /**
@@ -38,7 +66,7 @@ export class Elections {
     this.#sessions = sessions;
     this.#intervals = intervalsOf(promiseMs);
     this.#free = new FreeElections(this.#intervals, maxInvited);
-    this.#settleMs = settleMs;
+    this.#timings = { promiseMs, settleMs };
     this.#maxElections = maxElections;
   }
 
@@ -72,8 +100,8 @@ export class Elections {
       turn: 'taken',
       inviteMs: 0,
       group: undefined,
-      shard: 0,
-      holder: undefined,
+      key: 0,
+      order: 0,
     };
     this.#known.set(election, known);
     // Delay the first invitation: other members are likely to join at the same time, and all voters should choose among
@@ -105,93 +133,107 @@ export class Elections {
 
   // ------------------------------------------------------------ shard groups
 
-  /** Sets the groups in which the session wants a share (rule P12). Returns those for which there is no room. */
-  setGroups(session: KnownSession, groups: readonly ShardOffer[], nowMs: number): readonly ElectionName[] {
+  /** Sets the groups in which the session wants a share (rule P12). */
+  setGroups(session: KnownSession, offers: readonly ShardOffer[], nowMs: number): UnmetGroups {
     const refused: ElectionName[] = [];
+    let neededNames: ElectionName | undefined;
     for (const group of session.groups) {
-      if (!groups.some((each) => each.group === group)) this.#leaveGroup(session, group);
+      if (!offers.some((each) => each.group === group)) this.#leaveGroup(session, group);
     }
-    for (const { group, shards, isPaused = false } of groups) {
-      const known = this.#groups.get(group) ?? new KnownGroup(group, this.#settleMs);
-      const participant = known.get(session.session);
-      if (participant?.shards === shards && participant.isPaused === isPaused) continue;
-      if (this.#known.size + shards - known.shards > this.#maxElections) {
-        refused.push(group);
-        continue;
-      }
-      this.#groups.set(group, known);
-      session.groups.add(group);
-      const before = known.shards;
-      const { session: number, member } = session;
-      known.join({ session: number, member, shards, isPaused, joinedMs: nowMs });
-      this.#resize(known, before, nowMs);
-      for (const election of session.granted) {
-        const led = this.#known.get(election);
-        if (led?.group === known) this.#hold(led, session.session);
+    for (const offer of offers) {
+      const { group } = offer;
+      const ledger = this.#groups.get(group) ?? new GroupLedger(group, this.#timings);
+      const known = ledger.listById(listIdOf(offer));
+      const list =
+        known ?? (offer.digest === undefined || offer.names !== undefined ? new ShardList(offer) : undefined);
+      if (list === undefined) neededNames ??= group;
+      else if (known === undefined && !this.#hasRoom(ledger, list)) refused.push(group);
+      else this.#joinGroup(session, ledger, { list, offer }, nowMs);
+    }
+    return { refused, neededNames };
+  }
+
+  #hasRoom(ledger: GroupLedger, list: ShardList): boolean {
+    const longest = Math.max(...(list.names ?? [String(list.size - 1)]).map(({ length }) => length));
+    if (ledger.group.length + 1 + longest > MAX_NAME_LENGTH) return false;
+    return this.#known.size + ledger.growthBy(list) <= this.#maxElections;
+  }
+
+  #joinGroup(known: KnownSession, ledger: GroupLedger, offered: Pick<Sharer, 'list' | 'offer'>, nowMs: number): void {
+    const { session, member } = known;
+    if (ledger.size === 0) this.#gathering.add(ledger);
+    this.#groups.set(ledger.group, ledger);
+    known.groups.add(ledger.group);
+    this.#resize(ledger, ledger.join({ session, member, joinedMs: nowMs, ...offered }, nowMs), nowMs);
+  }
+
+  #leaveGroup(session: KnownSession, group: ElectionName): void {
+    session.groups.delete(group);
+    const ledger = this.#groups.get(group);
+    if (ledger === undefined) return;
+    this.#resize(ledger, ledger.leave(session.session), 0);
+    if (ledger.size > 0) return;
+    this.#groups.delete(group);
+    this.#gathering.delete(ledger);
+  }
+
+  #resize(group: GroupLedger, { added, removed }: ListChanges, nowMs: number): void {
+    for (const key of added) {
+      const election = electionOf(group.group, key);
+      const known = this.#known.get(election) ?? this.#create(election, nowMs);
+      Object.assign(known, { group, key, order: orderOf(key) });
+      group.hold(key, known.standsBy);
+      if (this.#gathering.has(group) && known.sessions.size === 0) this.#free.delete(known);
+    }
+    for (const key of removed) {
+      const known = this.#known.get(electionOf(group.group, key));
+      if (known === undefined) continue;
+      known.group = undefined;
+      known.invited.clear();
+      if (known.standsBy === 0) this.#free.add(known);
+      this.#dropIfUnwanted(known);
+    }
+  }
+
+  /** Queues the shards of the groups that have waited long enough for their members by `nowMs`. */
+  endGathering(nowMs: number): void {
+    for (const group of this.#gathering) {
+      if (nowMs < group.gatherUntilMs) continue;
+      this.#gathering.delete(group);
+      for (const key of group.keys()) {
+        const known = this.#known.get(electionOf(group.group, key));
+        if (known?.standsBy === 0 && known.turn === 'taken') this.#free.add(known);
       }
     }
-    return refused;
   }
 
   spreads(): readonly ShardSpread[] {
-    const led = new Map<SharingMember, number>();
-    for (const { holder, isLed } of this.#known.values()) {
-      if (holder !== undefined && isLed) led.set(holder, (led.get(holder) ?? 0) + 1);
+    const led = new Map([...this.#groups.values()].map((group) => [group, new Map<Session, number>()]));
+    for (const { group, standsBy, isLed } of this.#known.values()) {
+      const counts = group && led.get(group);
+      if (isLed) counts?.set(standsBy, (counts.get(standsBy) ?? 0) + 1);
     }
-    return [...this.#groups.values()].map((known) => {
-      const holders = [...known.participants()].map((holder) => {
-        return { member: holder.member, session: holder.session, led: led.get(holder) ?? 0 };
+    return [...led].map(([ledger, counts]) => {
+      const holders = [...ledger.sharers()].map(({ member, session }) => {
+        return { member, session, led: counts.get(session) ?? 0 };
       });
-      return { group: known.group, shards: known.shards, holders };
+      return { group: ledger.group, shards: ledger.shards, holders };
     });
   }
 
   /** The groups in which the session exceeds its share. */
   surplusOf(session: KnownSession, nowMs: number): readonly GroupShare[] {
     const shares: GroupShare[] = [];
-    // While many elections are free, as after a member has died, it is not yet known who will end up with too many.
-    if (this.#free.size * 50 > this.#known.size) return shares;
+    let room = MAX_MOVABLE;
     for (const group of session.groups) {
-      const share = this.#groups.get(group)?.shareOf(session.session, nowMs, this.#intervals.heartbeatMs);
-      if (share !== undefined) shares.push({ group, share, isRefused: false });
+      const surplus = this.#groups.get(group)?.surplusOf(session.session, nowMs);
+      const movable = surplus?.movable?.slice(0, room).map(String);
+      // On the wire, an empty list would mean that any shard will do.
+      if (surplus === undefined || movable?.length === 0) continue;
+      room -= movable?.length ?? 0;
+      shares.push({ group, share: surplus.share, isRefused: false, ...(movable && { movable }) });
     }
     return shares;
-  }
-
-  #leaveGroup(session: KnownSession, group: ElectionName): void {
-    session.groups.delete(group);
-    const known = this.#groups.get(group);
-    if (known === undefined) return;
-    const before = known.shards;
-    known.leave(session.session);
-    if (known.size === 0) this.#groups.delete(group);
-    this.#resize(known, before, 0);
-  }
-
-  #resize(group: KnownGroup, before: number, nowMs: number): void {
-    const { shards } = group;
-    for (let shard = before; shard < shards; shard++) {
-      const election = electionOf(group.group, shard);
-      const known = this.#known.get(election) ?? this.#create(election, nowMs);
-      Object.assign(known, { group, shard });
-    }
-    for (let shard = shards; shard < before; shard++) {
-      const known = this.#known.get(electionOf(group.group, shard));
-      if (known === undefined) continue;
-      known.group = undefined;
-      known.invited.clear();
-      this.#dropIfUnwanted(known);
-    }
-  }
-
-  /** Counts the shard toward this session's share; 0 for none. */
-  #hold(known: KnownElection, session: Session): void {
-    if (known.group === undefined) return;
-    const holder = known.group.get(session);
-    if (known.holder === holder) return;
-    if (known.holder !== undefined) known.holder.held -= 1;
-    if (holder !== undefined) holder.held += 1;
-    known.holder = holder;
   }
 
   // ------------------------------------------------------------ grants
@@ -200,7 +242,7 @@ export class Elections {
     known.standsBy = session.session;
     known.isLed = isLed;
     this.#free.delete(known);
-    this.#hold(known, session.session);
+    known.group?.hold(known.key, session.session);
     session.granted.add(known.election);
   }
 
@@ -213,7 +255,7 @@ export class Elections {
     known.standsBy = 0;
     known.isLed = false;
     this.#free.add(known);
-    this.#hold(known, 0);
+    known.group?.hold(known.key, 0);
     session.granted.delete(known.election);
   }
 
@@ -241,30 +283,38 @@ export class Elections {
   }
 
   /** Chooses a session to invite for each election that is due (rule P7). */
-  *invitations(nowMs: number): Generator<{ readonly election: ElectionName; readonly session: Session }> {
-    for (const known of this.#free.promoteDue(nowMs)) this.#hold(known, 0);
-    const choices = new Map<KnownGroup, ShardChoice>();
-    for (const known of this.#free.take(nowMs)) {
-      const session = this.#chooseFor(known, choices);
+  *invitations(nowMs: number): Generator<InvitedSession> {
+    this.endGathering(nowMs);
+    for (const { group, key } of this.#free.promoteDue(nowMs)) group?.hold(key, 0);
+    const rounds = new Map<GroupLedger, AssignmentRound>();
+    const taken = this.#free.take(nowMs);
+    for (const { group, key } of taken) group?.hold(key, 0);
+    for (const known of taken) {
+      const { election, group, key } = known;
+      const round = group && (rounds.get(group) ?? group.startRound());
+      if (group !== undefined && round !== undefined) rounds.set(group, round);
+      const session = this.#chooseFor(known, round);
+      // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.
       known.invited.add(session);
-      this.#hold(known, session);
-      yield { election: known.election, session };
+      if (session === 0) continue;
+      round?.assign(key, session);
+      yield { election, session, isFailing: group?.isRefusedElsewhere(key, session) === true };
     }
   }
 
-  /** @param choices caches one chooser per group for this round of invitations. */
-  #chooseFor(known: KnownElection, choices: Map<KnownGroup, ShardChoice>): Session {
-    const { group, shard, sessions, invited } = known;
-    const choose = group && (choices.get(group) ?? group.chooser());
-    if (group !== undefined && choose !== undefined) choices.set(group, choose);
-    const chosen = choose?.(shard, invited);
+  /** Returns 0 if no member can take this shard. */
+  #chooseFor(known: KnownElection, round: AssignmentRound | undefined): Session {
+    const { key, sessions, invited } = known;
+    const chosen = round?.first(key, invited);
     if (chosen !== undefined) return chosen;
-    if (choose !== undefined || invited.size === sessions.size) invited.clear();
-    return choose?.(shard, invited) ?? this.#nextOf(known);
+    if (round !== undefined || invited.size === sessions.size) invited.clear();
+    return round?.first(key, invited) ?? this.#nextOf(known);
   }
 
   nextInvitationMs(): number {
-    return this.#free.nextMs();
+    let nextMs = this.#free.nextMs();
+    for (const { gatherUntilMs } of this.#gathering) nextMs = Math.min(nextMs, gatherUntilMs);
+    return nextMs;
   }
 
   takeRecent(): ReadonlySet<ElectionName> {
@@ -273,7 +323,7 @@ export class Elections {
     return recent;
   }
 
-  /** The first session in this election's order that has not been invited yet. There always is one. */
+  /** The first session in this election's order that has not been invited yet. 0 if it has no sessions. */
   #nextOf({ election, sessions, invited }: KnownElection): Session {
     let first: Session = 0;
     let minPlace = Number.POSITIVE_INFINITY;

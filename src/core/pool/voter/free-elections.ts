@@ -1,7 +1,8 @@
 import type { Term } from '../../../base/messages.js';
+import type { GroupLedger } from '../balance/group-ledger.js';
 import type { ElectionName, Session } from '../ids.js';
 import type { PoolIntervals } from '../options.js';
-import type { KnownGroup, SharingMember } from './known-group.js';
+import type { ShardKey } from '../shards.js';
 
 /** Above this many open invitations, inviting after every heartbeat would only cause more heartbeats (rule P11). */
 const MANY_INVITED = 100;
@@ -24,11 +25,10 @@ export interface KnownElection {
   /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
   inviteMs: number;
-  /** For a shard, its group and number (rule P12, fair share). */
-  group: KnownGroup | undefined;
-  shard: number;
-  /** The member whose share this shard counts toward: its leader, its candidate, or the last one invited. */
-  holder: SharingMember | undefined;
+  /** For a shard, its group, its key, and its place in the order of invitations (rule P12, fair share). */
+  group: GroupLedger | undefined;
+  key: ShardKey;
+  order: number;
 }
 
 /**
@@ -144,6 +144,6 @@ export class FreeElections {
     if (this.#unsorted === 0 || isLong) return;
     this.#unsorted = 0;
     this.#queue = this.#queue.filter(({ turn }) => turn === 'due');
-    this.#queue.sort((one, other) => one.invited.size - other.invited.size || one.shard - other.shard);
+    this.#queue.sort((one, other) => one.invited.size - other.invited.size || one.order - other.order);
   }
 }

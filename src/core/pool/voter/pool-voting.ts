@@ -3,14 +3,14 @@ import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../ids
 import type { Answer, Claim, Frame, GroupShare, InvitedElection, Stance, StanceKind } from '../messages.js';
 import type { VoterSettings } from '../options.js';
 import type { PoolStatus } from '../status.js';
-import { Elections } from './elections.js';
+import { Elections, type UnmetGroups } from './elections.js';
 import type { KnownElection } from './free-elections.js';
 import type { VoterDurableState } from './journal.js';
 import { type KnownSession, Sessions } from './sessions.js';
 import type { VoterOutbox } from './voter-io.js';
 
 /** The fields that are the same in all responses to one heartbeat. */
-type AnswerHeader = Pick<Answer, 'epoch' | 'shares'>;
+type AnswerHeader = Pick<Answer, 'epoch' | 'shares' | 'readsNames' | 'neededNames'>;
 
 /** The state shared by all pools of one voter. */
 export interface VoterContext {
@@ -60,7 +60,7 @@ export class PoolVoting {
     this.#sessions.receive(session, frame.number, nowMs);
     const isCurrent = this.isCurrent(frame, session);
     const { epoch } = session;
-    const header = { epoch, shares: isCurrent ? this.#onGroups(frame, session, nowMs) : undefined };
+    const unmet = isCurrent ? this.#onGroups(frame, session, nowMs) : undefined;
     const votes: Stance[] = [];
     const others: Stance[] = [];
     let after: WriteNumber = 0;
@@ -71,6 +71,13 @@ export class PoolVoting {
       (isVote ? votes : others).push(stance);
       if (isVote) after = Math.max(after, this.writeBehindVote(this.context.outbox.newestWrite > newestWrite));
     }
+    const header: AnswerHeader = {
+      epoch,
+      // After the claims, since the shards that they release or win count.
+      shares: unmet && this.#sharesOf(session, unmet, nowMs),
+      ...(frame.namedGroups !== undefined && { readsNames: true }),
+      ...(unmet?.neededNames !== undefined && { neededNames: unmet.neededNames }),
+    };
     // Respond separately without the votes, or a slow disk could cost this session its leases in other elections.
     if (votes.length > 0 && session.granted.size > votes.length) this.#answer(frame, header, others, 0);
     this.#answer(frame, header, [...others, ...votes], after);
@@ -206,10 +213,17 @@ export class PoolVoting {
     if (floor > durable.floor(this.pool)) outbox.record({ kind: 'floor', pool: this.pool, floor });
   }
 
+  /** Returns `undefined` if the session has no groups. */
+  #onGroups({ groups, namedGroups }: Frame, session: KnownSession, nowMs: number): UnmetGroups | undefined {
+    if (groups === undefined && namedGroups === undefined && session.groups.size === 0) return undefined;
+    const unmet = this.#elections.setGroups(session, [...(groups ?? []), ...(namedGroups ?? [])], nowMs);
+    // The wait after this voter's start has gathered the members. A second one would prolong an outage.
+    if (nowMs < this.context.votesFromMs) this.#elections.endGathering(Number.POSITIVE_INFINITY);
+    return unmet;
+  }
+
   /** Returns the shares to respond with, usually none. */
-  #onGroups({ groups }: Frame, session: KnownSession, nowMs: number): readonly GroupShare[] | undefined {
-    if (groups === undefined && session.groups.size === 0) return undefined;
-    const refused = this.#elections.setGroups(session, groups ?? [], nowMs);
+  #sharesOf(session: KnownSession, { refused }: UnmetGroups, nowMs: number): readonly GroupShare[] | undefined {
     const surplus = this.#elections.surplusOf(session, nowMs);
     if (refused.length + surplus.length === 0) return undefined;
     return [...surplus, ...refused.map((group) => ({ group, share: 0, isRefused: true }))];
@@ -317,9 +331,9 @@ export class PoolVoting {
   #invite(nowMs: number): void {
     if (nowMs < this.context.votesFromMs) return;
     const invited = new Map<Session, InvitedElection[]>();
-    for (const { election, session } of this.#elections.invitations(nowMs)) {
+    for (const { election, session, isFailing } of this.#elections.invitations(nowMs)) {
       const list = invited.get(session) ?? [];
-      list.push({ election, term: this.#newestTerm(election) });
+      list.push({ election, term: this.#newestTerm(election), ...(isFailing && { isFailing }) });
       invited.set(session, list);
     }
     const { settings, outbox } = this.context;
@@ -333,15 +347,13 @@ export class PoolVoting {
     const { list } = durable;
     if (list === undefined) return;
     const { id: voter, promiseMs } = settings;
-    const { epoch, shares } = header;
     const { idleMs } = this.#sessions;
     const answer: Answer = {
       kind: 'answer',
       voter,
       session,
       frame: number,
-      epoch,
-      shares,
+      ...header,
       list,
       promiseMs,
       idleMs,

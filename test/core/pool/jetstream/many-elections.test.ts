@@ -11,7 +11,7 @@ const GROUP = { group: parseElectionName('shard'), shards: 300 };
 function countPasses(options: BucketStageOptions): number {
   const passes = vi.spyOn(BucketElections.prototype, 'advance');
   onTestFinished(() => passes.mockRestore());
-  const stage = new BucketStage({ group: GROUP, ...options }).start('m1').run(500);
+  const stage = new BucketStage({ group: GROUP, ...options }).start('m1').run(1_500);
   expect(stage.shares('m1')).toEqual([GROUP.shards]);
   return passes.mock.calls.length;
 }

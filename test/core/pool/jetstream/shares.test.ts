@@ -13,8 +13,8 @@ test('a single member leads all shards', () => {
   expect(stage.shares('m1')).toEqual([100]);
 });
 
-test('a new member gets its share, a few shards at a time, and each of them is led again within milliseconds', () => {
-  const stage = new BucketStage({ group: GROUP }).start('m1').run(2_000).start('m2').run(3_000);
+test('a new member gets its share, maxMoves shards at a time, and each is led again within milliseconds', () => {
+  const stage = new BucketStage({ group: { ...GROUP, maxMoves: 1 } }).start('m1').run(2_000).start('m2').run(3_000);
   expect(stage.shares('m1', 'm2')).toEqual([100, 0]);
   let fewest = 100;
   for (let step = 0; step < 1_000; step++) {

@@ -1,11 +1,11 @@
-// Twins for rule P12: each part of the fair share, taken away. The same story without the change does no harm.
+// Mutants for rule P12: each part of the fair share, taken away. The same story without the change does no harm.
 import { describe, expect, test } from 'vitest';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { Stage, type StageOptions } from '../stage.js';
 import { WithAllHandedOverAtOnce, WithShareOfOneVoter, WithSharesAtOnce } from './without.js';
 
 const SHARDS = 40;
-const GROUP = { group: parseElectionName('shard'), shards: SHARDS };
+const GROUP = { group: parseElectionName('shard'), shards: SHARDS, maxMoves: 1 };
 
 function join(stage: Stage, ...names: readonly string[]): Stage {
   stage.startMembers(...names);
@@ -54,7 +54,7 @@ describe('elections that are handed over all at once', () => {
     expect(mostWithoutLeader({ makeMember: (start) => new WithAllHandedOverAtOnce(start) })).toBe(SHARDS / 2);
   });
 
-  test('one in a hundred at a time leaves two or three', () => {
+  test('maxMoves of 1 leaves two or three', () => {
     expect(mostWithoutLeader({})).toBeLessThanOrEqual(3);
   });
 });

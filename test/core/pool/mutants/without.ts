@@ -501,8 +501,8 @@ export class WithInvitationsThatExpire extends MemberRules {
 
 /** Without rule P12 (fair share): elections are handed over all at once. */
 export class WithAllHandedOverAtOnce extends MemberRules {
-  protected override maxHandedOver(shards: number): number {
-    return shards;
+  protected override maxHandedOver(): number {
+    return Number.POSITIVE_INFINITY;
   }
 }
 

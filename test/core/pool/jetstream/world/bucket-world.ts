@@ -100,8 +100,8 @@ export class BucketWorld extends CoreWorld<BucketFault> {
   protected recover(): void {
     this.#bucket.heal();
     for (const machine of this.#machines) machine.start();
-    // Shards move one at a time, and only to members that have been up for a while.
-    const balancingMs = this.#isSharded ? this.#promiseMs * 8 + this.#elections.length * 500 : 0;
+    // Shards move only to members that have been up for a while.
+    const balancingMs = this.#isSharded ? this.#promiseMs * 8 : 0;
     this.advance(HEALING_MS + this.#promiseMs * 8 + balancingMs);
     const before = this.#leaders();
     this.advance(STEADY_MS + this.#promiseMs * 2);

@@ -1,0 +1,447 @@
+import type { NodeId } from '../../../base/names.js';
+import { type ElectionName, placeInOrder, type Session } from '../ids.js';
+import { type ShardKey, type ShardOffer, shardKeyOf } from '../shards.js';
+import { orderOf, type ShardList } from './shard-list.js';
+
+/** The longest wait for one more member before the first shards of a group are assigned, and how often it repeats. */
+const MAX_GATHER_MS = 1_000;
+const GATHER_ROUNDS = 3;
+
+export interface LedgerTimings {
+  readonly promiseMs: number;
+  /** How long a member must have been present before others hand shards over for it. */
+  readonly settleMs: number;
+}
+
+export interface Sharer {
+  readonly session: Session;
+  readonly member: NodeId;
+  readonly joinedMs: number;
+  /** A hash of the member's name, from which its rank in each shard derives. */
+  readonly place: number;
+  list: ShardList;
+  offer: ShardOffer;
+  refused: ReadonlySet<ShardKey>;
+}
+
+export interface ListChanges {
+  readonly added: readonly ShardKey[];
+  readonly removed: readonly ShardKey[];
+}
+
+/** What a member that holds too many shards should do. */
+export interface Surplus {
+  /** How many it keeps. */
+  readonly share: number;
+  /** Which ones it hands over; `undefined` if any will do. */
+  readonly movable: readonly ShardKey[] | undefined;
+}
+
+/** A member's place in the line for a free shard. */
+export interface Place {
+  /** The number of members ahead of it. */
+  readonly before: number;
+  /** Whether it has its share while a member ahead of it has not. */
+  readonly isFull: boolean;
+}
+
+interface Shard {
+  readonly key: ShardKey;
+  band: Band;
+  holder: Session;
+}
+
+/** The shards that are on the same members' lists. While all members agree, a group is a single band. */
+interface Band {
+  readonly lists: ReadonlySet<number>;
+  size: number;
+  readonly held: Map<Session, Set<Shard>>;
+}
+
+/** A member's part in one band, without the shards that anybody refuses. */
+interface Stake {
+  readonly sharer: Sharer;
+  held: number;
+  /** The most that it may hold. At least {@link held}. */
+  readonly cap: number;
+}
+
+/** An even division of a band: every member gets `level` shards or its cap, and `extra` of them get one more. */
+interface Division {
+  readonly stakes: readonly Stake[];
+  readonly level: number;
+  extra: number;
+}
+
+const UNCHANGED: ListChanges = Object.freeze({ added: [], removed: [] });
+
+/**
+ * Who holds which shard of a group, who can take which, and what follows from that: where a free shard goes, and who
+ * hands shards over (rules P12 and J9, fair share). Each voter keeps one per group, and so does each member on
+ * JetStream. It only gives advice: a wrong ledger costs moves or time, never safety.
+ *
+ * Each band is divided evenly among the members that list it, so a shard never moves for the sake of a member that
+ * cannot take it. A shard that some member refuses is left out of the division: its work may fail everywhere, and each
+ * attempt would otherwise push a healthy shard away.
+ */
+export class GroupLedger {
+  readonly group: ElectionName;
+  readonly #settleMs: number;
+  readonly #gatherMs: number;
+  readonly #sharers = new Map<Session, Sharer>();
+  /** The distinct lists of the members, by id. */
+  readonly #lists = new Map<number, { readonly list: ShardList; users: number }>();
+  readonly #shards = new Map<ShardKey, Shard>();
+  #bands: readonly Band[] = [];
+  /** How many members refuse each shard. */
+  readonly #refusals = new Map<ShardKey, number>();
+  #firstJoinMs = Number.POSITIVE_INFINITY;
+  #gatherUntilMs = Number.POSITIVE_INFINITY;
+  /** Each member's surplus by band, and until when that holds if nothing changes. */
+  #surpluses = new Map<Session, Map<Band, number>>();
+  #countedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(group: ElectionName, { promiseMs, settleMs }: LedgerTimings) {
+    this.group = group;
+    this.#settleMs = settleMs;
+    this.#gatherMs = Math.min(promiseMs, MAX_GATHER_MS);
+  }
+
+  /** The number of members. */
+  get size(): number {
+    return this.#sharers.size;
+  }
+
+  /** The number of shards that are on any member's list. */
+  get shards(): number {
+    return this.#shards.size;
+  }
+
+  keys(): Iterable<ShardKey> {
+    return this.#shards.keys();
+  }
+
+  sharers(): Iterable<Readonly<Sharer>> {
+    return this.#sharers.values();
+  }
+
+  get(session: Session): Readonly<Sharer> | undefined {
+    return this.#sharers.get(session);
+  }
+
+  listById(id: number): ShardList | undefined {
+    return this.#lists.get(id)?.list;
+  }
+
+  get hasOneList(): boolean {
+    return this.#lists.size <= 1;
+  }
+
+  /** At most how many shards the group gains if a member brings this list. */
+  growthBy(list: ShardList): number {
+    if (list.names !== undefined) return [...list.keys()].filter((key) => !this.#shards.has(key)).length;
+    const counts = [...this.#lists.values()].map((known) => (known.list.names === undefined ? known.list.size : 0));
+    return Math.max(0, list.size - Math.max(0, ...counts));
+  }
+
+  /** Whether a member other than `session` refuses the shard. */
+  isRefusedElsewhere(key: ShardKey, session: Session): boolean {
+    return (this.#refusals.get(key) ?? 0) > (this.#sharers.get(session)?.refused.has(key) === true ? 1 : 0);
+  }
+
+  /**
+   * Until when no shard should be assigned, because members are still arriving; the first would otherwise take all.
+   * The wait ends for good as soon as a member holds a shard.
+   */
+  get gatherUntilMs(): number {
+    return this.#gatherUntilMs;
+  }
+
+  // ------------------------------------------------------------ changes
+
+  /** Adds a member or replaces its offer. */
+  join(given: Omit<Sharer, 'place' | 'refused'>, nowMs: number): ListChanges {
+    const { session, member, list, offer } = given;
+    const known = this.#sharers.get(session);
+    if (known?.list.id === list.id && isSameOffer(known.offer, offer)) return UNCHANGED;
+    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    const refused = new Set(offer.refused?.map(shardKeyOf));
+    this.#countRefusals(known?.refused ?? [], -1);
+    this.#countRefusals(refused, 1);
+    const formerList = known?.list;
+    if (known === undefined) {
+      this.#sharers.set(session, { ...given, refused, place: placeInOrder(this.group, member) });
+      this.#gather(session, nowMs);
+    } else {
+      Object.assign(known, { list, offer, refused });
+    }
+    const isNew = this.#countUsers(list, 1);
+    const isGone = formerList !== undefined && this.#countUsers(formerList, -1);
+    return isNew || isGone ? this.#rebuildBands() : UNCHANGED;
+  }
+
+  /** The shards that the member still holds count as free from now on. */
+  leave(session: Session): ListChanges {
+    const known = this.#sharers.get(session);
+    if (known === undefined) return UNCHANGED;
+    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#sharers.delete(session);
+    this.#countRefusals(known.refused, -1);
+    return this.#countUsers(known.list, -1) ? this.#rebuildBands() : UNCHANGED;
+  }
+
+  /** Counts the shard toward the share of this session, which leads it or is about to; `0` for none. */
+  hold(key: ShardKey, session: Session): void {
+    const shard = this.#shards.get(key);
+    if (shard === undefined || shard.holder === session) return;
+    this.#countedUntilMs = Number.NEGATIVE_INFINITY;
+    const former = shard.band.held.get(shard.holder);
+    former?.delete(shard);
+    if (former?.size === 0) shard.band.held.delete(shard.holder);
+    shard.holder = session;
+    addToBand(shard);
+    if (this.#sharers.has(session)) this.#gatherUntilMs = Math.min(this.#gatherUntilMs, this.#firstJoinMs);
+  }
+
+  #gather(session: Session, nowMs: number): void {
+    this.#firstJoinMs = Math.min(this.#firstJoinMs, nowMs);
+    if (nowMs >= this.#gatherUntilMs) return;
+    const lastMs = this.#firstJoinMs + GATHER_ROUNDS * this.#gatherMs;
+    this.#gatherUntilMs = this.heldBy(session) > 0 ? nowMs : Math.min(nowMs + this.#gatherMs, lastMs);
+  }
+
+  #countRefusals(keys: Iterable<ShardKey>, change: 1 | -1): void {
+    for (const key of keys) {
+      const count = (this.#refusals.get(key) ?? 0) + change;
+      if (count === 0) this.#refusals.delete(key);
+      else this.#refusals.set(key, count);
+    }
+  }
+
+  /** Returns whether the list has got its first user or lost its last. */
+  #countUsers(list: ShardList, change: 1 | -1): boolean {
+    const known = this.#lists.get(list.id) ?? { list, users: 0 };
+    known.users += change;
+    if (known.users === 0) this.#lists.delete(list.id);
+    else this.#lists.set(list.id, known);
+    return known.users === (change === 1 ? 1 : 0);
+  }
+
+  #rebuildBands(): ListChanges {
+    const lists = [...this.#lists.values()].map(({ list }) => list);
+    const bands = new Map<string, Band>();
+    const bandOf = (key: ShardKey): Band | undefined => {
+      const ids = lists.filter((list) => list.has(key)).map(({ id }) => id);
+      if (ids.length === 0) return undefined;
+      const name = ids.join();
+      const band = bands.get(name) ?? { lists: new Set(ids), size: 0, held: new Map() };
+      bands.set(name, band);
+      band.size += 1;
+      return band;
+    };
+    const [added, removed]: [ShardKey[], ShardKey[]] = [[], []];
+    for (const shard of this.#shards.values()) {
+      const band = bandOf(shard.key);
+      if (band === undefined) {
+        this.#shards.delete(shard.key);
+        removed.push(shard.key);
+      } else {
+        shard.band = band;
+        addToBand(shard);
+      }
+    }
+    for (const list of lists) {
+      for (const key of list.keys()) {
+        const band = this.#shards.has(key) ? undefined : bandOf(key);
+        if (band === undefined) continue;
+        this.#shards.set(key, { key, band, holder: 0 });
+        added.push(key);
+      }
+    }
+    this.#bands = [...bands.values()];
+    return { added, removed };
+  }
+
+  // ------------------------------------------------------------ shares
+
+  heldBy(session: Session): number {
+    return this.#bands.reduce((sum, { held }) => sum + (held.get(session)?.size ?? 0), 0);
+  }
+
+  /** Starts a round in which free shards are assigned. Nothing else may change the ledger during it. */
+  startRound(): AssignmentRound {
+    const divisions = new Map<Band, Division>();
+    return new AssignmentRound(this, (key) => {
+      const band = this.#shards.get(key)?.band;
+      if (band === undefined) return undefined;
+      const division = divisions.get(band) ?? this.#divide(band, Number.POSITIVE_INFINITY);
+      if (!divisions.has(band)) division.extra -= division.stakes.filter(({ held }) => held > division.level).length;
+      divisions.set(band, division);
+      return division;
+    });
+  }
+
+  /** `undefined` unless the member holds more than its share. */
+  surplusOf(session: Session, nowMs: number): Surplus | undefined {
+    if (nowMs >= this.#countedUntilMs) this.#countSurpluses(nowMs);
+    const surpluses = [...(this.#surpluses.get(session) ?? [])];
+    if (surpluses.length === 0) return undefined;
+    const share = surpluses.reduce((rest, [, count]) => rest - count, this.heldBy(session));
+    if (this.#bands.length === 1) return { share, movable: undefined };
+    // Sorted, so that all voters name the same shards.
+    const movable = surpluses.flatMap(([{ held }, count]) => {
+      const keys = [...(held.get(session) ?? [])].map(({ key }) => key).filter((key) => !this.#refusals.has(key));
+      return keys.sort((one, other) => orderOf(one) - orderOf(other)).slice(0, count);
+    });
+    return { share, movable };
+  }
+
+  #countSurpluses(nowMs: number): void {
+    this.#surpluses = new Map();
+    this.#countedUntilMs = Number.POSITIVE_INFINITY;
+    for (const { joinedMs } of this.#sharers.values()) {
+      const settledMs = joinedMs + this.#settleMs;
+      if (settledMs > nowMs) this.#countedUntilMs = Math.min(this.#countedUntilMs, settledMs);
+    }
+    for (const band of this.#bands) {
+      const { stakes, level, extra } = this.#divide(band, nowMs);
+      // The remainder stays with members that hold it already. Their order must not depend on how many they hold, which
+      // changes while they hand shards over.
+      const over = stakes
+        .filter(({ held }) => held > level)
+        .sort((one, other) => one.sharer.session - other.sharer.session);
+      for (const [index, { sharer, held }] of over.entries()) {
+        const count = held - level - (index < extra ? 1 : 0);
+        if (count === 0) continue;
+        this.#surpluses.set(sharer.session, (this.#surpluses.get(sharer.session) ?? new Map()).set(band, count));
+      }
+    }
+  }
+
+  /** Members that have not settled by `nowMs` get no more than they hold. Free shards are divided too. */
+  #divide(band: Band, nowMs: number): Division {
+    let total = band.size;
+    const refusedHeld = new Map<Session, number>();
+    for (const key of this.#refusals.keys()) {
+      const shard = this.#shards.get(key);
+      if (shard?.band !== band) continue;
+      total -= 1;
+      refusedHeld.set(shard.holder, (refusedHeld.get(shard.holder) ?? 0) + 1);
+    }
+    const stakes: Stake[] = [];
+    for (const sharer of this.#sharers.values()) {
+      const { session, list, offer, joinedMs } = sharer;
+      if (offer.isDraining === true || !band.lists.has(list.id)) continue;
+      const held = (band.held.get(session)?.size ?? 0) - (refusedHeld.get(session) ?? 0);
+      const room = nowMs < joinedMs + this.#settleMs ? 0 : roomOf(offer, this.heldBy(session));
+      stakes.push({ sharer, held, cap: held + room });
+    }
+    return { stakes, ...levelOf(total, stakes) };
+  }
+}
+
+/** How many more shards a member accepts. */
+function roomOf({ isPaused, limit = Number.POSITIVE_INFINITY }: ShardOffer, held: number): number {
+  return isPaused === true ? 0 : Math.max(0, limit - held);
+}
+
+/** Divides `total` evenly, and what members cannot take because of their caps among the rest. */
+function levelOf(total: number, stakes: readonly Stake[]): Pick<Division, 'level' | 'extra'> {
+  const caps = stakes.map(({ cap }) => cap).filter((cap) => cap !== Number.POSITIVE_INFINITY);
+  let [rest, members] = [total, stakes.length];
+  for (const cap of caps.sort((one, other) => one - other)) {
+    if (cap > Math.floor(rest / members)) break;
+    rest -= cap;
+    members -= 1;
+  }
+  if (members === 0) return { level: Number.POSITIVE_INFINITY, extra: 0 };
+  return { level: Math.floor(rest / members), extra: rest % members };
+}
+
+function addToBand(shard: Shard): void {
+  const { holder, band } = shard;
+  if (holder !== 0) band.held.set(holder, (band.held.get(holder) ?? new Set()).add(shard));
+}
+
+function isSameOffer(one: ShardOffer, other: ShardOffer): boolean {
+  if (one.isPaused !== other.isPaused || one.isDraining !== other.isDraining || one.limit !== other.limit) return false;
+  const [refused, otherRefused] = [one.refused ?? [], other.refused ?? []];
+  return refused.length === otherRefused.length && refused.every((name, index) => name === otherRefused[index]);
+}
+
+/** The tiers of the line for a free shard. Within a tier, members are ordered by their 32-bit rank. */
+const FULL = 2 ** 32;
+const PAUSED = 2 ** 52;
+
+/**
+ * Assigns free shards: each goes to the first member in the shard's order that is below its share, or else to one that
+ * has its share, or else to one that is paused. Processes with the same ledger make the same choice.
+ */
+export class AssignmentRound {
+  readonly #ledger: GroupLedger;
+  readonly #divisionOf: (key: ShardKey) => Division | undefined;
+
+  constructor(ledger: GroupLedger, divisionOf: (key: ShardKey) => Division | undefined) {
+    this.#ledger = ledger;
+    this.#divisionOf = divisionOf;
+  }
+
+  /** The first member in line, apart from those in `skipped`; `undefined` if there is none. */
+  first(key: ShardKey, skipped: ReadonlySet<Session>): Session | undefined {
+    let first: Session | undefined;
+    let minScore = Number.POSITIVE_INFINITY;
+    this.#score(key, skipped, (session, score) => {
+      if (score > minScore || (score === minScore && session > (first ?? 0))) return;
+      first = session;
+      minScore = score;
+    });
+    return first;
+  }
+
+  /** A member that is not in line comes after all that are. */
+  placeOf(key: ShardKey, own: Session, skipped: ReadonlySet<Session>): Place {
+    const scores = new Map<Session, number>();
+    this.#score(key, skipped, (session, score) => scores.set(session, score));
+    const ownScore = scores.get(own) ?? Number.POSITIVE_INFINITY;
+    const ahead = [...scores].filter(([session, score]) => score < ownScore || (score === ownScore && session < own));
+    return { before: ahead.length, isFull: ownScore >= FULL && ahead.some(([, score]) => score < FULL) };
+  }
+
+  /** Counts a shard that nobody holds toward this member's share. */
+  assign(key: ShardKey, session: Session): void {
+    const division = this.#divisionOf(key);
+    const stake = division?.stakes.find(({ sharer }) => sharer.session === session);
+    this.#ledger.hold(key, session);
+    if (division === undefined || stake === undefined || this.#ledger.isRefusedElsewhere(key, 0)) return;
+    if (stake.held === division.level) division.extra -= 1;
+    stake.held += 1;
+  }
+
+  #score(key: ShardKey, skipped: ReadonlySet<Session>, note: (session: Session, score: number) => void): void {
+    const division = this.#divisionOf(key);
+    if (division === undefined) return;
+    const { stakes, level, extra } = division;
+    const order = orderOf(key);
+    const isRefused = this.#ledger.isRefusedElsewhere(key, 0);
+    for (const { sharer, held, cap } of stakes) {
+      const { session, refused, offer } = sharer;
+      if (skipped.has(session) || refused.has(key)) continue;
+      let tier = held >= cap ? PAUSED : 0;
+      if (isRefused) {
+        // It has no place in the division, so it goes to whoever holds the fewest.
+        const all = this.#ledger.heldBy(session);
+        tier = (roomOf(offer, all) === 0 ? PAUSED : 0) + all * FULL;
+      } else if (held > level || (held === level && extra <= 0)) {
+        tier += FULL;
+      }
+      note(session, tier + rankOf(sharer, order));
+    }
+  }
+}
+
+/** A member's rank in a shard's order: a cheaper equivalent of {@link placeInOrder}. */
+function rankOf({ place }: Sharer, order: number): number {
+  let hash = Math.imul(place ^ Math.imul(order + 1, 0x9e3779b1), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
