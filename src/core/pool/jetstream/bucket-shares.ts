@@ -12,6 +12,8 @@ import type { ShardCount } from './records.js';
 
 /** For how many `promiseMs` a member must have been present before others hand shards over for it. */
 const SETTLED_AFTER = 2;
+/** Lets the shards of one batch find their leaders before the next is released, even if work stops at once. */
+const HAND_OVER_EVERY_MS = 100;
 
 export interface BucketSharesDeps extends BucketDeps {
   readonly own: OwnSession;
@@ -43,6 +45,7 @@ export class BucketShares {
   /** The offers in the last notice, as JSON. */
   #announced = '[]';
   #hasNewcomer = false;
+  #handOverMs = Number.NEGATIVE_INFINITY;
   /** No turn starts before this, since no member could claim a shard until then. */
   #turnsFromMs = Number.NEGATIVE_INFINITY;
 
@@ -67,7 +70,7 @@ export class BucketShares {
     return offers.map((offer) => {
       const own = this.#groups.get(offer.group);
       const names = own !== undefined && this.#views.get(own)?.isDisputed === true ? own.list.names : undefined;
-      const led = this.#count(own, ({ isTaken }) => isTaken);
+      const led = [...this.#elections.values()].filter(({ shard, isTaken }) => shard?.own === own && isTaken).length;
       return { ...offer, led, ...(names && { names }) };
     });
   }
@@ -176,10 +179,6 @@ export class BucketShares {
     }
   }
 
-  #count(own: OwnGroup | undefined, counts: (one: BucketElection) => boolean): number {
-    return [...this.#elections.values()].filter((one) => one.shard?.own === own && counts(one)).length;
-  }
-
   isRefusedElsewhere({ own, key }: OwnShard): boolean {
     return this.#views.get(own)?.ledger.isRefusedElsewhere(key, this.#deps.own.session) === true;
   }
@@ -217,11 +216,15 @@ export class BucketShares {
 
   /** The shards that this member starts to hand over now. */
   handOver(nowMs: number): readonly ElectionName[] {
-    return [...this.#views].flatMap(([own, { ledger }]) => {
+    if (nowMs < this.#handOverMs) {
+      this.#deps.deadline.atLatest(this.#handOverMs);
+      return [];
+    }
+    const elections = [...this.#views].flatMap(([own, { ledger }]) => {
       const surplus = ledger.surplusOf(this.#deps.own.session, nowMs);
-      // A move lasts until the key names another member.
-      const released = surplus === undefined ? 0 : this.#count(own, ({ isReleased }) => isReleased);
-      return own.handOver(surplus, own.maxMoves - released).map((key) => electionOf(own.group, key));
+      return own.handOver(surplus, own.maxMoves).map((key) => electionOf(own.group, key));
     });
+    if (elections.length > 0) this.#handOverMs = nowMs + HAND_OVER_EVERY_MS;
+    return elections;
   }
 }
