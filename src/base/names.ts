@@ -75,14 +75,33 @@ export function parseVoters(voters: readonly string[], what: string): NodeId[] {
   throw new GraftError('INVALID_CLUSTER', `${what} names ${describe(twice)} twice: each voter has one vote`);
 }
 
-/** Characters that JSON does not escape, but that a terminal interprets, hides, or treats as a line break. */
-const UNSEEN = /[\u007f-\u009f\u2028\u2029\p{Cf}]/gu;
+/** Characters that a terminal interprets, hides, or treats as a line break. */
+const UNSEEN = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/**
+ * Escapes control characters, so that `text` stays on one line and cannot drive a terminal. Everything that is written
+ * to a log or a terminal passes through here. A second pass changes nothing, and a line of JSON keeps its meaning.
+ */
+export function printable(text: string): string {
+  return text.replace(UNSEEN, (character) => SHORT_ESCAPES[character] ?? escapeUnits(character));
+}
+
+/** Returns the stack trace of `error` with one frame per line. Line breaks in its message are escaped. */
+export function printableStack({ stack, message }: Error): string {
+  const [text, heading] = [String(stack ?? message), String(message)];
+  const at = text.indexOf(heading);
+  const end = at < 0 ? 0 : at + heading.length;
+  return printable(text.slice(0, end)) + text.slice(end).split(FRAME_START).map(printable).join('\n');
+}
+
+const FRAME_START = /\n(?= +at )/;
 
 /** Formats a value for an error message: quoted, escaped and truncated, so that it cannot flood or forge a log. */
 export function describe(value: unknown): string {
   if (typeof value === 'string') {
     const cut = value.length > MAX_NAME_LENGTH ? `${value.slice(0, MAX_NAME_LENGTH)}…` : value;
-    return JSON.stringify(cut).replace(UNSEEN, escapeUnits);
+    return printable(JSON.stringify(cut));
   }
   if (typeof value === 'function') return describeFunction(value.name, String(value));
   if (typeof value !== 'object' || value === null) return String(value);

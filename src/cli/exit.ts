@@ -1,4 +1,5 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
+import { printable, printableStack } from '../base/names.js';
 import { pause } from '../runtime/timeouts.js';
 
 /**
@@ -57,9 +58,9 @@ export function exitCodeOf(error: unknown): number {
 
 /** Describes `error` for the user. The stack is included only for a bug in `graft`. */
 export function failureText(error: unknown): { readonly code: string; readonly message: string } {
-  if (error instanceof GraftError) return { code: error.code, message: error.message };
-  if (error instanceof UsageError) return { code: 'USAGE', message: error.message };
-  return { code: 'INTERNAL', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+  if (error instanceof GraftError) return { code: error.code, message: printable(error.message) };
+  if (error instanceof UsageError) return { code: 'USAGE', message: printable(error.message) };
+  return { code: 'INTERNAL', message: error instanceof Error ? printableStack(error) : printable(String(error)) };
 }
 
 /** Node's resource names for work in its thread pool: file access and DNS lookups. */

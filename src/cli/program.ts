@@ -1,3 +1,4 @@
+import { describe } from '../base/names.js';
 import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
 import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.js';
@@ -88,9 +89,7 @@ async function dispatch(options: ProgramOptions, exiting: AbortController): Prom
     return EXIT.done;
   }
   if (command === undefined) {
-    error.write(
-      name === '' ? `${await help()}\n` : `graft: there is no command ${JSON.stringify(name)}; see graft --help\n`,
-    );
+    error.write(name === '' ? `${await help()}\n` : `graft: there is no command ${describe(name)}; see graft --help\n`);
     return EXIT.usage;
   }
   return await execute(name, command, { ...options, args }, exiting);

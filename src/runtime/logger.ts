@@ -1,6 +1,6 @@
 import { Console } from 'node:console';
 import { GraftError, type GraftErrorCode, isError } from '../base/errors.js';
-import { describe } from '../base/names.js';
+import { describe, printableStack } from '../base/names.js';
 
 /** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */
 export interface LoggerLike {
@@ -47,5 +47,5 @@ export function lineWriter(logger: LoggerLike): WriteLine {
 function stackOf(fields: object): string {
   const error: unknown = 'err' in fields ? fields.err : undefined;
   if (!(error instanceof GraftError) || !USER_CODE_ERRORS.has(error.code) || !isError(error.cause)) return '';
-  return `\n${error.cause.stack ?? error.cause.message}`;
+  return `\n${printableStack(error.cause)}`;
 }

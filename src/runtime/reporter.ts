@@ -1,4 +1,5 @@
 import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
+import { printable } from '../base/names.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
 import type { Clock } from './clock.js';
 import { GuardedEvents } from './events.js';
@@ -107,7 +108,7 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
   log(level: LogLevel, text: string, fields: object = {}): void {
     const { writeLine, name, fields: common } = this.#target;
     if (writeLine === undefined) return;
-    this.guard('logger', () => writeLine(level, `${name}: ${text}`, { ...common, ...fields }));
+    this.guard('logger', () => writeLine(level, printable(`${name}: ${text}`), { ...common, ...fields }));
   }
 
   /** Sets the log target, for an owner that learns its name after construction. */

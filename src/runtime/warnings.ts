@@ -1,9 +1,10 @@
 import type { GraftError } from '../base/errors.js';
+import { printable } from '../base/names.js';
 import type { OnIgnored } from '../base/options.js';
 
 /** Emits `error` as a warning of the process, with the type `GraftWarning`. */
 export function warn(error: GraftError): void {
-  process.emitWarning(error.message, { type: 'GraftWarning', code: error.code });
+  process.emitWarning(printable(error.message), { type: 'GraftWarning', code: error.code });
 }
 
 /**
@@ -11,7 +12,7 @@ export function warn(error: GraftError): void {
  * programs written for that release keep working. It does not go to `asyncError`, where a program may treat it as fatal.
  */
 export function warnIgnored({ message, code }: GraftError): void {
-  process.emitWarning(`${message} (ignored)`, { type: 'GraftWarning', code });
+  process.emitWarning(`${printable(message)} (ignored)`, { type: 'GraftWarning', code });
 }
 
 /** The number of different warnings that one {@link warnIgnoredOnce} emits. */

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { printable } from '../../base/names.js';
 import type { Output } from './output.js';
 
 /** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */
@@ -15,7 +16,13 @@ interface TerminalOptions {
 const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 export type Style = keyof typeof STYLES;
 
-/** Writes a command's results to the standard output, and its log and warnings to the standard error. */
+/** A run of text as {@link Terminal.paint} returns it. */
+const PAINTED = `(\u001b\\[(?:${Object.values(STYLES).join('|')})m[^\\p{Cc}\\p{Cf}]*\u001b\\[0m)`;
+
+/**
+ * Writes a command's results to the standard output, and its log and warnings to the standard error. Lines may contain
+ * paths and texts from other processes, so control characters are escaped, except for the colours of {@link paint}.
+ */
 export class Terminal {
   readonly json: boolean;
   /** Whether the output is an interactive screen that can be repainted. */
@@ -40,7 +47,7 @@ export class Terminal {
 
   /** Writes a line of the result. */
   line(text: string): void {
-    this.#out.write(`${text}\n`);
+    this.#out.write(`${this.#escape(text)}\n`);
   }
 
   /** Writes a result: `value` on one line with `--json`, and `lines` otherwise. */
@@ -51,7 +58,7 @@ export class Terminal {
 
   /** Writes a line to the standard error. The standard output of `graft run` belongs to its program. */
   note(text: string): void {
-    if (this.#error.unreadBytes < MAX_UNREAD_BYTES) this.#error.write(`${text}\n`);
+    if (this.#error.unreadBytes < MAX_UNREAD_BYTES) this.#error.write(`${printable(text)}\n`);
   }
 
   /**
@@ -65,7 +72,7 @@ export class Terminal {
   /** Replaces everything on the screen. Does nothing where that is impossible. */
   repaint(lines: readonly string[]): void {
     if (!this.isLive) return;
-    this.#out.write(`\u001b[H\u001b[J${lines.join('\n')}\n`);
+    this.#out.write(`\u001b[H\u001b[J${lines.map((line) => this.#escape(line)).join('\n')}\n`);
   }
 
   /** Gives {@link repaint} the whole screen. {@link leaveScreen} restores the former content. */
@@ -78,7 +85,12 @@ export class Terminal {
   }
 
   paint(style: Style, text: string): string {
-    return this.#isColoured ? `\u001b[${STYLES[style]}m${text}\u001b[0m` : text;
+    return this.#isColoured ? `\u001b[${STYLES[style]}m${printable(text)}\u001b[0m` : text;
+  }
+
+  #escape(line: string): string {
+    const parts = this.#isColoured ? line.split(new RegExp(PAINTED, 'u')) : [line];
+    return parts.map((part, index) => (index % 2 === 1 ? part : printable(part))).join('');
   }
 }
 
