@@ -12,6 +12,7 @@ const overRealServers = [
   'test/verification/chaos/link.test.ts',
   'test/verification/chaos/nats-network.test.ts',
   'test/verification/chaos/register.test.ts',
+  'test/cli/flags/secrets.test.ts',
   'test/cli/live/**/*.test.ts',
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',

@@ -1,6 +1,10 @@
+import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import { ClusterClient } from '../../client/index.js';
+import { warn } from '../../runtime/warnings.js';
 import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
 import { NatsInquirer } from '../../transport/nats/index.js';
+import { withoutLogin } from '../../transport/peers/addresses.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';
@@ -61,10 +65,14 @@ export async function readHttpFlags(flags: FlagValues): Promise<HttpFlagValues |
   const peers = flags.list('peers');
   if (peers === undefined) return undefined;
   const pairs = peers.map((peer) => {
-    const [, id, url] = /^([^=]+)=(.+)$/.exec(peer) ?? [];
-    if (id === undefined || url === undefined) throw new UsageError(`--peers has ${JSON.stringify(peer)}: give ID=URL`);
-    return [id, url] as const;
+    const [, id, url] = /^([^=:@]+)=(.+)$/.exec(peer) ?? [];
+    if (id === undefined || url === undefined)
+      throw new UsageError(`--peers has ${describe(withoutLogin(peer))}: give ID=URL`);
+    return [id.trim(), url.trim()] as const;
   });
+  const [twice] = pairs.find(([id], index) => pairs.findIndex(([other]) => other === id) !== index) ?? [];
+  if (twice !== undefined)
+    warn(new GraftError('INVALID_OPTION', `--peers names ${describe(twice)} twice: the last URL is used`));
   return {
     peers: Object.fromEntries(pairs),
     prefix: flags.text('prefix') ?? '/cluster',

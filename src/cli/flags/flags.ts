@@ -1,6 +1,11 @@
 import { access, constants } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
-import { causeText } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
+import { parseClusterName, parseNodeId, parseVoters } from '../../base/names.js';
+import { invalidOption } from '../../base/options.js';
+import { parseElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { warn, warnIgnored } from '../../runtime/warnings.js';
+import { isDataUri, localPath, unreadableText } from '../../transport/credential-files.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';
 
@@ -95,31 +100,71 @@ const MILLISECONDS: ReadonlyMap<string, number> = new Map([
   ['h', 3_600_000],
 ]);
 
-/** @throws UsageError for an unknown flag, and for a missing or unexpected value. */
+/** Just under the longest delay of a Node.js timer. */
+const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
+
+/** Checks the value of a flag, and may return another to use instead. */
+type FlagCheck = (text: string, flags: FlagValues) => string | undefined;
+
+/** The flags that several commands share. They are checked here, so that every command treats a value alike. */
+const SHARED_FLAGS: Readonly<Record<string, FlagCheck>> = {
+  cluster: (text) => parseClusterName(text, '--cluster'),
+  voters: (_, flags) => parseVoters(flags.list('voters') ?? [], '--voters').join(','),
+  id: (text) => parseNodeId(text, '--id'),
+  pool: (text) => parsePoolName(text),
+  election: (text) => parseElectionName(text),
+  member: (text) => parseNodeId(text, '--member'),
+  timeout(text, flags) {
+    const ms = flags.durationMs('timeout') ?? 0;
+    if (ms < 1) throw invalidOption('--timeout', text, 'give at least 1ms');
+    if (ms <= MAX_TIMEOUT.ms) return undefined;
+    warn(invalidOption('--timeout', text, `the maximum, ${MAX_TIMEOUT.text}, is used`));
+    return MAX_TIMEOUT.text;
+  },
+};
+
+/**
+ * @throws UsageError for an unknown flag, and for a missing or unexpected value; GraftError for an invalid value of a
+ *   shared flag.
+ */
 export function parseFlags(flags: Flags, args: readonly string[], env: NodeJS.ProcessEnv): FlagValues {
+  const { values: typed, positionals } = splitArguments(flags, args);
+  const values = new Map<string, FlagValue>();
+  for (const [name, flag] of Object.entries(flags)) {
+    const given = [typed[name] ?? []].flat();
+    const value = given.at(-1) ?? (flag.env === undefined ? undefined : env[flag.env]);
+    if (value !== undefined) values.set(name, { value, isTyped: given.length > 0 });
+    if (new Set(given).size > 1)
+      warn(new GraftError('INVALID_OPTION', `--${name} is given more than once: the last value is used`));
+    // An unset variable, as in `--token-file "$TOKENS"`, would otherwise turn authentication off silently.
+    if (given.at(-1) === '')
+      warnIgnored(new GraftError('INVALID_OPTION', `--${name} is empty: give ${flag.value}, or leave the flag out`));
+  }
+  const parsed = new FlagValues(flags, values, positionals);
+  for (const [name, check] of Object.entries(SHARED_FLAGS)) {
+    const text = parsed.text(name);
+    const value = text === undefined ? undefined : check(text, parsed);
+    if (value !== undefined) values.set(name, { value, isTyped: parsed.typed(name) !== undefined });
+  }
+  return parsed;
+}
+
+function splitArguments(flags: Flags, args: readonly string[]) {
   const options = Object.fromEntries(
     Object.entries(flags).map(([name, { short, value }]) => [
       name,
-      { type: value === undefined ? ('boolean' as const) : ('string' as const), ...(short !== undefined && { short }) },
+      {
+        type: value === undefined ? ('boolean' as const) : ('string' as const),
+        multiple: true,
+        ...(short !== undefined && { short }),
+      },
     ]),
   );
   try {
-    const { values: typed, positionals } = parseArgs({
-      args: [...args],
-      options,
-      allowPositionals: true,
-      strict: true,
-    });
-    const values = new Map<string, FlagValue>();
-    for (const [name, flag] of Object.entries(flags)) {
-      const isTyped = typed[name] !== undefined;
-      const value = typed[name] ?? (flag.env === undefined ? undefined : env[flag.env]);
-      if (typeof value === 'string' || typeof value === 'boolean') values.set(name, { value, isTyped });
-    }
-    return new FlagValues(flags, values, positionals);
+    return parseArgs({ args: [...args], options, allowPositionals: true, strict: true });
   } catch (error) {
     // Node's message names the option and the mistake in its first sentence. The rest is about positional arguments.
-    throw new UsageError(causeText(error).replace(/\. .*/s, ''));
+    throw new UsageError(causeText(error).replace(/\.\s.*/s, ''));
   }
 }
 
@@ -175,13 +220,14 @@ export function readIntervalFlag(flags: FlagValues): number {
 }
 
 /**
+ * Does not read the file, which may be a pipe that can be read only once.
  * @returns `file`, if there is one.
  * @throws UsageError with the option's name when the file cannot be read.
  */
 export async function readableFile(flag: string, file: string | undefined): Promise<string | undefined> {
-  if (file === undefined) return undefined;
-  await access(file, constants.R_OK).catch((cause: Error) => {
-    throw new UsageError(`--${flag} cannot be read: ${cause.message}`);
+  if (file === undefined || isDataUri(file)) return file;
+  await access(localPath(file), constants.R_OK).catch((cause: unknown) => {
+    throw new UsageError(unreadableText(`--${flag}`, file, cause));
   });
   return file;
 }

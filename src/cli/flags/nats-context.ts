@@ -1,27 +1,35 @@
-import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { causeText, GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import type { OnIgnored } from '../../base/options.js';
+import { warnIgnored } from '../../runtime/warnings.js';
+import {
+  isDataUri,
+  localPath,
+  readCredentialFile,
+  readPasswordFile,
+  shownPath,
+} from '../../transport/credential-files.js';
+import { isRecord } from '../../transport/json.js';
 import { UsageError } from '../exit.js';
 
-const FIELDS = [
-  'url',
-  'user',
-  'password',
-  'token',
-  'creds',
-  'nkey',
-  'cert',
-  'key',
-  'ca',
-  'jetstream_domain',
-  'jetstream_api_prefix',
-] as const;
+/** Only a `file` expands `~` and variables, since a password may contain such characters. */
+const FIELDS = {
+  url: 'text',
+  user: 'text',
+  password: 'secret',
+  token: 'secret',
+  creds: 'file',
+  nkey: 'file',
+  cert: 'file',
+  key: 'file',
+  ca: 'file',
+  jetstream_domain: 'text',
+  jetstream_api_prefix: 'text',
+} as const;
 
-/** The fields that are paths. Only these expand `~` and variables, since a password may contain such characters. */
-const FILES: ReadonlySet<string> = new Set(['creds', 'nkey', 'cert', 'key', 'ca']);
-
-/** The connection settings of a `nats` CLI context, with paths expanded. */
-export type NatsContext = { readonly [Field in (typeof FIELDS)[number]]?: string | undefined };
+export type ContextField = keyof typeof FIELDS;
 
 const UNSUPPORTED = ['nsc', 'socks_proxy', 'user_jwt', 'windows_cert_store'] as const;
 
@@ -40,59 +48,138 @@ export async function findNatsContext(
   name: string | undefined,
   env: NodeJS.ProcessEnv,
 ): Promise<ContextFile | undefined> {
-  const home = env['HOME'] ?? homedir();
-  const folder = join(env['XDG_CONFIG_HOME'] ?? join(home, '.config'), 'nats');
+  // An empty variable counts as unset.
+  const home = env['HOME'] || homedir();
+  const folder = join(env['XDG_CONFIG_HOME'] || join(home, '.config'), 'nats');
   const selected = name ?? (await selectedIn(folder));
   if (selected === undefined) return undefined;
   const file = isAbsolute(selected) ? selected : join(folder, 'context', `${checkName(selected)}.json`);
   return { file, home };
 }
 
-/**
- * Reads a context.
- * @throws UsageError when the file is missing, is no JSON, or has a setting that is not supported.
- */
-export async function readNatsContext({ file, home }: ContextFile, env: NodeJS.ProcessEnv): Promise<NatsContext> {
-  const text = await readFile(file, 'utf8').catch((cause: Error) => {
-    throw new UsageError(`the nats context in ${file} cannot be read: ${cause.message}`);
-  });
-  return read(text, file, (value) => expandPath(value, home, env));
-}
-
 async function selectedIn(folder: string): Promise<string | undefined> {
-  const text = await readFile(join(folder, 'context.txt'), 'utf8').catch(() => '');
-  return text.trim() === '' ? undefined : text.trim();
+  try {
+    return (
+      (await readCredentialFile('the selected nats context', join(folder, 'context.txt'))).text.trim() || undefined
+    );
+  } catch (error) {
+    // A service's user often has no home directory, or no access to it.
+    if (!/ENOENT|ENOTDIR|EACCES/.test(causeText(error)))
+      warnIgnored(new GraftError('INVALID_OPTION', causeText(error)));
+    return undefined;
+  }
 }
 
 function checkName(name: string): string {
-  if (!/[/\\]|^\.\.?$/.test(name)) return name;
-  throw new UsageError(`the nats context ${JSON.stringify(name)} is neither a name nor an absolute path`);
+  if (!/[/\\]|^\.\.?$|^\s*[{]/.test(name)) return name;
+  throw new UsageError(`the nats context ${shownPath(name) ?? 'that is given'} is neither a name nor an absolute path`);
 }
 
-function read(text: string, file: string, fill: (value: string) => string): NatsContext {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new UsageError(`the nats context in ${file} is not JSON`);
+/** The connection settings of a `nats` CLI context. */
+export class NatsContext {
+  readonly #fields: ReadonlyMap<string, unknown>;
+  readonly #home: string;
+  readonly #env: NodeJS.ProcessEnv;
+
+  private constructor(fields: ReadonlyMap<string, unknown>, home: string, env: NodeJS.ProcessEnv) {
+    this.#fields = fields;
+    this.#home = home;
+    this.#env = env;
   }
-  const fields = new Map(Object.entries(Object(value)));
-  const unsupported = UNSUPPORTED.filter((field) => (fields.get(field) ?? '') !== '');
-  if (unsupported.length > 0) {
-    throw new UsageError(
-      `the nats context in ${file} has ${unsupported.join(', ')}, which graft does not support: use --creds`,
+
+  /**
+   * Reads a context. Without `source` it is empty.
+   * @throws UsageError when the file is missing, is not JSON, or has a setting that is not supported.
+   */
+  static async read(
+    source: ContextFile | undefined,
+    env: NodeJS.ProcessEnv,
+    onIgnored: OnIgnored,
+  ): Promise<NatsContext> {
+    if (source === undefined) return new NatsContext(new Map(), '', env);
+    const { name, text } = await readCredentialFile('the nats context', source.file).catch(throwUsageError);
+    const ignore = (problem: string) => onIgnored(new GraftError('INVALID_OPTION', `${name} ${problem}`));
+    const value = parseJson(name, text);
+    if (!isRecord(value)) ignore('is not a JSON object');
+    // Go matches the names of fields in any letter case.
+    const fields = new Map(
+      Object.entries(Object(value)).map(([field, setting]) => [field.toLowerCase(), setting ?? '']),
     );
+    const unsupported = UNSUPPORTED.filter((field) => (fields.get(field) ?? '') !== '');
+    if (unsupported.length > 0) {
+      throw new UsageError(`${name} has ${unsupported.join(', ')}, which graft does not support: use --creds`);
+    }
+    for (const field of Object.keys(FIELDS)) {
+      const setting = fields.get(field) ?? '';
+      if (typeof setting !== 'string') ignore(`has a ${field} that is not a string`);
+      else if (setting.includes('\uFFFD'))
+        onIgnored(
+          new GraftError('INVALID_OPTION', `${name} has bytes in ${field} that are not UTF-8: save it as UTF-8`),
+        );
+    }
+    if (typeof (fields.get('tls_first') || false) !== 'boolean')
+      ignore('has a tls_first that is neither true nor false');
+    return new NatsContext(fields, source.home, env);
   }
-  return Object.fromEntries(
-    FIELDS.flatMap((field) => {
-      const setting = fields.get(field);
-      return typeof setting === 'string' && setting !== '' ? [[field, FILES.has(field) ? fill(setting) : setting]] : [];
-    }),
-  );
+
+  get isTlsFirst(): boolean {
+    return this.#fields.get('tls_first') === true;
+  }
+
+  /**
+   * Returns a setting. A password or token that is given as a URI is resolved, and a file becomes a path or a `data:`
+   * URI. This happens on demand, so that a setting which a flag overrides cannot fail.
+   * @throws UsageError for a URI that cannot be resolved.
+   */
+  async get(field: ContextField): Promise<string | undefined> {
+    const value = this.#fields.get(field);
+    if (typeof value !== 'string' || value === '') return undefined;
+    const kind = FIELDS[field];
+    if (kind === 'text') return value;
+    const name = `${field} of the nats context`;
+    const [, scheme = '', rest = ''] = /^(env|file|op|nsc):\/\/(.*)$/is.exec(value) ?? [];
+    if (/op|nsc/i.test(scheme)) {
+      throw new UsageError(
+        `${name} is a URI with ${scheme}://, which graft does not support: give file://, env:// or data:`,
+      );
+    }
+    if (scheme.toLowerCase() === 'env') {
+      const content = this.#env[rest];
+      if (!content) throw new UsageError(`${name} is in the variable ${describe(rest)}, which is not set`);
+      return kind === 'file'
+        ? `data:;base64,${Buffer.from(content).toString('base64')}`
+        : content.replace(/[\r\n]+$/, '');
+    }
+    if (kind === 'file') return this.#expand(value);
+    if (scheme === '' && !isDataUri(value)) return value;
+    return await readPasswordFile(name, this.#expand(value)).catch(throwUsageError);
+  }
+
+  /** Replaces `~` by the home directory, and `$NAME` and `${NAME}` by variables, as the `nats` command line does. */
+  #expand(path: string): string {
+    const expanded = localPath(path).replace(
+      /\$(?:\{(\w+)\}|(\w+))/g,
+      (_, braced, bare) => this.#env[braced ?? bare] ?? '',
+    );
+    return expanded.replace(/^~(?=\/|$)/, () => this.#home);
+  }
 }
 
-/** Replaces `~` by the home directory, and `$NAME` and `${NAME}` by variables, as the `nats` command line does. */
-function expandPath(value: string, home: string, env: NodeJS.ProcessEnv): string {
-  const expanded = value.replace(/\$(?:\{(\w+)\}|(\w+))/g, (_, braced, bare) => env[braced ?? bare] ?? '');
-  return expanded.replace(/^~(?=\/|$)/, home);
+function parseJson(name: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    // The parser's message quotes the text around the mistake, which may be a password.
+    const position = /at position (\d+)/.exec(causeText(cause))?.[1];
+    const line = position === undefined ? '' : ` at line ${text.slice(0, Number(position)).split('\n').length}`;
+    const advice =
+      text.trim() === ''
+        ? 'it is empty'
+        : 'check for comments, trailing commas, and missing quotation marks or brackets';
+    throw new UsageError(`${name} is not JSON${line}: ${advice}`);
+  }
+}
+
+function throwUsageError(cause: unknown): never {
+  throw new UsageError(causeText(cause));
 }

@@ -1,12 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import type { OnIgnored } from '../../base/options.js';
 import { warnIgnored, warnIgnoredOnce } from '../../runtime/warnings.js';
 import type { NatsConnectOptions } from '../../transport/nats/index.js';
 import { parseApiPrefix } from '../../transport/nats/jetstream/jetstream-api.js';
 import { checkSource, tolerantOptions } from '../../transport/nats/options.js';
 import { UsageError } from '../exit.js';
 import { type Flags, type FlagValues, readableFile } from './flags.js';
-import { type ContextFile, findNatsContext, type NatsContext, readNatsContext } from './nats-context.js';
+import { type ContextField, type ContextFile, findNatsContext, NatsContext } from './nats-context.js';
 
 /** The flags and their variables are named as in the `nats` CLI. The variables apply only to NATS. */
 export const TLS_FLAGS = {
@@ -29,6 +30,7 @@ export const NATS_FLAGS = {
   token: { value: 'TOKEN', env: 'NATS_TOKEN', help: 'token; prefer the variable' },
   creds: { value: 'FILE', env: 'NATS_CREDS', help: 'user credentials (JWT and seed)' },
   nkey: { value: 'FILE', env: 'NATS_NKEY', help: 'user nkey seed' },
+  tlsfirst: { help: 'begin with the TLS handshake, for a server with handshake_first' },
   context: { value: 'NAME', env: 'NATS_CONTEXT', help: 'nats CLI context' },
 } as const satisfies Flags;
 
@@ -49,8 +51,8 @@ export async function natsSource(
   const file = await findContext(flags, env);
   const warn = warnIgnoredOnce();
   const read = async (): Promise<NatsConnectOptions> => {
-    const context = file === undefined ? {} : await readNatsContext(file, env);
-    return tolerantOptions({ ...optionsFrom(flags, context), name }, warn);
+    const context = await NatsContext.read(file, env, warn);
+    return tolerantOptions({ ...(await optionsFrom(flags, context, warn)), name }, warn);
   };
   const options = await read();
   checkSource(options);
@@ -67,10 +69,12 @@ export async function natsSource(
 export async function jetstreamApiPrefix(flags: FlagValues, env: NodeJS.ProcessEnv): Promise<string> {
   const [domain, prefix] = [flags.text('js-domain'), flags.text('js-api-prefix')];
   const file = (domain ?? prefix) === undefined ? await findContext(flags, env) : undefined;
-  const context = file === undefined ? {} : await readNatsContext(file, env);
+  // natsSource reports what else is wrong with the context.
+  const context = await NatsContext.read(file, env, () => undefined);
   for (const [field, flag] of CONTEXT_JETSTREAM_FLAGS) {
-    if (context[field] === undefined) continue;
-    const text = `the nats context has ${field} ${describe(context[field])}: to use it, give ${flag} to every member`;
+    const value = await context.get(field);
+    if (value === undefined) continue;
+    const text = `the nats context has ${field} ${describe(value)}: to use it, give ${flag} to every member`;
     warnIgnored(new GraftError('INVALID_OPTION', text));
   }
   return parseApiPrefix({ name: '--js-domain', value: domain }, { name: '--js-api-prefix', value: prefix });
@@ -87,17 +91,21 @@ async function findContext(flags: FlagValues, env: NodeJS.ProcessEnv): Promise<C
   return named !== undefined || mayUseSelected ? await findNatsContext(named, env) : undefined;
 }
 
-function optionsFrom(flags: FlagValues, context: NatsContext): NatsConnectOptions {
-  const text = (flag: keyof typeof NATS_FLAGS | keyof typeof TLS_FLAGS, field: keyof NatsContext) =>
-    flags.text(flag) ?? context[field];
-  const servers = text('server', 'url') ?? 'nats://127.0.0.1:4222';
-  const [user, password] = [text('user', 'user'), text('password', 'password')];
-  const token = text('token', 'token') ?? (password === undefined ? user : undefined);
+async function optionsFrom(flags: FlagValues, context: NatsContext, warn: OnIgnored): Promise<NatsConnectOptions> {
+  const text = async (flag: keyof typeof NATS_FLAGS | keyof typeof TLS_FLAGS, field: ContextField) =>
+    flags.text(flag) ?? (await context.get(field));
+  const servers = (await text('server', 'url')) ?? 'nats://127.0.0.1:4222';
+  const [user, password] = [await text('user', 'user'), await text('password', 'password')];
+  const token = (await text('token', 'token')) ?? (password === undefined ? user : undefined);
   // Only one of the two can authenticate. The command line overrides the context.
-  const keys = flags.text('creds') ?? flags.text('nkey');
-  const credentialsFile = flags.text('creds') ?? (keys === undefined ? context.creds : undefined);
-  const nkeyFile = flags.text('nkey') ?? context.nkey;
-  const [certFile, keyFile, caFile] = [text('tlscert', 'cert'), text('tlskey', 'key'), text('tlsca', 'ca')];
+  const credentialsFile = flags.text('nkey') === undefined ? await text('creds', 'creds') : flags.text('creds');
+  const nkeyFile = credentialsFile === undefined ? await text('nkey', 'nkey') : undefined;
+  const [certFile, keyFile, caFile] = [
+    await text('tlscert', 'cert'),
+    await text('tlskey', 'key'),
+    await text('tlsca', 'ca'),
+  ];
+  const handshakeFirst = readTlsFirst(flags, context, warn);
   if ((certFile === undefined) !== (keyFile === undefined)) {
     throw new UsageError('--tlscert and --tlskey belong together: give both, or neither');
   }
@@ -106,9 +114,19 @@ function optionsFrom(flags: FlagValues, context: NatsContext): NatsConnectOption
     ...(user !== undefined && password !== undefined && { user, pass: password }),
     ...(token !== undefined && { token }),
     ...(credentialsFile !== undefined && { credentialsFile }),
-    ...(credentialsFile === undefined && nkeyFile !== undefined && { nkeyFile }),
-    ...((certFile ?? caFile) !== undefined && { tls: { certFile, keyFile, caFile } }),
+    ...(nkeyFile !== undefined && { nkeyFile }),
+    ...(((certFile ?? caFile) !== undefined || handshakeFirst) && {
+      tls: { certFile, keyFile, caFile, ...(handshakeFirst && { handshakeFirst }) },
+    }),
   };
+}
+
+/** A context's `tls_first` describes its own servers. Release 03c27d7 reached others without it, so it still does. */
+function readTlsFirst(flags: FlagValues, context: NatsContext, warn: OnIgnored): boolean {
+  if (flags.switch('tlsfirst')) return true;
+  if (!context.isTlsFirst || flags.text('server') === undefined) return context.isTlsFirst;
+  warn(new GraftError('INVALID_OPTION', 'the nats context has tls_first: to use it with --server, give --tlsfirst'));
+  return false;
 }
 
 /** A file that is missing at startup has a misspelt name. Later, a file may be missing briefly while it is rotated. */

@@ -1,9 +1,11 @@
+import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { parsePoolName } from '../../core/pool/ids.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
 import { DEFAULT_BUCKET } from '../../pool/member/options.js';
+import { warnIgnored } from '../../runtime/warnings.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import type { CommandCall } from '../command.js';
@@ -51,7 +53,12 @@ export async function createQueryDriver({ flags, env }: CommandCall): Promise<Na
 /** Opens a client for a pool on voters or, with `--jetstream`, on a bucket. */
 export async function openPoolClient(call: CommandCall, pool: PoolName): Promise<PoolClient> {
   const { flags, env, signal } = call;
-  if (!flags.switch('jetstream')) return VoterClient.open(await createQueryDriver(call), pool, signal);
+  if (!flags.switch('jetstream')) {
+    for (const flag of Object.keys(JETSTREAM_FLAGS).filter((name) => flags.text(name) !== undefined)) {
+      warnIgnored(new GraftError('INVALID_OPTION', `--${flag} is for pools on JetStream: give --jetstream too`));
+    }
+    return VoterClient.open(await createQueryDriver(call), pool, signal);
+  }
   const apiPrefix = await jetstreamApiPrefix(flags, env);
   const timeouts = { openTimeoutMs: 5_000, closeTimeoutMs: 1_000 };
   const driver = new JetstreamBucketDriver(await natsSource(flags, env, 'graft'), timeouts, apiPrefix);

@@ -56,7 +56,8 @@ export class PeerAuthentication {
   }
 
   #hasSecret({ headers }: IncomingMessage): boolean {
-    const presented = this.#digest(headers.authorization ?? '');
+    // The scheme is case-insensitive (RFC 9110, 11.1).
+    const presented = this.#digest((headers.authorization ?? '').replace(/^bearer +/i, 'Bearer '));
     // `filter` compares every digest, so that the last secret takes no longer to find than the first.
     return this.#digests().filter((digest) => timingSafeEqual(presented, digest)).length > 0;
   }

@@ -4,7 +4,8 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { type OnIgnored, throwIgnored } from '../../base/options.js';
-import { warnIgnored } from '../../runtime/warnings.js';
+import { warn, warnIgnored } from '../../runtime/warnings.js';
+import { secretMistake } from '../credential-files.js';
 import { isNatsConnection, type NatsConnectOptions, type NatsSource } from './connection-like.js';
 import { type GivenAddress, parseServers, splitServers } from './own-connection/server-address.js';
 
@@ -25,8 +26,19 @@ export function checkSource(source: NatsSource): NatsSource {
   withoutMistakenNames(source, throwIgnored);
   checkAuthentication(source);
   parseServers(source);
+  for (const [option, name] of LOGIN_OPTIONS) {
+    // Not through a getter, which may issue a new token each time.
+    const mistake = secretMistake(Object.getOwnPropertyDescriptor(source, option)?.value);
+    if (mistake !== undefined) warn(new GraftError('INVALID_OPTION', `the NATS ${name} ${mistake}`));
+  }
   return source;
 }
+
+const LOGIN_OPTIONS = [
+  ['user', 'user'],
+  ['pass', 'password'],
+  ['token', 'token'],
+] as const;
 
 /** @throws GraftError `INVALID_OPTION` for two ways to authenticate, of which the client would silently pick one. */
 export function checkAuthentication(options: NatsConnectOptions): void {

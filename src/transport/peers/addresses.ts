@@ -42,7 +42,12 @@ function parseAddress(id: NodeId, address: unknown): URL {
   // Show only part of a URL, since a password in it must not reach a log.
   throw invalidOption(
     `peers.${id}`,
-    url === undefined ? address : `${url.protocol}//${url.host}…`,
+    url === undefined ? withoutLogin(address) : `${url.protocol}//${url.host}…`,
     "give an http: or https: address without user, query and fragment, such as 'https://a:7400'",
   );
+}
+
+/** Hides what may be a password in an address that cannot be parsed. */
+export function withoutLogin(address: unknown): unknown {
+  return typeof address === 'string' ? address.replace(/^.*@/s, '…@').replace(/\?.*/s, '?…') : address;
 }

@@ -1,5 +1,4 @@
-import { readFile } from 'node:fs/promises';
-import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
+import type { PeerCertificate, SecureContext } from 'node:tls';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
 import {
@@ -11,6 +10,16 @@ import {
   ofType,
 } from '../../base/options.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
+import { warn } from '../../runtime/warnings.js';
+import {
+  checkTls,
+  type NamedText,
+  readCredentialFile,
+  readPem,
+  secretMistake,
+  TLS_PARTS,
+  type TlsPart,
+} from '../credential-files.js';
 
 /**
  * Mutual TLS: each side presents a certificate that `ca` has signed and that has the node's name. Each of the three
@@ -37,14 +46,11 @@ export interface CredentialOptions {
   readonly secret?: string | undefined;
   /**
    * The path of a file with the secret. If it has several lines, the first is sent and all are accepted, so that the
-   * secret can be rotated one node at a time. The file is reread while the node runs.
+   * secret can be rotated one node at a time. `#` begins a comment. The file is reread while the node runs.
    */
   readonly secretFile?: string | undefined;
   readonly tls?: HttpTlsOptions | undefined;
 }
-
-const TLS_PARTS = ['cert', 'key', 'ca'] as const;
-type TlsPart = (typeof TLS_PARTS)[number];
 
 const PATH: OptionRule = {
   accepts: (path) => typeof path === 'string' && path !== '',
@@ -126,15 +132,21 @@ export interface PresentedTls {
   readonly context: SecureContext;
 }
 
+/** The name of the secret file in messages. */
+type SecretFileName = 'secretFile' | '--token-file';
+
 /** The secret and the certificates, from the options or from files. The files may be replaced at any time. */
 export class Credentials {
   readonly #options: CredentialOptions;
+  readonly #fileName: SecretFileName;
   #current: PresentedCredentials | undefined;
   /** The content of {@link Credentials.current}, to detect a change. */
   #fingerprint = '';
 
-  constructor(options: CredentialOptions) {
+  /** @param fileName `--token-file` for the tokens of clients, which are accepted but never sent. */
+  constructor(options: CredentialOptions, fileName: SecretFileName = 'secretFile') {
     this.#options = options;
+    this.#fileName = fileName;
   }
 
   /** Whether {@link Credentials.read} may find something new. */
@@ -163,52 +175,85 @@ export class Credentials {
    * @throws GraftError `DRIVER_FAILED` when a file cannot be read or used. The previous credentials stay in use.
    */
   async read(): Promise<boolean> {
-    const [secrets, ...parts] = await Promise.all([
-      this.#readSecrets(),
-      ...TLS_PARTS.map((part) => this.#readPem(part)),
+    const { secretFile, tls = {} } = this.#options;
+    const [file, cert, key, ca] = await Promise.all([
+      secretFile === undefined ? undefined : readCredentialFile(this.#fileName, secretFile),
+      ...TLS_PARTS.map((part) => readPem(part, tls[`${part}File`], tls[part])),
     ]);
-    const fingerprint = JSON.stringify([secrets, ...parts.map((pem) => pem?.toString('latin1'))]);
+    const fingerprint = JSON.stringify([file, cert, key, ca]);
     if (this.#current !== undefined && fingerprint === this.#fingerprint) return false;
-    const [cert, key, ca] = parts;
-    const pem = cert !== undefined && key !== undefined && ca !== undefined ? { cert, key, ca } : undefined;
-    this.#current = { secrets, tls: pem && { pem, context: contextOf(pem) } };
+    const { secrets, warnings } = file === undefined ? givenSecret(this.#options) : this.#secretsIn(file);
+    this.#current = { secrets, tls: cert && key && ca && presentedTls({ cert, key, ca }) };
     this.#fingerprint = fingerprint;
+    for (const text of warnings) warn(new GraftError('INVALID_OPTION', text));
     return true;
   }
 
-  async #readSecrets(): Promise<readonly string[]> {
-    const { secret, secretFile } = this.#options;
-    if (secretFile === undefined) return secret === undefined ? [] : [secret];
-    const text = (await readNamed('secretFile', secretFile)).toString('utf8');
-    const lines = text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [line.trim()]));
-    if (lines.length > 0 && lines.every(isSecret)) return lines;
-    throw failed(`a line of secretFile ${secretFile} is ${BAD_SECRET}`);
+  #secretsIn(file: NamedText): Secrets {
+    const { name, text } = file;
+    const hasTokens = this.#fileName === '--token-file';
+    // A node needs a secret, so its only line is no comment. Release 03c27d7 accepted a secret that begins with #.
+    if (!hasTokens && text.startsWith('#') && isSecret(text.trim())) {
+      const warning = `the only line of ${name} begins with #: it is used as the secret, but beside a second line it would be a comment`;
+      return { secrets: [text.trim()], warnings: [warning] };
+    }
+    const found = parseSecrets(file);
+    if (found.secrets.length > 0) return found;
+    // An empty file may be in the middle of a rewrite.
+    if (text.trim() === '') throw failed(`${name} is empty: write one secret per line`);
+    const problem = `${name} has only comments, which are lines that begin with #`;
+    if (!hasTokens || this.#current === undefined) throw failed(`${problem}: add a line with a secret`);
+    // Keeping the previous tokens would admit the one that was just retired.
+    return { secrets: [], warnings: [`${problem}: no client is admitted`] };
   }
+}
 
-  async #readPem(part: TlsPart): Promise<Buffer | undefined> {
-    const { tls } = this.#options;
-    const [given, file] = [tls?.[part], tls?.[`${part}File`]];
-    if (file !== undefined) return await readNamed(`tls.${part}File`, file);
-    return given === undefined ? undefined : Buffer.from(given);
+interface Secrets {
+  readonly secrets: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+function givenSecret({ secret }: CredentialOptions): Secrets {
+  const mistake = secretMistake(secret);
+  return {
+    secrets: secret === undefined ? [] : [secret],
+    warnings: mistake === undefined ? [] : [`secret ${mistake}`],
+  };
+}
+
+/** Reads one secret per line. A `#` at the start of a line, or after a blank, begins a comment. */
+function parseSecrets({ name, text }: NamedText): Secrets {
+  const secrets: string[] = [];
+  // Keyed by the mistake, so that a long file causes few warnings.
+  const warnings = new Map<string, string>();
+  for (const [index, line] of text.split('\n').entries()) {
+    const secret = line.replace(/(?:^|\s)#.*/s, '').trim();
+    const where = `line ${index + 1} of ${name}`;
+    if (secret !== '' && !isSecret(secret)) throw failed(`${where} is ${BAD_SECRET}. A comment begins with #`);
+    if (secret !== '') secrets.push(secret);
+    const mistake = secretMistake(secret) ?? commentMistake(line);
+    if (mistake !== undefined && !warnings.has(mistake)) warnings.set(mistake, `${where} ${mistake}`);
   }
+  return { secrets, warnings: [...warnings.values()] };
+}
+
+/** Describes a line that can be taken for either a comment or a secret. */
+function commentMistake(line: string): string | undefined {
+  if (!isSecret(line)) return undefined;
+  if (/^#+\w/.test(line)) return 'begins with #, so it is a comment and is not accepted as a secret';
+  return /^(?:\/\/|;|-{3}|={3})/.test(line)
+    ? 'is accepted as a secret: if it is a comment, begin it with #'
+    : undefined;
+}
+
+function presentedTls(parts: Readonly<Record<TlsPart, NamedText>>): PresentedTls {
+  const { cert, key, ca } = parts;
+  const pem = { cert: Buffer.from(cert.text), key: Buffer.from(key.text), ca: Buffer.from(ca.text) };
+  return { pem, context: checkTls(parts, { minVersion: 'TLSv1.3' }) };
 }
 
 export function authorization({ current: { secrets } }: Credentials): { readonly authorization?: string } {
   return secrets[0] === undefined ? {} : { authorization: `Bearer ${secrets[0]}` };
-}
-
-async function readNamed(name: string, file: string): Promise<Buffer> {
-  return await readFile(file).catch((cause: Error) => {
-    throw failed(`${name} cannot be read: ${cause.message}`, cause);
-  });
-}
-
-function contextOf(pem: Readonly<Record<TlsPart, Buffer>>): SecureContext {
-  try {
-    return createSecureContext({ ...pem, minVersion: 'TLSv1.3' });
-  } catch (cause) {
-    throw failed(`tls.cert, tls.key and tls.ca cannot be used: ${causeText(cause)}; give PEM`, cause);
-  }
 }
 
 function failed(text: string, cause?: unknown): GraftError {

@@ -55,7 +55,7 @@ describe('a secret in a file', () => {
     expect(node.errors).toMatchObject([
       {
         code: 'DRIVER_FAILED',
-        message: expect.stringMatching(/^a line of secretFile .* The previous credentials stay in use$/),
+        message: expect.stringMatching(/^line 1 of secretFile .* The previous credentials stay in use$/),
       },
     ]);
     expect(node.errors[0]?.message).not.toContain('short');

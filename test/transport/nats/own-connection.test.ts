@@ -131,7 +131,7 @@ describe('A NatsRpcDriver that opens its own connection', () => {
     const absent = new NatsRpcDriver({ servers: server.url, credentialsFile: '/no/such.creds' }, limit);
     await expect(absent.init(recorder())).rejects.toMatchObject({
       code: 'DRIVER_FAILED',
-      message: expect.stringContaining('"/no/such.creds" cannot be read'),
+      message: expect.stringMatching(/credentialsFile cannot be read: ENOENT.*"\/no\/such.creds"/),
     });
     const file = await credentialsFile('secret');
     const failure = await new NatsRpcDriver({ servers: server.url, credentialsFile: file }, limit)

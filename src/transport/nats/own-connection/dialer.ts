@@ -1,10 +1,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { readFile } from 'node:fs/promises';
 import { isIP, Socket } from 'node:net';
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import { Attempt, pause } from '../../../runtime/timeouts.js';
+import {
+  checkTls,
+  type NamedText,
+  readCredentialFile,
+  readPem,
+  TLS_PARTS,
+  type TlsPart,
+} from '../../credential-files.js';
 import {
   isNatsConnection,
   type NatsConnectionLike,
@@ -194,28 +201,45 @@ function tlsFor({ host, certificateName }: ServerAddress, tls: unknown, needsTls
 /**
  * Replaces file names with their contents. Clients before transport-node 3.5 read these files while their socket has no
  * error listener, so the process would crash if the server closed the connection meanwhile.
+ * The clients also blame the server for an unusable certificate, so that is checked here.
  */
 async function loadTls(tls: unknown, signal: AbortSignal): Promise<unknown> {
   if (typeof tls !== 'object' || tls === null) return tls;
   const loaded = new Map(Object.entries(tls));
-  for (const part of ['cert', 'key', 'ca']) {
+  const parts: Partial<Record<TlsPart, NamedText>> = {};
+  for (const part of TLS_PARTS) {
     const file: unknown = loaded.get(`${part}File`);
     loaded.delete(`${part}File`);
-    if (typeof file === 'string') loaded.set(part, await readOptionFile(`tls.${part}File`, file));
+    const pem = await readPem(part, typeof file === 'string' ? file : undefined, loaded.get(part) || undefined);
+    if (pem === undefined) continue;
+    loaded.set(part, pem.text);
+    if (part !== 'ca' || loaded.get('rejectUnauthorized') !== false) parts[part] = pem;
   }
+  // Without the CA, which may be a large bundle that would block the event loop at every dial.
+  checkTls(parts, { ...Object.fromEntries(loaded), ca: [] });
   if (loaded.get('handshakeFirst') === true) loaded.set('signal', signal);
   return Object.fromEntries(loaded);
 }
 
 const CREDENTIAL_FILES = [
-  { option: 'credentialsFile', factory: 'credsAuthenticator', advice: 'give what nsc wrote' },
-  { option: 'nkeyFile', factory: 'nkeyAuthenticator', advice: "give a user's seed, which begins with SU" },
+  {
+    option: 'credentialsFile',
+    factory: 'credsAuthenticator',
+    find: findCreds,
+    advice: "give the file that nsc wrote, with a user's JWT and seed",
+  },
+  {
+    option: 'nkeyFile',
+    factory: 'nkeyAuthenticator',
+    find: findSeed,
+    advice: "give a user's seed, which begins with SU",
+  },
 ] as const;
 
 /** @throws GraftError `DRIVER_FAILED` for an unusable file, without showing its content; `INVALID_OPTION`. */
 async function loadAuthenticator(options: NatsConnectOptions, { module }: NatsClient): Promise<unknown> {
   checkAuthentication(options);
-  for (const { option, factory, advice } of CREDENTIAL_FILES) {
+  for (const { option, factory, find, advice } of CREDENTIAL_FILES) {
     const file = options[option];
     if (file === undefined) continue;
     const make: unknown = Reflect.get(module, factory);
@@ -223,27 +247,27 @@ async function loadAuthenticator(options: NatsConnectOptions, { module }: NatsCl
       const text = `the installed NATS client has no ${factory}(), which ${option} needs: update it`;
       throw new GraftError('DRIVER_FAILED', text);
     }
-    const bytes = await readOptionFile(option, file);
+    const { name, text } = await readCredentialFile(option, file);
     try {
-      return make(option === 'nkeyFile' ? findSeed(bytes) : bytes);
+      const authenticator = make(new TextEncoder().encode(find(text)));
+      // An authenticator parses its input only when it is called.
+      if (authenticator()?.nkey) return authenticator;
     } catch {
-      throw new GraftError('DRIVER_FAILED', `${option} ${describe(file)} holds no credentials: ${advice}`);
+      // The client's error may quote the content.
     }
+    throw new GraftError('DRIVER_FAILED', `${name} holds no credentials: ${advice}`);
   }
   return options.authenticator;
 }
 
-async function readOptionFile(option: string, file: string): Promise<Uint8Array> {
-  return await readFile(file).catch((cause: Error) => {
-    throw new GraftError('DRIVER_FAILED', `${option} ${describe(file)} cannot be read: ${cause.message}`, { cause });
-  });
+/** The clients accept no blank line between a header and its value. */
+function findCreds(text: string): string {
+  return text.replace(/(BEGIN.*\n)\n+/g, '$1');
 }
 
-/** A seed file may have more lines: a comment, or the header and footer that nsc writes. */
-function findSeed(bytes: Uint8Array): Uint8Array {
-  const text = new TextDecoder().decode(bytes);
-  const [seed = text.trim()] = /\bS[A-Z2-7]{57}\b/.exec(text) ?? [];
-  return new TextEncoder().encode(seed);
+/** A seed file may have more lines: the header and footer that nsc writes, or a comment, perhaps with a retired seed. */
+function findSeed(text: string): string {
+  return /\bS[A-Z2-7]{57}\b/.exec(text.replace(/^#.*/gm, ''))?.[0] ?? '';
 }
 
 /**

@@ -1,0 +1,57 @@
+// Every command treats a flag that it shares with others in the same way.
+import { expect, test } from 'vitest';
+import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
+import { parseFlags } from '../../../src/cli/flags/flags.js';
+import { recordWarnings } from '../../support/warnings.js';
+import { graftHere } from '../graft-here.js';
+
+const OF_CLUSTERS = ['status', 'watch', 'dashboard', 'step-down', 'tune'];
+const OF_POOLS = ['status', 'watch', 'dashboard', 'step-down'].map((name) => `${name} --pool p`);
+
+test.each([
+  [
+    '--timeout=0s',
+    [...OF_CLUSTERS, ...OF_POOLS, 'voters status', 'voters remove'],
+    '--timeout is "0s": give at least 1ms',
+  ],
+  ['--cluster=a*', [...OF_CLUSTERS, 'run', 'kv'], '--cluster is "a*"'],
+  ['--voters=a,a', [...OF_CLUSTERS, 'run', 'kv', 'voters'], '--voters names "a" twice'],
+  ['--id=a*', ['run', 'kv', 'voters', 'voters remove'], '--id is "a*"'],
+  ['--member=a*', ['run --pool p', 'step-down --pool p'], '--member is "a*"'],
+  ['--election=a*', ['run --pool p', 'step-down --pool p'], 'election is "a*"'],
+])('%s gets the same error from every command', async (flag, commands, message) => {
+  // With this address, a command that accepts the flag fails before it connects anywhere.
+  const results = await Promise.all(commands.map((line) => graftHere([...line.split(' '), flag, '--server=:::x'])));
+  for (const result of results) expect(result).toEqual({ code: 2, stdout: '', stderr: results[0]?.stderr });
+  expect(results[0]?.stderr).toContain(message);
+});
+
+const FLAGS = { ...HTTP_FLAGS, timeout: { value: 'TIME', help: '' } };
+
+test.each([
+  [['--secret-file='], { secretFile: undefined }, '--secret-file is empty'],
+  [['--prefix=/a', '--prefix=/b'], { prefix: '/b' }, '--prefix is given more than once'],
+])('%j works as in release 03c27d7, with a warning', async (args, expected, warning) => {
+  const warnings = recordWarnings();
+  expect(await readHttpFlags(parseFlags(FLAGS, ['--peers=a=http://a', ...args], {}))).toMatchObject(expected);
+  expect(await warnings()).toMatchObject([{ code: 'INVALID_OPTION', message: expect.stringContaining(warning) }]);
+});
+
+test('an id that --peers names twice has its last URL, with a warning', async () => {
+  const warnings = recordWarnings();
+  const flags = parseFlags(FLAGS, [], { GRAFT_PEERS: 'a=http://a, b = http://b,a=http://c' });
+  expect((await readHttpFlags(flags))?.peers).toEqual({ a: 'http://c', b: 'http://b' });
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('--peers names "a" twice') }]);
+});
+
+test('an empty --token-file causes a warning', async () => {
+  const warnings = recordWarnings();
+  await graftHere(['kv', '--token-file', '']);
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('--token-file is empty') }]);
+});
+
+test('a timeout beyond the range of a timer becomes the maximum, with a warning', async () => {
+  const warnings = recordWarnings();
+  expect(parseFlags(FLAGS, ['--timeout=999999h'], {}).durationMs('timeout')).toBe(576 * 3_600_000);
+  expect(await warnings()).toMatchObject([{ message: expect.stringContaining('the maximum, 576h, is used') }]);
+});

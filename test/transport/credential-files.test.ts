@@ -1,0 +1,98 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { dirname } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { readCredentialFile } from '../../src/transport/credential-files.js';
+import { Credentials } from '../../src/transport/peers/credentials.js';
+import { SAVED_FORMS, temporaryFiles } from '../support/temporary-files.js';
+import { recordWarnings } from '../support/warnings.js';
+import { Authority, type Identity } from './http/certificates.js';
+
+const [FIRST, SECOND] = ['the-first-long-secret', 'the-second#long-secret'];
+let own: Identity;
+let other: Identity;
+beforeAll(async () => {
+  await using authority = await Authority.create();
+  [own, other] = [await authority.issue(['a']), await authority.issue(['b'])];
+});
+
+async function load({ secret = FIRST, ...parts }: Partial<Record<'secret' | keyof Identity, string | Uint8Array>>) {
+  const write = await temporaryFiles();
+  const { cert, key, ca } = { ...own, ...parts };
+  const tls = { certFile: await write('cert', cert), keyFile: await write('key', key), caFile: await write('ca', ca) };
+  const credentials = new Credentials({ secretFile: await write('secret', secret), tls });
+  await credentials.read();
+  return credentials.current;
+}
+
+test.each(Object.entries(SAVED_FORMS))('files with %s give the same secrets and certificates', async (_, save) => {
+  const [cert, key, ca] = [own.cert, own.key, own.ca].map((pem) => save(pem.toString()));
+  const { secrets, tls } = await load({ secret: save(`${FIRST}\n${SECOND}\n`), cert, key, ca });
+  expect({ secrets, pem: tls?.pem }).toEqual({ secrets: [FIRST, SECOND], pem: own });
+});
+
+test('a file may be named by a URL, or given as a data URI', async () => {
+  const path = await (await temporaryFiles())('file', 'text');
+  for (const name of [`file://${path}`, pathToFileURL(path), `data:;base64,${btoa('text')}`]) {
+    expect((await readCredentialFile('option', name as string)).text).toBe('text\n');
+  }
+});
+
+test('a file that cannot be read is reported with the reason and its path', async () => {
+  const large = await (await temporaryFiles())('large', Buffer.alloc(4 * 1_048_576 + 1));
+  const read = (path: string) => readCredentialFile('option', path);
+  await expect(read(large)).rejects.toThrow(`option "${large}" has more than 4194304 bytes`);
+  await expect(read(dirname(large))).rejects.toThrow(`EISDIR: illegal operation on a directory, "${dirname(large)}"`);
+  await expect(read(`"${large}"`)).rejects.toThrow('Remove the quotation marks');
+  await expect(read('secrets/of-the-shop/user.creds')).rejects.toThrow('"secrets/of-the-shop/user.creds"');
+});
+
+test.each([
+  ['an empty CA', () => ({ ca: '' }), /^tls.caFile ".*" has no usable certificate: it is empty/],
+  ['a CA in DER', () => ({ ca: new X509Certificate(own.ca).raw }), /^tls.caFile .* Convert DER/],
+  ['a CA that is cut short', () => ({ ca: own.ca.subarray(0, 200) }), /^tls.caFile .* cut short/],
+  ['a key as the certificate', () => ({ cert: own.key }), /^tls.certFile .* it has only PRIVATE KEY/],
+  ['a certificate as the key', () => ({ key: own.cert }), /^tls.keyFile .* it has only CERTIFICATE/],
+  ['the key of another certificate', () => ({ key: other.key }), /^tls.keyFile .* is not the key of tls.certFile/],
+  [
+    'an encrypted key',
+    () => ({
+      key: createPrivateKey(own.key).export({
+        type: 'pkcs8',
+        format: 'pem',
+        cipher: 'aes-128-cbc',
+        passphrase: 'word',
+      }),
+    }),
+    /^tls.keyFile .* it is encrypted/,
+  ],
+  ['an empty secret file', () => ({ secret: '\n' }), /^secretFile .* is empty/],
+  ['a short secret', () => ({ secret: `${FIRST}\n\nshort` }), /^line 3 of secretFile /],
+])('%s is named when it is loaded', async (_, parts, message) => {
+  await expect(load(parts())).rejects.toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringMatching(message) });
+});
+
+describe('a secret file', () => {
+  test('sends its first secret, not a comment above it', async () => {
+    expect((await load({ secret: `${'#'.repeat(20)}\n# of the shop\n${FIRST} # new\n` })).secrets).toEqual([FIRST]);
+  });
+
+  test.each([
+    [`"${FIRST}"`, 'quotation marks'],
+    [`'${FIRST}'`, 'quotation marks'],
+    [`#${FIRST}`, 'it is used as the secret'],
+    [`//${FIRST}`, 'if it is a comment'],
+  ])('with the only line %s works as in release 03c27d7, with a warning', async (secret, warning) => {
+    const warnings = recordWarnings();
+    expect((await load({ secret })).secrets).toEqual([secret]);
+    expect(await warnings()).toMatchObject([{ message: expect.stringContaining(warning) }]);
+    expect(String(await warnings())).not.toContain(FIRST);
+  });
+});
+
+test('quotation marks around the option secret cause one warning', async () => {
+  const warnings = recordWarnings();
+  const credentials = new Credentials({ secret: `"${FIRST}"` });
+  expect([await credentials.read(), await credentials.read()]).toEqual([true, false]);
+  expect(await warnings()).toMatchObject([{ message: expect.stringMatching(/^secret has quotation marks/) }]);
+});
