@@ -3,23 +3,38 @@ import type { IncomingMessage } from 'node:http';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { readBody } from '../../transport/http/server.js';
-import type { KvCommand } from './kv-machine.js';
+import { type Preconditions, parseEtags } from './kv-preconditions.js';
 
 const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
 const MAX_VALUE_BYTES = 128 * 1_024;
 
-/** A request for the keys that begin with `prefix`: for their values, or for those and their changes. */
-export interface KvStreamRequest {
-  readonly kind: 'list' | 'changes';
-  readonly prefix: string;
+interface KvRead {
   readonly isStale: boolean;
+  readonly preconditions: Preconditions;
 }
 
-export type KvRequest =
-  | { readonly kind: 'get'; readonly key: string; readonly isStale: boolean }
-  | { readonly kind: 'change'; readonly command: KvCommand }
-  | KvStreamRequest;
+/** A request for the keys that begin with one of `prefixes`: for their values, or for those and their changes. */
+export interface KvStreamRequest extends KvRead {
+  readonly kind: 'list' | 'changes';
+  readonly prefixes: readonly string[];
+  readonly isHead: boolean;
+}
+
+export interface KvGetRequest extends KvRead {
+  readonly kind: 'get';
+  readonly key: string;
+}
+
+/** Without `value` the key is removed. */
+export interface KvChangeRequest {
+  readonly kind: 'change';
+  readonly key: string;
+  readonly value: string | undefined;
+  readonly preconditions: Preconditions;
+}
+
+export type KvRequest = KvGetRequest | KvChangeRequest | KvStreamRequest;
 
 /**
  * Parses a request, including its body.
@@ -29,9 +44,10 @@ export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: num
   // Not parsed as a URL, which would normalise the key `a/../b` to `b`.
   const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '') ?? [];
   if (path === '/kv' || path === '/changes') {
-    checkMethod(request, ['GET']);
-    if (path === '/kv') return { kind: 'list', ...readQuery(search, ['prefix', 'stale']) };
-    return { kind: 'changes', ...readQuery(search, ['prefix']) };
+    checkMethod(request, ['GET', 'HEAD']);
+    const common = { preconditions: readPreconditions(request), isHead: request.method === 'HEAD' };
+    if (path === '/kv') return { kind: 'list', ...common, ...readQuery(search, ['prefix', 'stale']) };
+    return { kind: 'changes', ...common, ...readQuery(search, ['prefix']) };
   }
   if (!path.startsWith('/kv/')) {
     throw new KvError('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv and /changes`);
@@ -39,11 +55,15 @@ export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: num
   checkMethod(request, ['GET', 'HEAD', 'PUT', 'DELETE']);
   const key = readKey(path.slice('/kv/'.length));
   const { method } = request;
-  if (method === 'GET' || method === 'HEAD') return { kind: 'get', key, isStale: readQuery(search, ['stale']).isStale };
+  const preconditions = readPreconditions(request);
+  if (isRead(request)) return { kind: 'get', key, preconditions, isStale: readQuery(search, ['stale']).isStale };
   readQuery(search, []);
-  const only = readCondition(request);
   const value = method === 'PUT' ? await readValue(request, bodyTimeoutMs) : undefined;
-  return { kind: 'change', command: { key, value, only } };
+  return { kind: 'change', key, value, preconditions };
+}
+
+function isRead({ method }: IncomingMessage): boolean {
+  return method === 'GET' || method === 'HEAD';
 }
 
 function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): void {
@@ -56,44 +76,59 @@ function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[
  * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
  * value.
  */
-function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefix' | 'isStale'> {
+function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefixes' | 'isStale'> {
   const query = new URLSearchParams(search);
   const unknown = [...query.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw badRequest(`the query has ${describe(unknown)}: it takes ${known.join(', ') || 'nothing'} here`);
-  if (query.get('stale'))
-    throw badRequest(`stale is ${describe(query.get('stale'))}: write ?stale alone, or leave it out`);
-  return { prefix: query.get('prefix') ?? '', isStale: query.has('stale') };
+  const stale = query.getAll('stale').find((value) => value !== '');
+  if (stale !== undefined) throw badRequest(`stale is ${describe(stale)}: write ?stale alone, or leave it out`);
+  if (new Set(query.getAll('prefix')).size > 1)
+    throw badRequest('the query has several prefixes: give one per request');
+  // With the values encoded a second time, the parser returns the prefix as it was sent.
+  const encoded = new URLSearchParams(search.replace(/=[^&]*/g, (value) => `=${encodeURIComponent(value.slice(1))}`));
+  return { prefixes: readPrefix(encoded.get('prefix') ?? ''), isStale: query.has('stale') };
+}
+
+/**
+ * Decodes a prefix as a key is decoded, so `+` is a plus sign. Two forms that release 03c27d7 understood still find
+ * their keys: `+` for a blank, as HTTP libraries encode a query, and a `%` that begins no escape.
+ */
+function readPrefix(sent: string): readonly string[] {
+  const encoded = sent.replace(/%(?![\da-f]{2})/gi, '%25');
+  return [...new Set([encoded, encoded.replaceAll('+', ' ')])].map((each) => decode('prefix', each));
 }
 
 function readKey(encoded: string): string {
-  let key: string;
-  try {
-    key = decodeURIComponent(encoded);
-  } catch {
-    throw badRequest(`the key is ${describe(encoded)}: give UTF-8, and write % as %25`);
-  }
+  const key = decode('key', encoded);
   const bytes = Buffer.byteLength(key);
   if (bytes === 0 || bytes > MAX_KEY_BYTES) throw badRequest(`the key has ${bytes} bytes: give 1 to ${MAX_KEY_BYTES}`);
   return key;
 }
 
-function readCondition({ headers }: IncomingMessage): KvCommand['only'] {
-  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
-  if (noneMatch !== undefined) {
-    if (noneMatch === '*' && match === undefined) return 'absent';
-    throw badRequest(`If-None-Match is ${describe(noneMatch)}: give *, without If-Match`);
+function decode(what: 'key' | 'prefix', encoded: string): string {
+  try {
+    return decodeURIComponent(encoded);
+  } catch {
+    throw badRequest(`the ${what} is ${describe(encoded)}: give UTF-8, and write % as %25`);
   }
-  if (match === undefined) return undefined;
-  if (match === '*') return 'present';
-  // The quotes are optional, since a shell easily strips them.
-  const version = /^("?)(\d{1,16})\1$/.exec(match)?.[2];
-  if (!Number.isSafeInteger(Number(version)))
-    throw badRequest(`If-Match is ${describe(match)}: give one ETag, such as "7", or *`);
-  return Number(version);
+}
+
+/** A read ignores a malformed header, as in release 03c27d7. A write must not, or it would overwrite a newer value. */
+function readPreconditions(request: IncomingMessage): Preconditions {
+  const [match, noneMatch] = ['If-Match', 'If-None-Match'].map((name) => {
+    const header = request.headers[name.toLowerCase()]?.toString();
+    const etags = header === undefined ? undefined : parseEtags(header);
+    if (header === undefined || etags !== undefined || isRead(request)) return etags;
+    throw badRequest(`${name} is ${describe(header)}: give *, or ETags such as "7"`);
+  });
+  return { match, noneMatch };
 }
 
 async function readValue(request: IncomingMessage, timeoutMs: number): Promise<string> {
+  // The part would replace the whole value (RFC 9110, 14.5).
+  if (request.headers['content-range'] !== undefined)
+    throw badRequest('Content-Range is not supported: send the whole value');
   const body = await readBody(request, { maxBytes: MAX_VALUE_BYTES, timeoutMs });
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
@@ -121,6 +156,7 @@ export const KV_STATUS = {
   CONDITION_FAILED: 412,
   COMMAND_TOO_LARGE: 413,
   BUSY: 429,
+  HEADERS_TOO_LARGE: 431,
   INTERNAL: 500,
   NO_LEADER: 503,
   NO_ANSWER: 503,

@@ -4,8 +4,14 @@ import type { Writable } from 'node:stream';
 import { describe } from '../../base/names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { answerJson } from '../../transport/http/server.js';
-import type { KvChange, KvCommand, KvMachine, KvReplica } from './kv-machine.js';
-import { KvError, type KvRequest, type KvStreamRequest } from './kv-request.js';
+import type { KvChange, KvMachine, KvReplica, KvResult } from './kv-machine.js';
+import { asOneCondition, failedPrecondition, type Preconditions } from './kv-preconditions.js';
+import { type KvChangeRequest, KvError, type KvRequest, type KvStreamRequest } from './kv-request.js';
+
+/** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
+const MAX_ATTEMPTS = 8;
+/** nginx buffers a response unless it has the second header, and would hold changes back. */
+const STREAM_HEADERS = { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' } as const;
 
 interface KvRoutesOptions {
   readonly replica: KvReplica;
@@ -32,14 +38,16 @@ export class KvRoutes {
    * @throws KvError, or an error of the replica.
    */
   async answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    if (request.kind === 'change') return await this.#change(request.command, response, signal);
+    if (request.kind === 'change') return await this.#change(request, response, signal);
     if (request.isStale) this.#checkLocalState(response);
     if (request.kind !== 'get') return await this.#stream(request, response, signal);
     const found = await this.#read(request, signal, ({ values }) => values.get(request.key));
     if (found === undefined) throw noSuchKey(request.key);
+    response.setHeader('etag', `"${found.version}"`);
+    if (answerIfUnmodified(request.preconditions, found.version, response)) return;
     const body = Buffer.from(found.value);
     const content = { 'content-type': 'text/plain; charset=utf-8', 'content-length': body.length };
-    response.writeHead(200, { ...content, etag: `"${found.version}"` }).end(body);
+    response.writeHead(200, content).end(body);
   }
 
   close(): void {
@@ -62,19 +70,34 @@ export class KvRoutes {
     throw new KvError('NO_LEADER', `${text}. If a majority is lost for good, see graft force-new-cluster --help`);
   }
 
-  async #change(command: KvCommand, response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const { key } = command;
+  async #change(request: KvChangeRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const { key } = request;
     // A proposal from a replica that is far behind would count as too old, with an unknown outcome (rule 26, exactly
     // once).
     this.#hasCaughtUp ||= await this.#options.replica.read(() => true, { signal });
-    const { outcome, version } = await this.#options.replica.propose(command, { signal });
+    const { outcome, version } = await this.#propose(request, signal);
     if (version !== undefined) response.setHeader('etag', `"${version}"`);
     if (outcome === 'noSuchKey') throw noSuchKey(key);
-    if (outcome === 'conditionFailed') {
-      const state = version === undefined ? 'does not exist' : `has version ${version}`;
-      throw new KvError('CONDITION_FAILED', `the key ${state}`);
-    }
+    if (outcome === 'conditionFailed') throw conditionFailed(version);
     answerJson(response, { key, version });
+  }
+
+  /**
+   * A command in the log has at most one condition: replicas of release 03c27d7 would apply any other differently. Other
+   * preconditions are evaluated here, and the command then requires the version that they were evaluated for.
+   */
+  async #propose({ key, value, preconditions }: KvChangeRequest, signal: AbortSignal): Promise<KvResult> {
+    const { replica } = this.#options;
+    const simple = asOneCondition(preconditions);
+    if (simple !== undefined) return await replica.propose({ key, value, ...simple }, { signal });
+    let version = await replica.read(({ values }) => values.get(key)?.version, { signal });
+    for (let attempt = 1; failedPrecondition(preconditions, version) === undefined; attempt++) {
+      if (attempt > MAX_ATTEMPTS) throw new KvError('BUSY', 'the key changes too often to evaluate the ETags: retry');
+      const result = await replica.propose({ key, value, only: version ?? 'absent' }, { signal });
+      if (result.outcome !== 'conditionFailed') return result;
+      version = result.version;
+    }
+    return { outcome: 'conditionFailed', version };
   }
 
   async #stream(request: KvStreamRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
@@ -83,7 +106,7 @@ export class KvRoutes {
       throw new KvError('BUSY', `${maxStreams} streams are open, which is the maximum`);
     const stream = new KvStream();
     const listener = (change: KvChange): void => {
-      if (change.key.startsWith(request.prefix)) stream.push(change);
+      if (hasPrefix(change.key, request.prefixes)) stream.push(change);
     };
     this.#streams.add(stream);
     try {
@@ -94,10 +117,15 @@ export class KvRoutes {
           stream.push({ kind: 'current' });
           machine.listeners.add(listener);
         }
-        return valuesWith(request.prefix, machine);
+        return valuesWith(request.prefixes, machine);
       });
+      if (answerIfUnmodified(request.preconditions, 'unversioned', response)) return;
+      if (request.isHead) return void response.writeHead(200, STREAM_HEADERS).end();
       if (request.kind === 'changes') void this.#keepConfirming(stream, signal);
-      await stream.writeTo(response.writeHead(200, { 'content-type': 'application/x-ndjson' }), present, signal);
+      // nginx speaks HTTP/1.0 by default, which has no chunks. Without a length, a cut listing would look complete.
+      else if (response.req.httpVersion === '1.0')
+        response.setHeader('content-length', await lengthOf(present, signal));
+      await stream.writeTo(response.writeHead(200, STREAM_HEADERS), present, signal);
     } finally {
       machine.listeners.delete(listener);
       this.#streams.delete(stream);
@@ -126,10 +154,37 @@ export class KvRoutes {
   }
 }
 
-function valuesWith(prefix: string, { values }: KvMachine): readonly KvChange[] {
+/**
+ * Evaluates the preconditions of a read, and returns whether it has answered with 304.
+ * @throws KvError `CONDITION_FAILED`.
+ */
+function answerIfUnmodified(
+  preconditions: Preconditions,
+  version: number | 'unversioned',
+  response: ServerResponse,
+): boolean {
+  const failed = failedPrecondition(preconditions, version);
+  if (failed === 'match') throw conditionFailed(version);
+  if (failed === 'noneMatch') response.writeHead(304).end();
+  return failed !== undefined;
+}
+
+function conditionFailed(version: number | 'unversioned' | undefined): KvError {
+  if (version === 'unversioned') return new KvError('CONDITION_FAILED', 'a listing has no ETag');
+  return new KvError(
+    'CONDITION_FAILED',
+    `the key ${version === undefined ? 'does not exist' : `has version ${version}`}`,
+  );
+}
+
+function hasPrefix(key: string, prefixes: readonly string[]): boolean {
+  return prefixes.some((prefix) => key.startsWith(prefix));
+}
+
+function valuesWith(prefixes: readonly string[], { values }: KvMachine): readonly KvChange[] {
   const found: KvChange[] = [];
   for (const [key, { value, version }] of values) {
-    if (key.startsWith(prefix)) found.push({ kind: 'set', key, value, version });
+    if (hasPrefix(key, prefixes)) found.push({ kind: 'set', key, value, version });
   }
   return found;
 }
@@ -193,8 +248,27 @@ export class KvStream {
   }
 }
 
+/** How many bytes are measured in one turn of the event loop, so that a long listing delays no heartbeat. */
+const BYTES_PER_TURN = 262_144;
+
+async function lengthOf(lines: readonly KvLine[], signal: AbortSignal): Promise<number> {
+  let [bytes, yieldAt] = [0, BYTES_PER_TURN];
+  for (const line of lines) {
+    bytes += Buffer.byteLength(lineText(line));
+    if (bytes < yieldAt) continue;
+    yieldAt = bytes + BYTES_PER_TURN;
+    await new Promise((resolve) => setImmediate(resolve));
+    signal.throwIfAborted();
+  }
+  return bytes;
+}
+
+function lineText(line: KvLine): string {
+  return `${JSON.stringify(line)}\n`;
+}
+
 async function write(out: Writable, line: KvLine, signal: AbortSignal): Promise<void> {
-  if (out.write(`${JSON.stringify(line)}\n`)) return;
+  if (out.write(lineText(line))) return;
   await once(out, 'drain', { signal });
   // A fast reader drains within the same turn of the event loop, so a long listing would delay heartbeats.
   await new Promise((resolve) => setImmediate(resolve));

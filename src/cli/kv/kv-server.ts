@@ -14,6 +14,8 @@ import { KvRoutes } from './kv-routes.js';
 export const KV_LIMITS = {
   /** Each connection has one request at a time, so this bounds the bodies in memory too. */
   maxConnections: 512,
+  /** Further connections, which get `BUSY` and are closed. */
+  spareConnections: 128,
   maxStreams: 128,
   bodyTimeoutMs: 5_000,
   confirmEveryMs: 5_000,
@@ -44,7 +46,7 @@ export class KvServer implements AsyncDisposable {
     this.#access = access;
     this.#limits = limits;
     this.#listener = new HttpListener(
-      { maxConnections: limits.maxConnections, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
+      { ...limits, idleTimeoutMs: limits.stalledMs, requestTimeoutMs: 15_000 },
       (request, response) =>
         this.#answer(request, response).catch((error) => sendError(request, response, KvError.of(error))),
     );
@@ -122,9 +124,9 @@ export class KvAccess implements Disposable {
     if (tokenFile === undefined && !isLoopback(host)) {
       throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
     }
-    const credentials = new Credentials({ secretFile: tokenFile });
+    const credentials = new Credentials({ secretFile: tokenFile }, '--token-file');
     await credentials.read().catch((error: Error) => {
-      throw new UsageError(withFlagName(error));
+      throw new UsageError(error.message);
     });
     return new KvAccess(credentials, options);
   }
@@ -135,7 +137,7 @@ export class KvAccess implements Disposable {
     this.#watch = new CredentialWatch({
       credentials,
       renewed: () => undefined,
-      report: (error) => warn(withFlagName(error)),
+      report: (error) => warn(error.message),
     });
   }
 
@@ -157,8 +159,4 @@ export class KvAccess implements Disposable {
   [Symbol.dispose](): void {
     this.#watch.end();
   }
-}
-
-function withFlagName({ message }: Error): string {
-  return message.replace('secretFile', '--token-file');
 }

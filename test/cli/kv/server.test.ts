@@ -1,61 +1,19 @@
 // The HTTP side of graft kv. Its state machine stands alone here; test/docs/kv.long.test.ts has real replicas.
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { PassThrough } from 'node:stream';
-import { buffer, text } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
 import { KV_STATUS } from '../../../src/cli/kv/kv-request.js';
 import { KvStream } from '../../../src/cli/kv/kv-routes.js';
-import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { graftHere } from '../graft-here.js';
+import { serve, until } from './served-map.js';
 
 const LONGEST = 128 * 1_024;
-const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
-
-async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: string) {
-  const machine = new KvMachine();
-  /** Each call of the replica waits for `gate`, and fails if that does. */
-  const state = { index: 0, unapplied: 0, gate: async (): Promise<unknown> => undefined };
-  const replica: KvReplica = {
-    propose: (command) => state.gate().then(() => machine.apply(command, { index: ++state.index, timeMs: 0 })),
-    read: (query) => state.gate().then(() => query(machine)),
-    election: { status: () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } }) },
-  };
-  const host = '127.0.0.1';
-  const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
-  const patient = { confirmEveryMs: 60_000, bodyTimeoutMs: 60_000, closingMs: 1 };
-  const server = await KvServer.start({ host, port: 0 }, access, { ...KV_LIMITS, ...patient, ...limits });
-  server.serve(replica, machine);
-  onTestFinished(() => server.close().then(() => access[Symbol.dispose]()));
-  const port = Number(new URL(server.url).port);
-  const open = (line: string, body?: string | Buffer, headers = {}) =>
-    new Promise<IncomingMessage>((resolve, reject) => {
-      const [method, path] = line.split(' ');
-      request({ host, port, method, path, headers, agent: false }, resolve).on('error', reject).end(body);
-    });
-  /** Resolves with the status, the ETag, and the code of an error or the value. */
-  const ask = async (...args: Parameters<typeof open>): Promise<string> => {
-    const answer = await open(...args);
-    const body = (await buffer(answer)).toString();
-    const said = answer.headers['content-type'] === 'application/json' ? JSON.parse(body).error : body;
-    return [answer.statusCode, answer.headers.etag, said].filter(Boolean).join(' ');
-  };
-  const follow = async (path: string) => {
-    const [input, lines] = [await open(`GET ${path}`), [] as { kind: string }[]];
-    createInterface({ input })
-      .on('line', (line) => lines.push(JSON.parse(line)))
-      .on('error', () => undefined);
-    return { input, lines };
-  };
-  return { server, port, replica, machine, state, open, ask, follow };
-}
 
 describe('keys', () => {
   test('keep their values byte for byte, up to the longest one, until they are deleted', async () => {
@@ -97,7 +55,9 @@ describe('keys', () => {
     state.index = 1_800_000_000_000_000;
     expect(await ask('PUT /kv/k', 'a')).toBe('200 "1800000000000001"');
     expect(await ask('PUT /kv/k', 'b', { 'if-match': '"1800000000000001"' })).toBe('200 "1800000000000002"');
-    expect(await ask('PUT /kv/k', 'c', { 'if-match': '"9999999999999999"' })).toBe('400 BAD_REQUEST');
+    expect(await ask('PUT /kv/k', 'c', { 'if-match': '"9999999999999999"' })).toBe(
+      '412 "1800000000000002" CONDITION_FAILED',
+    );
   });
 
   test('are read without a leader only on request, and a change says whether it may have been made', async () => {
@@ -117,7 +77,7 @@ describe('refusals', () => {
     const { ask, state } = await serve();
     for (const path of ['', '%ff', 'k'.repeat(1_025), 'k?version=3'])
       expect(await ask(`PUT /kv/${path}`)).toBe('400 BAD_REQUEST');
-    for (const headers of [{ 'if-match': '' }, { 'if-match': 'W/"1"' }, { 'if-none-match': '"1"' }]) {
+    for (const headers of [{ 'if-match': '' }, { 'if-match': '"1" "2"' }, { 'if-none-match': 'seven' }]) {
       expect(await ask('PUT /kv/k', '', headers)).toBe('400 BAD_REQUEST');
     }
     expect(await ask('GET /kv/k?stale=false')).toBe('400 BAD_REQUEST');
@@ -256,8 +216,8 @@ test('the first change waits until the replica has caught up; twin: later ones d
   expect(read).toHaveBeenCalledTimes(2);
 });
 
-test('a connection beyond the bound is closed; twin: the one before it is served', async () => {
-  const { open } = await serve({ maxConnections: 1 });
+test('a connection beyond the bound and the spare ones is closed; twin: the one before it is served', async () => {
+  const { open } = await serve({ maxConnections: 1, spareConnections: 0 });
   expect((await open('GET /changes')).statusCode).toBe(200);
   await expect(open('GET /kv')).rejects.toThrow();
 });

@@ -1,0 +1,132 @@
+// The server of graft kv against docs/reference/kv.openapi.yaml, in both directions.
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { GraftError } from '../../../src/base/errors.js';
+import { KV_STATUS } from '../../../src/cli/kv/kv-request.js';
+import { serve, until } from './served-map.js';
+
+const source = readFileSync(new URL('../../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
+const api = inline(parse(source), parse(source));
+const ajv = new Ajv2020();
+const METHODS = ['get', 'head', 'put', 'delete', 'post', 'patch', 'options'];
+
+/** Replaces references by their targets, and closes every object, so that an undocumented field is an error. */
+function inline(node, root) {
+  if (typeof node !== 'object' || node === null) return node;
+  if (Array.isArray(node)) return node.map((each) => inline(each, root));
+  if (node.$ref)
+    return inline(
+      node.$ref
+        .split('/')
+        .slice(1)
+        .reduce((parent, name) => parent[name], root),
+      root,
+    );
+  const fields = Object.fromEntries(Object.entries(node).map(([name, value]) => [name, inline(value, root)]));
+  return node.type === 'object' ? { ...fields, additionalProperties: false } : fields;
+}
+
+function expectValid(schema: object, value: unknown): void {
+  expect(ajv.validate(schema, value), `${JSON.stringify(value)}: ${ajv.errorsText()}`).toBe(true);
+}
+
+/** Checks a response, and returns the name of the entry that describes it. */
+function check(
+  line: string,
+  { statusCode, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>,
+  body: string,
+): string {
+  const [method = '', path = ''] = line.split(/[ ?]/);
+  const { operationId, responses } = api.paths[path.replace(/^\/kv\/.*/, '/kv/{key}')][method.toLowerCase()];
+  const status = String(statusCode) in responses ? String(statusCode) : 'default';
+  if (status === 'default') expect(statusCode, line).toBeGreaterThanOrEqual(400);
+  const { content, headers: described = {} } = responses[status];
+  for (const [name, { required, schema }] of Object.entries<{ required?: boolean; schema: object }>(described)) {
+    if (required || name.toLowerCase() in headers) expectValid(schema, headers[name.toLowerCase()]);
+  }
+  if (content === undefined) expect(body).toBe('');
+  else {
+    const type = headers['content-type']?.split(';')[0] ?? '';
+    expect(Object.keys(content), line).toContain(type);
+    const values =
+      type === 'text/plain'
+        ? [body]
+        : body
+            .trimEnd()
+            .split('\n')
+            .map((each) => JSON.parse(each));
+    for (const value of values) expectValid(content[type].schema, value);
+  }
+  return `${operationId} ${status}`;
+}
+
+test('every response is as described, and every described response occurs', async () => {
+  const { open, ask, state, server, machine } = await serve({ closingMs: 30_000 });
+  const seen = new Set<string>();
+  const send = async (line: string, headers = {}) => {
+    const response = await open(line, undefined, headers);
+    seen.add(check(line, response, await text(response)));
+  };
+  await send('PUT /kv/k');
+  for (const method of ['GET', 'HEAD']) {
+    for (const path of ['/kv/k', '/kv/k?stale', '/kv/none', '/kv?prefix=k&stale']) await send(`${method} ${path}`);
+    await send(`${method} /kv/k`, { 'if-none-match': '"1"' });
+  }
+  await send('HEAD /changes?prefix=k');
+  for (const method of ['GET', 'PUT', 'DELETE']) await send(`${method} /kv/k`, { 'if-match': '"99"' });
+  await send('DELETE /kv/k');
+  await send('DELETE /kv/k');
+  for (const method of ['PUT', 'DELETE']) await send(`${method} /kv/${'k'.repeat(9_000)}`);
+  state.gate = () => Promise.reject(new GraftError('NO_LEADER', 'nobody'));
+  for (const path of ['/kv/k', '/kv', '/changes'])
+    for (const method of ['GET', 'HEAD']) await send(`${method} ${path}`);
+  state.gate = () => Promise.reject(new GraftError('OUTCOME_UNKNOWN', 'perhaps'));
+  for (const method of ['PUT', 'DELETE']) await send(`${method} /kv/k`);
+
+  state.gate = async () => undefined;
+  const following = send('GET /changes');
+  await until(() => machine.listeners.size === 1);
+  for (const method of ['PUT', 'DELETE']) await ask(`${method} /kv/k`);
+  await Promise.all([following, server.close()]);
+
+  const operations = Object.values<object>(api.paths).flatMap((item) =>
+    Object.values(item).filter((each) => each.responses),
+  );
+  const described = operations.flatMap(({ operationId, responses }) =>
+    Object.keys(responses).map((status) => `${operationId} ${status}`),
+  );
+  expect([...seen].sort()).toEqual(described.sort());
+});
+
+test('the server accepts the described methods and query parameters, and no others', async () => {
+  const { open } = await serve();
+  const statusOf = async (line: string) => (await open(line)).destroy().statusCode;
+  for (const [template, item] of Object.entries<Record<string, { parameters?: [] }> & { parameters: [] }>(api.paths)) {
+    for (const method of METHODS) {
+      const line = `${method.toUpperCase()} ${template.replace('{key}', 'k')}`;
+      expect((await statusOf(line)) !== 405, line).toBe(method in item);
+      if (!(method in item)) continue;
+      const names = [...item.parameters, ...(item[method]?.parameters ?? [])].map(({ name }) => name);
+      for (const name of ['prefix', 'stale'])
+        expect((await statusOf(`${line}?${name}`)) !== 400, `${line}?${name}`).toBe(names.includes(name));
+    }
+  }
+});
+
+test('the description has every error code with its status', () => {
+  const listed = [...source.matchAll(/- ([A-Z_]+) # (\d+)/g)].map(([, code, status]) => [code, Number(status)]);
+  expect(listed).toEqual(Object.entries(KV_STATUS));
+});
+
+test('mutant: a response with a missing header, another status or another field is noticed', () => {
+  const headers = { 'content-type': 'application/json', etag: '"1"' };
+  const body = '{"key":"k","version":1}';
+  expect(check('PUT /kv/k', { statusCode: 200, headers }, body)).toBe('setValue 200');
+  expect(() => check('PUT /kv/k', { statusCode: 200, headers: { ...headers, etag: undefined } }, body)).toThrow();
+  expect(() => check('PUT /kv/k', { statusCode: 201, headers }, body)).toThrow();
+  expect(() => check('PUT /kv/k', { statusCode: 200, headers }, body.replace('}', ',"more":1}'))).toThrow();
+});

@@ -1,0 +1,47 @@
+import { type IncomingMessage, request } from 'node:http';
+import { createInterface } from 'node:readline';
+import { buffer } from 'node:stream/consumers';
+import { onTestFinished, vi } from 'vitest';
+import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
+import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+
+export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
+
+/** Starts the HTTP side of graft kv over a state machine that stands alone. */
+export async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: string) {
+  const machine = new KvMachine();
+  /** Each call of the replica waits for `gate`, and fails if that does. */
+  const state = { index: 0, unapplied: 0, gate: async (): Promise<unknown> => undefined };
+  const replica: KvReplica = {
+    propose: (command) => state.gate().then(() => machine.apply(command, { index: ++state.index, timeMs: 0 })),
+    read: (query) => state.gate().then(() => query(machine)),
+    election: { status: () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } }) },
+  };
+  const host = '127.0.0.1';
+  const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
+  const patient = { confirmEveryMs: 60_000, bodyTimeoutMs: 60_000, closingMs: 1 };
+  const server = await KvServer.start({ host, port: 0 }, access, { ...KV_LIMITS, ...patient, ...limits });
+  server.serve(replica, machine);
+  onTestFinished(() => server.close().then(() => access[Symbol.dispose]()));
+  const port = Number(new URL(server.url).port);
+  const open = (line: string, body?: string | Buffer, headers = {}) =>
+    new Promise<IncomingMessage>((resolve, reject) => {
+      const [method, path] = line.split(' ');
+      request({ host, port, method, path, headers, agent: false }, resolve).on('error', reject).end(body);
+    });
+  /** Resolves with the status, the ETag, and the code of an error or the value. */
+  const ask = async (...args: Parameters<typeof open>): Promise<string> => {
+    const answer = await open(...args);
+    const body = (await buffer(answer)).toString();
+    const said = answer.headers['content-type'] === 'application/json' && body !== '' ? JSON.parse(body).error : body;
+    return [answer.statusCode, answer.headers.etag, said].filter(Boolean).join(' ');
+  };
+  const follow = async (path: string) => {
+    const [input, lines] = [await open(`GET ${path}`), [] as { kind: string }[]];
+    createInterface({ input })
+      .on('line', (line) => lines.push(JSON.parse(line)))
+      .on('error', () => undefined);
+    return { input, lines };
+  };
+  return { server, port, replica, machine, state, open, ask, follow };
+}
