@@ -8,6 +8,7 @@ export type { Incarnation, Refusal, Term, VoteRefusal } from './base/messages.js
 export type { NodeId } from './base/names.js';
 export type { NodeEvents, StateChange } from './base/node-events.js';
 export type { Rng } from './base/random.js';
+export type { RunState, RunStatus, ScheduleStatus } from './base/schedule.js';
 export type { ChangeReason, ReplicaStatus, State, WorkState } from './base/states.js';
 export type { Timings, TimingsName } from './base/timings.js';
 export { DEFAULT_TIMINGS, RELAXED_TIMINGS } from './base/timings.js';
@@ -30,6 +31,8 @@ export type { ElectionEvent, Origin, TraceEvents, TraceMessage, VoteEvent } from
 export type { Clock, Timer } from './runtime/clock.js';
 export type { Listener } from './runtime/events.js';
 export type { LoggerLike } from './runtime/logger.js';
+export type { CronLike } from './runtime/schedule/cron.js';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from './runtime/schedule/options.js';
 export type { Waiting } from './runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from './runtime/work/lead-options.js';
 export type { Leadership, Work } from './runtime/work/leader-task.js';

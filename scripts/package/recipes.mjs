@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../free-port.mjs';
 import { check, expectEqual } from './check.mjs';
@@ -19,7 +19,7 @@ export async function prepareRecipes(folder, tarball) {
     '@nestjs/common',
     '@nestjs/platform-express',
   ];
-  const others = ['reflect-metadata', 'rxjs', 'sql.js', '@types/sql.js', pinned('nats'), pinned('@types/node')];
+  const others = ['reflect-metadata', 'rxjs', pinned('nats'), pinned('@types/node')];
   const user = await UserProject.create(folder, [tarball, ...frameworks, ...others]);
   user.take('recipes');
   const page = readFileSync(join(project, 'docs/guide/recipes.md'), 'utf8');
@@ -42,8 +42,7 @@ export async function checkRecipes(user, server) {
   );
   const env = { NATS_URL: server.url };
   const programs = {
-    'once-a-day': 'two leaders asked, jobs: 1\n',
-    'on-schedule': 'the next leader goes on, and each second has one run: true\n',
+    schedule: 'the next leader continues, and each second has one run: true\n',
     'in-order': 'by several: true, at most 1 at a time, in order: true\n',
   };
   for (const [name, output] of Object.entries(programs)) {
@@ -52,9 +51,6 @@ export async function checkRecipes(user, server) {
       expectEqual(stdout, output);
     });
   }
-  await check('recipe once-a-day.sh: each day has one report, also when the leader is killed', () =>
-    checkDailyScript(user, env),
-  );
   await check('recipe fastify-election: three services agree who leads, and end when they are told to', () =>
     checkService(user, 'out/fastify-service.js', env, '/ready'),
   );
@@ -119,39 +115,6 @@ async function checkPoolService(user, env) {
   });
 }
 
-/** Runs three `graft run` over the days in `today.txt`. The programs that the script calls are in `bin`. */
-async function checkDailyScript(user, env) {
-  const lines = (name) =>
-    existsSync(user.path(name)) ? readFileSync(user.path(name), 'utf8').split('\n').slice(0, -1) : [];
-  const days = ['2026-12-17', '2026-12-18', '2026-12-19'];
-  const own = { ...env, PATH: `${user.path('bin')}:${process.env.PATH}` };
-  mkdirSync(user.path('daily'));
-  user.write('today.txt', days[0]);
-  const nodes = ['a', 'b', 'c'].map((id) => {
-    const node = ['--cluster', 'daily', '--voters', 'a,b,c', '--id', id, '--log', `./daily/${id}.json`];
-    return { id, ...start(user, GRAFT, own, ['run', ...node, '--', 'sh', './once-a-day.sh']) };
-  });
-  const killed = [];
-  await endingAll(
-    nodes,
-    async () => {
-      await until(nodes, () => lines('reports.txt').length === 1);
-      user.write('today.txt', days[1]);
-      await until(nodes, () => lines('reports.txt').length === 2);
-      const former = lines('asked.txt').at(-1);
-      const leader = nodes.find(({ id }) => id === former);
-      killed.push(leader);
-      leader.child.kill('SIGKILL');
-      // Another copy asks whether the day is done, and finds that it is.
-      await until(nodes, () => lines('asked.txt').at(-1) !== former);
-      user.write('today.txt', days[2]);
-      await until(nodes, () => lines('reports.txt').length === 3);
-    },
-    killed,
-  );
-  expectEqual(lines('reports.txt'), days);
-}
-
 async function checkWorkers(user, env) {
   const host = start(user, 'out/workers.js', env);
   await endingAll([host], async () => {
@@ -181,16 +144,15 @@ function start(user, program, env, args = []) {
 
 /**
  * Runs `body`, then ends the services by SIGTERM. They must end with code 0 or by that signal, as NestJS does after its
- * hooks. Services in `killed` have ended already.
+ * hooks.
  */
-async function endingAll(services, body, killed = []) {
+async function endingAll(services, body) {
   try {
     await body();
   } finally {
     for (const { child } of services) child.kill('SIGTERM');
   }
-  const left = services.filter((service) => !killed.includes(service));
-  const ends = await Promise.all(left.map(async ({ ended }) => (await ended).join(' ')));
+  const ends = await Promise.all(services.map(async ({ ended }) => (await ended).join(' ')));
   const others = ends.filter((end) => end !== '0 ' && end !== ' SIGTERM');
   if (others.length > 0) throw new Error(`ended with ${others}: ${services.map(({ output }) => output).join('\n')}`);
 }

@@ -10,6 +10,7 @@ export type GraftErrorCode =
   | 'CONTRADICTING_TIMINGS'
   | 'MISSING_DRIVER'
   | 'MISSING_LOG'
+  | 'MISSING_PACKAGE'
   | 'NODE_CLOSED'
   | 'POOL_CLOSED'
   | 'NOT_LEADER'
@@ -61,6 +62,9 @@ export type GraftErrorCode =
   | 'BUCKET_RECREATED'
   | 'TIMINGS_TOO_TIGHT'
   | 'TIMINGS_SLACK'
+  // Schedules.
+  | 'SCHEDULE_BLOCKED'
+  | 'RUN_SKIPPED'
   // This process.
   | 'EVENT_LOOP_BLOCKED'
   // A node in a thread of its own.

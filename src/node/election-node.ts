@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import { type NodeId, parseNodeId } from '../base/names.js';
@@ -7,6 +8,9 @@ import type { OptionNames } from '../base/options.js';
 import type { State } from '../base/states.js';
 import type { Settings } from '../core/election/options.js';
 import type { Listener } from '../runtime/events.js';
+import type { CronLike } from '../runtime/schedule/cron.js';
+import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
+import { Schedules } from '../runtime/schedule/schedules.js';
 import { checkWaiting, untilAborted, WAITING_GROUPS, type Waiting, type WaitingGroups } from '../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
@@ -134,11 +138,17 @@ export interface NodeBackend
 export class NodeApi implements ElectionNode {
   readonly id: NodeId;
   readonly #backend: NodeBackend;
+  readonly #schedules: Schedules;
 
   /** @internal */
   constructor(backend: NodeBackend) {
     this.id = backend.settings.id;
     this.#backend = backend;
+    this.#schedules = new Schedules({
+      reporter: backend.reporter,
+      closing: () => backend.closing,
+      lead: (_name, work, options) => this.lead(work, options),
+    });
   }
 
   get state(): State {
@@ -166,7 +176,7 @@ export class NodeApi implements ElectionNode {
   }
 
   status(): NodeStatus {
-    return this.#backend.status();
+    return { ...this.#backend.status(), ...this.#schedules.status() };
   }
 
   on<Name extends keyof NodeEvents>(name: Name, listener: Listener<Name>): this {
@@ -197,6 +207,24 @@ export class NodeApi implements ElectionNode {
       // The caller may end the process as soon as this promise settles, so the transfer must be complete by then.
       await backend.closing;
     }
+  }
+
+  /**
+   * Runs `job` at the times of a cron pattern while this node leads, and records each run in `options.store`. A new
+   * leader does not repeat a finished run, and makes up missed ones. See docs/guide/schedules.md.
+   *
+   * @param name the key of the record in the store.
+   * @returns a promise that settles as that of {@link ElectionNode.lead} does. A job that throws does not reject it.
+   * @throws GraftError `INVALID_OPTION`; `MISSING_PACKAGE` without croner; `NODE_CLOSED`.
+   */
+  async schedule(
+    name: string,
+    pattern: string | CronLike,
+    job: ScheduledJob,
+    options: ScheduleOptions = {},
+  ): Promise<void> {
+    this.#assertOpen('schedule');
+    await this.#schedules.run({ name, pattern, job, options });
   }
 
   async transfer(options: TransferOptions = {}): Promise<NodeId> {

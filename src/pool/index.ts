@@ -7,6 +7,7 @@
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { Term } from '../base/messages.js';
 export type { NodeId } from '../base/names.js';
+export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
 export type { WorkState } from '../base/states.js';
 export type { ElectionName, PoolName, Session } from '../core/pool/ids.js';
 export type { LossReason } from '../core/pool/member-io.js';
@@ -24,6 +25,8 @@ export type {
 } from '../core/pool/status.js';
 export type { Listener } from '../runtime/events.js';
 export type { LoggerLike } from '../runtime/logger.js';
+export type { CronLike } from '../runtime/schedule/cron.js';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../runtime/schedule/options.js';
 export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';

@@ -10,6 +10,7 @@
 
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
+export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
 export type { ReplicaStatus } from '../base/states.js';
 export type { Timings, TimingsName } from '../base/timings.js';
 export type { ReplicaSeat, SeatList, StorageId } from '../core/membership/seats.js';
@@ -17,6 +18,8 @@ export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../c
 export type { ElectionNode } from '../node/election-node.js';
 export type { Handler } from '../node/handler.js';
 export type { LoggerLike } from '../runtime/logger.js';
+export type { CronLike } from '../runtime/schedule/cron.js';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../runtime/schedule/options.js';
 export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';
@@ -27,6 +30,7 @@ export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { BackupProgress, SnapshotOptions, SnapshotStream } from './backups.js';
 export type { MapChange } from './map/map-machine.js';
 export { ReplicatedMap } from './map/replicated-map.js';
+export { mapScheduleStore } from './map/schedule-store.js';
 export type { ReplicaOptions, ReplicationOptions } from './options.js';
 export { Replica } from './replica.js';
 export type { CommandCodec, Entry, StateMachine } from './state-machine.js';

@@ -4,6 +4,8 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ElectionNode } from '../node/election-node.js';
 import { Node } from '../node/node.js';
+import type { CronLike } from '../runtime/schedule/cron.js';
+import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.js';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
@@ -23,7 +25,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   readonly #settings: ReplicaSettings<Command, Result>;
   readonly #machine: Machine;
   readonly #shell: ReplicaShell<Command, Result>;
-  readonly #election: ElectionNode;
+  readonly #election: Node;
 
   /**
    * Opens the log, connects, and joins the cluster. Resolves once this replica can receive messages. The state is
@@ -72,7 +74,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     // An async function would make a second promise for each command.
     try {
       if (options !== undefined) checkWaiting('propose', options);
-      this.#assertOpen('propose');
+      this.#assertServing('propose');
       return this.#shell.proposals.propose(this.#encode(command), options?.signal);
     } catch (error) {
       return Promise.reject(error);
@@ -89,7 +91,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    */
   async read<Found>(query: (machine: Machine) => Found, options?: Waiting): Promise<Found> {
     if (options !== undefined) checkWaiting('read', options);
-    this.#assertOpen('read');
+    this.#assertServing('read');
     const signal = options?.signal;
     signal?.throwIfAborted();
     const { reads, queue } = this.#shell;
@@ -141,6 +143,17 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     return this.#election.lead(work, options);
   }
 
+  /** Runs `job` at the times of a cron pattern while this replica leads, as `Node.schedule` does. */
+  async schedule(
+    name: string,
+    pattern: string | CronLike,
+    job: ScheduledJob,
+    options: ScheduleOptions = {},
+  ): Promise<void> {
+    this.#assertOpen('schedule');
+    await this.#election.schedule(name, pattern, job, options);
+  }
+
   /**
    * Transfers leadership if this replica leads, and closes log and driver. Pending calls reject. Idempotent, and never
    * rejects. A stalled disk is reported (`LOG_WRITE_FAILED`), and abandoned after two seconds.
@@ -152,6 +165,12 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   /** Closes the replica when an `await using` block ends. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** A closing leader serves until its work has returned, so that the work can still record what it has done. */
+  #assertServing(what: string): void {
+    const shell = this.#shell;
+    if (!shell.isOpen && !(shell.leaderTasks.isStopping && shell.fencingToken !== undefined)) this.#assertOpen(what);
   }
 
   #assertOpen(what: string): void {

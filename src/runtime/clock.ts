@@ -73,6 +73,16 @@ export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   };
 }
 
+/** Returns the date and time in whole milliseconds since 1970, with the adjustments that a stepless clock removes. */
+export function calendarMs(clock: Clock | SteplessClock): number {
+  clock.nowMs();
+  const wallMs = clock.wallMs();
+  return Math.floor('wallTime' in clock ? wallMs + clock.wallTime.comparison.stepsMs + ROUNDING_MS : wallMs);
+}
+
+/** Subtracting and adding the same fraction can give slightly less than the whole number. */
+const ROUNDING_MS = 0.01;
+
 type OnLate = (lateMs: number) => void;
 
 /** Detects event loop delays. Watchers with the same interval share one timer. */

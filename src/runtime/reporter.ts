@@ -55,13 +55,13 @@ export interface ReporterOptions<Events> extends LogTarget {
  */
 export class Reporter<Events extends { readonly asyncError: GraftError } = { readonly asyncError: GraftError }> {
   readonly events: GuardedEvents<Events>;
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #counts = new Map<GraftErrorCode, number>();
   readonly #throttles = new Map<string, { suppressed: number; nextMs: number }>();
   #target: LogTarget;
 
   constructor({ clock, events, onUnknownEvent, ...target }: ReporterOptions<Events>) {
-    this.#clock = clock;
+    this.clock = clock;
     this.#target = target;
     this.events = new GuardedEvents(this.guard, events, onUnknownEvent);
   }
@@ -122,7 +122,7 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
   }
 
   #deliverThrottled(error: GraftError, key: string): void {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.clock.nowMs();
     const throttle = this.#throttles.get(key);
     if (throttle !== undefined && nowMs < throttle.nextMs) {
       throttle.suppressed += 1;

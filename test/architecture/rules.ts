@@ -30,6 +30,7 @@ const PACKAGES = ['eventemitter3', 'protobufjs/minimal.js'];
 const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
   ['src/transport/http/import-undici.ts', ['undici']],
+  ['src/runtime/schedule/cron.ts', ['croner']],
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];

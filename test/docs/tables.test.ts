@@ -41,6 +41,7 @@ describe('docs/reference/options.md', () => {
     ['Node', ['NodeOptions']],
     ['Timings', ['Timings']],
     ['Leader work', ['LeadOptions', 'RetryOptions']],
+    ['Schedules', ['ScheduleOptions']],
     ['Threads', ['ThreadOptions']],
     ['Pool members', ['PoolOptions']],
     ['Pool voters', ['VoterStartOptions']],

@@ -61,6 +61,11 @@ export class FlagValues {
     throw new UsageError(`--${name} ${this.#flags[name]?.value ?? ''} is missing`);
   }
 
+  /** Whether `--name` is present, even with an empty value. */
+  isGiven(name: string): boolean {
+    return this.#values.has(name);
+  }
+
   switch(name: string): boolean {
     return this.#values.get(name)?.value === true;
   }

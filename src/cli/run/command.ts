@@ -12,6 +12,7 @@ import type { Margins } from './guard/watchdog.js';
 import { type JoinOptions, ProgramRun } from './program-run.js';
 import { PROGRAM_FLAGS, readMarginFlags } from './run-flags.js';
 import { RunLog } from './run-log.js';
+import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
 import type { Participant } from './supervisor.js';
 
 export const runCommand: Command = {
@@ -36,6 +37,8 @@ export const runCommand: Command = {
     '  step-down  hand over to another node, after the same backoff',
     '  exit       exit graft run with the exit code of PROGRAM',
     'After five failures in a row, each within 10 s, another node takes over and runs PROGRAM.',
+    '',
+    ...SCHEDULE_DETAILS,
   ],
   examples: [
     'graft run -c reports --voters a,b,c --id a --log /var/lib/reports/graft.json -- node worker.js',
@@ -45,6 +48,7 @@ export const runCommand: Command = {
   flags: [
     { title: 'The node', flags: NODE_FLAGS },
     { title: 'The program', flags: PROGRAM_FLAGS },
+    { title: 'A schedule', flags: SCHEDULE_FLAGS },
     { title: 'Timings (the same on every node)', flags: TIMING_FLAGS },
     ...transportFlags(SERVING_FLAGS),
   ],
@@ -57,7 +61,7 @@ export const runCommand: Command = {
     // Checked before anything is opened.
     const margins = readMarginFlags(flags, readTimingFlags(flags));
     const log = new RunLog(terminal, flags.required('id'));
-    const run = new ProgramRun(call, program, log);
+    const run = new ProgramRun(call, program, log, await readScheduleFlags(flags));
     await using server = await serveMetrics(flags);
     const metrics = server?.prometheus && new NodeMetrics(server.prometheus);
     return await run.toEnd((options) => joinCluster(call, { ...options, log, margins, metrics }));
@@ -98,6 +102,7 @@ async function joinCluster(
       stepDown: () => node.stepDown(),
     }),
     lead: (work, options) => node.lead(work, options),
+    schedule: ({ cron, options }, job) => node.schedule(cluster.name, cron, job, options),
     close: () => node.close(),
   };
 }

@@ -22,6 +22,7 @@ import type { Margins } from './guard/watchdog.js';
 import { ProgramRun } from './program-run.js';
 import { defaultMargins, marginsOnJetstream, PROGRAM_FLAGS } from './run-flags.js';
 import { RunLog } from './run-log.js';
+import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
 import type { Participant } from './supervisor.js';
 
 const MEMBER_FLAGS = {
@@ -59,10 +60,13 @@ export const poolRunCommand: Command = {
     '',
     'PROGRAM is started and stopped as without --pool: see graft run --help. If the lease is not renewed, it gets',
     'SIGTERM when 40 % of the lease is left and SIGKILL at 20 %; with --jetstream, at 15 % and 10 %.',
+    '',
+    ...SCHEDULE_DETAILS,
   ],
   examples: [
     'graft run --pool orders --election nightly -- node worker.js',
     'graft run --pool orders --election nightly --jetstream -- node worker.js',
+    "graft run --pool orders --election report --jetstream --schedule '0 3 * * *' -- ./report",
     'graft run --pool orders --shards 30 -- ./worker',
     'graft run --pool orders --election nightly --on-exit exit --server nats://n1:4222 --creds orders.creds -- ./report',
   ],
@@ -70,6 +74,7 @@ export const poolRunCommand: Command = {
     { title: 'The instance', flags: MEMBER_FLAGS },
     { title: 'JetStream, instead of voters', flags: { ...JETSTREAM_FLAGS, ...PROMISE_FLAG } },
     { title: 'The program', flags: { 'on-exit': PROGRAM_FLAGS['on-exit'], grace: PROGRAM_FLAGS.grace } },
+    { title: 'A schedule', flags: SCHEDULE_FLAGS },
     { title: 'Metrics', flags: { metrics: NODE_FLAGS.metrics } },
     ...POOL_TRANSPORT_FLAGS,
   ],
@@ -82,7 +87,7 @@ export const poolRunCommand: Command = {
     const [name, candidacy] = [flags.required('pool'), readCandidacy(flags)];
     const member = flags.text('member') ?? defaultMemberName();
     const log = new RunLog(terminal, member);
-    const run = new ProgramRun(call, program, log);
+    const run = new ProgramRun(call, program, log, await readScheduleFlags(flags));
     await using server = await serveMetrics(flags);
     const metrics = server?.prometheus && new PoolMetrics(server.prometheus);
     return await run.toEnd(async (options) => {
@@ -147,6 +152,7 @@ function participantOf({ pool, candidacy, log, marginsOf }: ParticipantOptions):
     lead: (work, options) => {
       return typeof candidacy === 'string' ? pool.lead(candidacy, work, options) : pool.lead(candidacy, work, options);
     },
+    schedule: ({ cron, options }, job) => pool.schedule(nameOf(undefined), cron, job, options),
     close: () => pool.close(),
   };
 }

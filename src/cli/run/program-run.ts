@@ -1,3 +1,4 @@
+import type { ScheduledJob } from '../../runtime/schedule/options.js';
 import type { CommandCall } from '../command.js';
 import { EXIT, endAtOnce, failureText } from '../exit.js';
 import type { ProgramCall } from './find-program.js';
@@ -5,6 +6,7 @@ import { FIRST_PROCESS_ADVICE, staysFirstProcess } from './first-process.js';
 import { GuardProcess } from './guard/guard-process.js';
 import { readGraceFlag, readOnExitFlag } from './run-flags.js';
 import type { RunLog } from './run-log.js';
+import type { ProgramSchedule } from './schedule-flags.js';
 import {
   type OnExit,
   type Participant,
@@ -28,6 +30,7 @@ export class ProgramRun {
   readonly #call: CommandCall;
   readonly #program: ProgramCall;
   readonly #log: RunLog;
+  readonly #schedule: ProgramSchedule | undefined;
   readonly #onExit: OnExit;
   readonly #graceMs: number;
   readonly #starting = new AbortController();
@@ -40,7 +43,8 @@ export class ProgramRun {
    * Validates the program's flags before the node joins: otherwise it could be elected and then run nothing.
    * @throws UsageError.
    */
-  constructor(call: CommandCall, program: ProgramCall, log: RunLog) {
+  constructor(call: CommandCall, program: ProgramCall, log: RunLog, schedule?: ProgramSchedule) {
+    this.#schedule = schedule;
     this.#call = call;
     this.#program = program;
     this.#log = log;
@@ -83,7 +87,9 @@ export class ProgramRun {
     try {
       await programs.open();
       // A signal may have closed the node in the meantime.
-      if (this.#exitRequests === 0) await participant.lead(programs.work, { retry: RETRY_BACKOFF });
+      if (this.#exitRequests > 0) return;
+      if (this.#schedule === undefined) await participant.lead(programs.work, { retry: RETRY_BACKOFF });
+      else await participant.schedule(this.#schedule, programs.job);
     } catch (error) {
       this.#exitCode = EXIT.internal;
       log.note({ what: 'error', ...failureText(error) });
@@ -148,6 +154,9 @@ class Programs {
     this.#warnIfMany();
     return supervisor.work(leadership);
   };
+
+  /** Runs the program once. This is what `schedule()` runs. */
+  readonly job: ScheduledJob = (run) => (this.#supervisors.get(undefined) ?? this.#supervise(undefined)).job(run);
 
   #supervise(shard: number | undefined): Supervisor {
     if (this.#guard === undefined) throw new Error('the guard was not started');

@@ -6,6 +6,7 @@ import { clockTime } from '../text/time-text.js';
 type RunLogEntry =
   | { readonly what: 'leader'; readonly leader: string | undefined; readonly term: number }
   | { readonly what: 'lost'; readonly reason: string }
+  | { readonly what: 'due'; readonly scheduledAt: string; readonly attempt: number }
   | { readonly what: 'started'; readonly term: number; readonly pid: number }
   | { readonly what: 'terminated' | 'killed' }
   | { readonly what: 'ended'; readonly how: string; readonly ranMs: number }
@@ -52,6 +53,8 @@ function entryText(entry: RunLogEntry): string {
       return entry.leader === undefined ? 'nobody leads' : `${entry.leader} leads term ${entry.term}`;
     case 'lost':
       return `lost leadership: ${entry.reason}`;
+    case 'due':
+      return `the run for ${entry.scheduledAt} is due${entry.attempt > 1 ? `, attempt ${entry.attempt}` : ''}`;
     case 'started':
       return `this node leads term ${entry.term}: the program is started, pid ${entry.pid}`;
     case 'terminated':

@@ -1,13 +1,16 @@
 import { constants } from 'node:os';
 import { BackOff, type BackOffOptions } from '../../base/backoff.js';
+import { GraftError } from '../../base/errors.js';
 import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
+import type { ScheduledJob, ScheduledRun } from '../../runtime/schedule/options.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
 import { GuardedProgram, type GuardProcess } from './guard/guard-process.js';
 import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.js';
 import type { RunLog } from './run-log.js';
+import type { ProgramSchedule } from './schedule-flags.js';
 
 /** A run that lasted this long counts as a success, however it ended. */
 const HEALTHY_RUN_MS = 10_000;
@@ -73,6 +76,7 @@ export interface Participant {
   /** Returns the election of one shard, or the only election if `shard` is undefined. */
   readonly electionOf: (shard: number | undefined) => ProgramElection;
   readonly lead: (work: (leadership: ProgramLeadership) => Promise<void>, options: LeadOptions) => Promise<void>;
+  readonly schedule: (schedule: ProgramSchedule, job: ScheduledJob) => Promise<void>;
   /** Hands over and leaves. Idempotent, and never rejects. */
   readonly close: () => Promise<void>;
 }
@@ -170,6 +174,32 @@ export class Supervisor {
   };
 
   /**
+   * Runs the program once, for one scheduled time.
+   * @throws unless it exits with 0. `NOT_LEADER` marks the run as interrupted rather than failed.
+   */
+  async job(run: ScheduledRun): Promise<void> {
+    const { log } = this.#options;
+    const { signal, attempt } = run;
+    const scheduledAt = run.scheduledAt.toISOString();
+    const env = { GRAFT_SCHEDULED_AT: scheduledAt, GRAFT_ATTEMPT: String(attempt) };
+    log.note({ what: 'due', scheduledAt, attempt });
+    while (!signal.aborted && run.isLeader()) {
+      const begunMs = performance.now();
+      // The schedule itself reports failing runs.
+      const { ending, wasStopped } = await this.#runOnce({ ...run, setFailing: () => undefined }, env);
+      if (ending.how === 'late') {
+        await pause(LATE_MS, signal);
+        continue;
+      }
+      log.note({ what: 'ended', how: endingText(ending), ranMs: performance.now() - begunMs });
+      if (!isFailure(ending)) return;
+      if (!wasStopped) throw new Error(`the program has ended with ${endingText(ending)}`);
+      break;
+    }
+    throw new GraftError('NOT_LEADER', 'the program was stopped');
+  }
+
+  /**
    * Counts the run, and reports whether the program is failing.
    * @throws if another node should try.
    */
@@ -183,16 +213,14 @@ export class Supervisor {
     throw new Error(`the program has failed ${inARow} times in a row, the last time with ${endingText(ending)}`);
   }
 
-  async #runOnce({
-    term,
-    signal,
-    isLeader,
-    setFailing,
-  }: Leadership): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
+  async #runOnce(
+    { term, signal, isLeader, setFailing }: Leadership,
+    runEnv: Readonly<Record<string, string>> = {},
+  ): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
     const { guard, election, command, args, graceMs, log } = this.#options;
     const leaseEnd = () => leaseEndFrom(this.#wallTime, election.leaseLeftMs);
     let wasStopped = false;
-    const env = { ...election.env, GRAFT_TERM: String(term) };
+    const env = { ...election.env, ...runEnv, GRAFT_TERM: String(term) };
     const order = { command, args, env, margins: election.margins(), graceMs, leaseEnd: leaseEnd() };
     const program = new GuardedProgram(guard, order, {
       started: (pid) => log.note({ what: 'started', term, pid }),

@@ -1,5 +1,6 @@
 import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import { type Terminal, table } from '../output/terminal.js';
+import { scheduleLines } from './schedule-text.js';
 import { brief, elapsed } from './time-text.js';
 
 const MAX_LEADERLESS = 10;
@@ -43,6 +44,7 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
         ])),
     ...(unnamed > 0 ? [`and ${count(unnamed, 'more election')}`] : []),
     ...(listed.length + unnamed > 0 ? [''] : []),
+    ...scheduleLines(overview.schedules, terminal),
     ...(servers === undefined ? voterLines(overview, terminal) : serverLines({ ...overview, servers }, terminal)),
   ];
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
+import type { ScheduleStatus } from '../../base/schedule.js';
 import type { ElectionName, Session } from '../../core/pool/ids.js';
 import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
 import { shardOf } from '../../core/pool/shards.js';
@@ -7,6 +8,7 @@ import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
 import type { ElectionReport, PoolReport, Report } from '../../wire/pool/codec.js';
+import { schedulesOf } from './schedule-overview.js';
 
 /** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
 export interface PoolOverview {
@@ -18,6 +20,8 @@ export interface PoolOverview {
   readonly spreads: readonly SpreadOverview[];
   readonly voters: readonly Omit<Report, 'kind' | 'asker' | 'pools'>[];
   readonly notInStep: readonly VoterLag[];
+  /** Absent if there are none. JetStream only, since voters know nothing of schedules. */
+  readonly schedules?: readonly ScheduleStatus[];
   /** The servers that hold the bucket. JetStream only. */
   readonly servers?: readonly BucketServer[];
   /** True if neither a member nor JetStream has responded, so that nothing is known. JetStream only. */
@@ -96,6 +100,8 @@ export function overviewOfMembers(
   const named = elections.filter(({ election }) => !isShardOf(spreads, election));
   const electionCount = spreads.reduce((sum, { shards }) => sum + shards, named.length);
   const memberCount = reports.length;
+  const schedules = schedulesOf(reports);
+  troubles.push(...schedules.flatMap(({ problem }) => problem ?? []));
   return {
     pool,
     memberCount,
@@ -104,6 +110,7 @@ export function overviewOfMembers(
     spreads,
     voters: [],
     notInStep: [],
+    ...(schedules.length > 0 && { schedules }),
     servers,
     isUnreachable: isSilent && memberCount === 0,
     missing,

@@ -20,6 +20,7 @@ import {
   type RollCall,
   sessionKey,
 } from '../../wire/pool/bucket-json.js';
+import { BucketScheduleStore } from './bucket-schedule-store.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { BucketSettings, PoolSettings } from './options.js';
 
@@ -33,6 +34,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly rules: BucketMemberRules;
   readonly promiseMs: number;
   readonly promiseOption = 'promiseMs';
+  readonly scheduleStore: BucketScheduleStore;
   readonly #settings: PoolSettings;
   readonly #bucketSettings: BucketSettings;
   /** The size of each shard group that this member has joined. */
@@ -47,6 +49,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const { promiseMs } = bucketSettings;
     this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs }, rng: settings.rng });
     this.promiseMs = promiseMs;
+    this.scheduleStore = new BucketScheduleStore(settings.pool, settings.host.clock);
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
   }
@@ -69,6 +72,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
         subject: `graft-pool.${pool}`,
         ear: MEMBERS_EAR,
         answered: (number, reply) => {
+          if (this.scheduleStore.receive(number, reply)) return;
           this.#requestedMs = undefined;
           this.#isSilenceReported = false;
           owner.post({ kind: 'answer', number, answer: this.#decode(reply) });
@@ -89,6 +93,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       },
       signal,
     );
+    this.scheduleStore.use(this.#bucket);
   }
 
   /** Every member reads the key of every shard, which limits their number (rule J10, limits). */
@@ -146,7 +151,11 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     const elections = all.map(({ election, term, leaseLeftMs }) => ({ election, term, leaseLeftMs }));
     const groups = [...this.#shards].map(([group, shards]) => ({ group, shards }));
     const [bucket, trouble] = [this.rules.bucket, this.#bucket?.misfit ?? this.rules.conflict];
-    this.#bucket?.tell(asker, encodeRecord({ kind: 'report', session, member, elections, groups, bucket, trouble }));
+    const schedules = this.#listener?.schedules();
+    this.#bucket?.tell(
+      asker,
+      encodeRecord({ kind: 'report', schedules, session, member, elections, groups, bucket, trouble }),
+    );
   }
 
   /** Reports a silent bucket once. Members would otherwise wait forever without anyone noticing. */

@@ -2,6 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
 import { leaseDurationMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
+import type { ScheduleStatus } from '../../base/schedule.js';
 import type { ElectionName } from '../../core/pool/ids.js';
 import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
 import type {
@@ -15,6 +16,7 @@ import type {
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
+import type { ScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { PoolSettings } from './options.js';
@@ -32,6 +34,8 @@ export interface MemberListener {
   ended(error: GraftError): void;
   /** The core has thrown. It reports no lost leadership after that, and its status cannot be trusted. */
   failed(error: GraftError): void;
+  /** The pool's schedules, for an operator's query. */
+  schedules(): readonly ScheduleStatus[] | undefined;
 }
 
 /** The member as its backend sees it. */
@@ -56,6 +60,8 @@ export interface PoolBackend<Event, Message> {
   readonly promiseMs: number;
   /** Where {@link promiseMs} is configured, for error messages. */
   readonly promiseOption: string;
+  /** Where schedules are recorded, if the backend has a place for that. */
+  readonly scheduleStore?: ScheduleStore;
   /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
   open(owner: BackendOwner<Event>): Promise<void>;
   /** Sees each change of the shard groups first. Throws `INVALID_OPTION` for more shards than it supports. */
@@ -112,6 +118,10 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
       throw error;
     }
     this.post({ kind: 'start' });
+  }
+
+  get scheduleStore(): ScheduleStore | undefined {
+    return this.#backend.scheduleStore;
   }
 
   get timers(): Timers {

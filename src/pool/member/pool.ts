@@ -1,8 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { OptionNames } from '../../base/options.js';
+import type { ScheduleStatus } from '../../base/schedule.js';
 import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
 import type { LossReason } from '../../core/pool/member-io.js';
@@ -11,6 +13,9 @@ import { groupOf, MAX_GROUPS, parseShards, type ShardGroup, type Shards } from '
 import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
+import type { CronLike } from '../../runtime/schedule/cron.js';
+import type { ScheduledJob, ScheduleOptions } from '../../runtime/schedule/options.js';
+import { Schedules } from '../../runtime/schedule/schedules.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
@@ -40,6 +45,8 @@ export interface MembershipStatus extends MemberStatus {
   readonly elections: readonly LedElectionStatus[];
   /** How long a lease lasts from the sending of its heartbeat. It derives from `promiseMs`. */
   readonly leaseMs: number;
+  /** The pending calls of `schedule()`. Absent if there are none. */
+  readonly schedules?: readonly ScheduleStatus[];
   /** The version of this library. */
   readonly version: string;
   /** How often each error has occurred. */
@@ -68,6 +75,7 @@ export class Pool implements AsyncDisposable {
   readonly #works: WorkRegistry;
   /** The number of pending `lead()` calls for each election that is not a shard. */
   readonly #leadCalls = new Map<ElectionName, number>();
+  readonly #schedules: Schedules;
   readonly #shardGroups = new Map<string, ShardedWork>();
   /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
   readonly #unwanted = new Set<ElectionName>();
@@ -112,6 +120,13 @@ export class Pool implements AsyncDisposable {
       handOver: (election) => void this.stepDown(election),
       ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
+      schedules: () => this.#schedules.status().schedules,
+    });
+    this.#schedules = new Schedules({
+      reporter: this.#reporter,
+      store: this.#member.scheduleStore,
+      closing: () => this.#closing,
+      lead: (name, work, options) => this.lead(name, work, options),
     });
     const { report } = this.#reporter;
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });
@@ -142,7 +157,15 @@ export class Pool implements AsyncDisposable {
       return { ...each, work: this.#works.all.get(each.election)?.state ?? 'none' };
     });
     const { leaseMs } = this.#member;
-    return { ...status, pool: this.name, elections, leaseMs, version: VERSION, errors: this.#reporter.errorCounts };
+    return {
+      ...status,
+      ...this.#schedules.status(),
+      pool: this.name,
+      elections,
+      leaseMs,
+      version: VERSION,
+      errors: this.#reporter.errorCounts,
+    };
   }
 
   // ---------------------------------------------------------------- commands
@@ -197,6 +220,26 @@ export class Pool implements AsyncDisposable {
     }
     if (typeof name === 'string') await this.#leadOne(name, work as Work, settings);
     else await this.#leadShards({ ...name, backoff: settings.backoff?.options }, work, options);
+  }
+
+  /**
+   * Runs `job` at the times of a cron pattern, on the leader of the election `name`, and records each run. A new leader
+   * does not repeat a finished run, and makes up missed ones. On JetStream the record is in the bucket; with voters,
+   * give `options.store`. See docs/guide/schedules.md.
+   *
+   * @returns a promise that settles as that of {@link Pool.lead} does. A job that throws does not reject it.
+   * @throws GraftError `INVALID_OPTION`; `MISSING_PACKAGE` without croner; `POOL_CLOSED`.
+   */
+  async schedule(
+    name: string,
+    pattern: string | CronLike,
+    job: ScheduledJob,
+    options: ScheduleOptions = {},
+  ): Promise<void> {
+    if (this.#closing !== undefined) {
+      throw new GraftError('POOL_CLOSED', `schedule() was called on pool ${this.name}, which is closed or closing`);
+    }
+    await this.#schedules.run({ name, pattern, job, options });
   }
 
   async #leadOne(name: ElectionName, work: Work, settings: LeadSettings): Promise<void> {

@@ -43,6 +43,11 @@ export class LeaderTasks {
     return WORK_STATES.find((state) => states.has(state)) ?? 'none';
   }
 
+  /** Whether any work has been aborted and has not returned. */
+  get isStopping(): boolean {
+    return [...this.#tasks].some((task) => task.state === 'stopping');
+  }
+
   async #publish(): Promise<void> {
     const { state } = this;
     const failed = [...this.#tasks].filter((task) => task.state === 'failed');

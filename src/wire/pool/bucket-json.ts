@@ -1,7 +1,9 @@
 // The JSON that a pool on JetStream keeps in its bucket, and that its members exchange. Operators can read it with any
 // key-value client. Every decoder returns `undefined` for invalid input.
+
 import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
+import { isTime, readRunStatus, type ScheduleStatus } from '../../base/schedule.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import type {
@@ -47,6 +49,8 @@ export interface MemberReport {
   readonly bucket?: KnownBucket | undefined;
   /** The member's `BUCKET_DIFFERS` or `BUCKET_UNFIT`, while that lasts. */
   readonly trouble?: string | undefined;
+  /** Absent if the member has none, and in release 03c27d7. */
+  readonly schedules?: readonly ScheduleStatus[] | undefined;
 }
 
 export interface MemberElectionReport {
@@ -75,6 +79,11 @@ export function sessionKey(session: Session): string {
 
 export function electionKey(election: ElectionName): string {
   return `elections.${election}`;
+}
+
+/** Members ignore writes to these keys, also in release 03c27d7. */
+export function scheduleKey(name: string): string {
+  return `schedules.${name}`;
 }
 
 export function encodeRecord(
@@ -129,7 +138,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
 }
 
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections, groups, bucket, trouble } = parse(payload);
+  const { kind, session, member, elections, groups, bucket, trouble, schedules } = parse(payload);
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
   return {
     kind,
@@ -139,6 +148,7 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
     groups: readList(groups, readGroup, MAX_GROUPS),
     bucket: readBucket(bucket),
     trouble: readText(trouble),
+    ...(schedules !== undefined && { schedules: readList(schedules, readSchedule) }),
   };
 }
 
@@ -151,6 +161,13 @@ function readBucket(value: unknown): KnownBucket | undefined {
 /** The string ends up in logs and terminals, so it is truncated and its control characters are replaced. */
 function readText(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTH).replace(/\p{Cc}/gu, '?') : undefined;
+}
+
+function readSchedule({ name, last, nextMs, problem, ...fields }: Fields): ScheduleStatus | undefined {
+  const [pattern, timezone] = [readText(fields['pattern']), readText(fields['timezone'])];
+  if (!isElectionName(name) || pattern === undefined || timezone === undefined) return undefined;
+  const next = isTime(nextMs) ? nextMs : undefined;
+  return { name, pattern, timezone, last: readRunStatus(last), nextMs: next, problem: readText(problem) };
 }
 
 function readGroup({ group, shards }: Fields): ShardGroup | undefined {

@@ -1,0 +1,88 @@
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { causeText } from '../../base/errors.js';
+import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../runtime/schedule/cron.js';
+import {
+  DEFAULT_CATCH_UP_MS,
+  DEFAULT_MAX_ATTEMPTS,
+  parseScheduleCall,
+  SCHEDULE_STORE,
+  type ScheduleOptions,
+  type ScheduleStore,
+} from '../../runtime/schedule/options.js';
+import { UsageError } from '../exit.js';
+import type { Flags, FlagValues } from '../flags/flags.js';
+
+export const SCHEDULE_FLAGS = {
+  schedule: { value: 'PATTERN', help: "run PROGRAM at the times of a cron pattern, such as '0 3 * * *'; needs croner" },
+  timezone: { value: 'ZONE', help: 'time zone of the pattern', default: DEFAULT_TIMEZONE },
+  missed: { value: 'POLICY', help: 'which missed runs are made up: all, latest or skip', default: 'all' },
+  'catch-up': { value: 'TIME', help: 'skip a run that is this late', default: `${DEFAULT_CATCH_UP_MS / 3_600_000}h` },
+  interrupted: { value: 'POLICY', help: 'for an interrupted run: repeat or skip', default: 'repeat' },
+  'max-attempts': { value: 'N', help: 'how often a run is started at most', default: String(DEFAULT_MAX_ATTEMPTS) },
+  'schedule-store': { value: 'FILE', help: 'module whose default export records the runs; optional with --jetstream' },
+} as const satisfies Flags;
+
+export const SCHEDULE_DETAILS = [
+  'With --schedule, the leader runs PROGRAM once for each scheduled time, which is in GRAFT_SCHEDULED_AT. Exit code 0',
+  'means that the run has finished. A new leader makes up missed runs, and repeats an interrupted one with a higher',
+  'GRAFT_ATTEMPT. See docs/guide/schedules.md.',
+] as const;
+
+/** The schedule on which `graft run` runs its program. */
+export interface ProgramSchedule {
+  readonly cron: CronLike;
+  readonly options: ScheduleOptions;
+}
+
+/**
+ * Returns `undefined` without `--schedule`. Checks everything before the node joins.
+ * @throws UsageError; GraftError `INVALID_OPTION`, `MISSING_PACKAGE`.
+ */
+export async function readScheduleFlags(flags: FlagValues): Promise<ProgramSchedule | undefined> {
+  const pattern = flags.text('schedule');
+  const given = (names: readonly string[]) => names.find((name) => flags.text(name) !== undefined);
+  if (pattern === undefined) {
+    // An unset shell variable must not turn a nightly job into one that is restarted all day.
+    if (flags.isGiven('schedule')) throw new UsageError("--schedule is empty: give a pattern, such as '0 3 * * *'");
+    const unused = given(Object.keys(SCHEDULE_FLAGS));
+    if (unused !== undefined) throw new UsageError(`--${unused} is for schedules: give --schedule too`);
+    return undefined;
+  }
+  const excluded = given(['on-exit', 'shards']);
+  if (excluded !== undefined) throw new UsageError(`--schedule and --${excluded} are mutually exclusive`);
+  const policies = {
+    missed: readChoice(flags, 'missed', ['all', 'latest', 'skip']),
+    catchUpMs: flags.durationMs('catch-up'),
+    interrupted: readChoice(flags, 'interrupted', ['repeat', 'skip']),
+    maxAttempts: flags.count('max-attempts', { min: 1, max: 1_000 }),
+  };
+  parseScheduleCall({ name: 'program', pattern, job: () => undefined, options: policies });
+  const cron = await parseCron(pattern, flags.text('timezone'));
+  timetableOf(cron);
+  return { cron, options: { ...policies, store: await loadStore(flags) } };
+}
+
+function readChoice<const Choice extends string>(flags: FlagValues, name: string, choices: readonly Choice[]) {
+  const text = flags.text(name);
+  const choice = choices.find((each) => each === text);
+  if (choice !== undefined || text === undefined) return choice;
+  throw new UsageError(`--${name} is ${JSON.stringify(text)}: give ${choices.join(' or ')}`);
+}
+
+async function loadStore(flags: FlagValues): Promise<ScheduleStore | undefined> {
+  const file = flags.text('schedule-store');
+  if (file === undefined) {
+    if (flags.switch('jetstream')) return undefined;
+    throw new UsageError(
+      '--schedule-store FILE is missing: only a pool with --jetstream has a place for the record of runs. See ' +
+        'docs/guide/schedules.md',
+    );
+  }
+  const what = `--schedule-store is ${JSON.stringify(file)}`;
+  const module: { readonly default: ScheduleStore } = await import(pathToFileURL(resolve(file)).href).catch((cause) => {
+    throw new UsageError(`${what}, which does not load: ${causeText(cause)}`);
+  });
+  if (SCHEDULE_STORE.accepts(module.default)) return module.default;
+  throw new UsageError(`${what}: its default export must have read() and replace(). See docs/guide/schedules.md`);
+}

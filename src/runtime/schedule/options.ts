@@ -1,0 +1,133 @@
+import { GraftError } from '../../base/errors.js';
+import { isClusterName, MAX_NAME_LENGTH } from '../../base/names.js';
+import {
+  checkOptions,
+  checkValue,
+  integerIn,
+  invalidOption,
+  numberIn,
+  type OptionRule,
+  type OptionTable,
+  ofType,
+  oneOf,
+  withMethods,
+} from '../../base/options.js';
+import type { SchedulePolicy } from '../../base/schedule.js';
+import { ABORT_SIGNAL, type Waiting } from '../timeouts.js';
+import type { Leadership } from '../work/leader-task.js';
+import type { CronLike } from './cron.js';
+
+/** One run, as a scheduled job receives it. */
+export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
+  /** The time for which the run was scheduled. It is the same in every attempt, so it can be an idempotency key. */
+  readonly scheduledAt: Date;
+  /** 1, or more if the run was interrupted before. */
+  readonly attempt: number;
+}
+
+/**
+ * A job that returns has finished, even if `signal` has aborted. One that stops early must throw, as
+ * `signal.throwIfAborted()` does: its run then counts as interrupted.
+ */
+export type ScheduledJob = (run: ScheduledRun) => unknown;
+
+/**
+ * Keeps one short string per schedule, durably, where all instances reach it. A call that rejects, or takes longer than
+ * five seconds, is retried; `signal` aborts when its result is not awaited any longer.
+ */
+export interface ScheduleStore {
+  /** Returns the record, or `undefined` if there is none. */
+  read(name: string, options: Waiting): Promise<string | undefined>;
+  /**
+   * Atomically stores `record` if the stored one equals `expected`, where `undefined` means that there is none.
+   * @returns whether it did.
+   */
+  replace(name: string, expected: string | undefined, record: string, options: Waiting): Promise<boolean>;
+}
+
+/** Options of `schedule()`. */
+export interface ScheduleOptions extends Waiting {
+  /** Keeps the record of runs. Required, except in a pool on JetStream, where the default is the pool's bucket. */
+  readonly store?: ScheduleStore | undefined;
+  /** The IANA time zone of the pattern. Default `UTC`. */
+  readonly timezone?: string | undefined;
+  /**
+   * What happens to runs that could not start on time, because nobody led or the previous run had not ended. `all`
+   * makes them up in order, `latest` only the most recent one, and `skip` only that one if it is less than ten seconds
+   * late. Default `all`.
+   */
+  readonly missed?: 'all' | 'latest' | 'skip' | undefined;
+  /**
+   * A run that is this late is not made up, and is reported as `RUN_SKIPPED`. From 1000 to `Infinity`. Default seven
+   * days.
+   */
+  readonly catchUpMs?: number | undefined;
+  /** What happens to a run whose end was not recorded. Default `repeat`. */
+  readonly interrupted?: 'repeat' | 'skip' | undefined;
+  /**
+   * How often an interrupted run is started in all, so that a job which kills its process does not do so forever. 1 to
+   * 1000. Default 10.
+   */
+  readonly maxAttempts?: number | undefined;
+}
+
+/** The arguments of `schedule()`. */
+export interface ScheduleCall {
+  readonly name: string;
+  readonly pattern: string | CronLike;
+  readonly job: ScheduledJob;
+  readonly options: ScheduleOptions;
+}
+
+export const DEFAULT_CATCH_UP_MS: number = 7 * 86_400_000;
+export const DEFAULT_MAX_ATTEMPTS = 10;
+/** With `missed: 'skip'`, a run still starts this late, since no timer or store is punctual. */
+const ON_TIME_MS = 10_000;
+const MAX_PATTERN_LENGTH = 256;
+
+export const SCHEDULE_STORE: OptionRule = withMethods(
+  ['read', 'replace'],
+  'give a ScheduleStore, with read() and replace(): see docs/guide/schedules.md',
+);
+
+export const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
+  store: SCHEDULE_STORE,
+  timezone: ofType('string', "give an IANA time zone, such as 'Europe/Berlin'"),
+  missed: oneOf('all', 'latest', 'skip'),
+  catchUpMs: numberIn(1_000, Number.POSITIVE_INFINITY, 'milliseconds, from 1000'),
+  interrupted: oneOf('repeat', 'skip'),
+  maxAttempts: integerIn(1, 1_000),
+  signal: ABORT_SIGNAL,
+};
+
+const CRON = withMethods(['nextRun', 'getPattern'], "give a cron pattern, such as '0 3 * * *', or a Cron of croner");
+
+/**
+ * Checks everything but the syntax of the pattern and the time zone.
+ * @throws GraftError `INVALID_OPTION`
+ */
+export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall): SchedulePolicy {
+  if (!isClusterName(name)) {
+    const advice = `give letters, digits, '_' and '-', with dots between tokens, ${MAX_NAME_LENGTH} characters at most`;
+    throw invalidOption("the schedule's name", name, advice);
+  }
+  const text = typeof pattern === 'string' ? pattern : checkValue('pattern', pattern, CRON).getPattern();
+  if (text !== undefined && text.length > MAX_PATTERN_LENGTH) {
+    throw invalidOption('pattern', text, `give at most ${MAX_PATTERN_LENGTH} characters`);
+  }
+  checkValue('job', job, ofType('function', 'give schedule() the function that is to run'));
+  checkOptions(options, { call: 'schedule', prefix: '', names: SCHEDULE_OPTIONS });
+  const { timezone, missed = 'all', catchUpMs, interrupted, maxAttempts } = options;
+  if (typeof pattern !== 'string' && timezone !== undefined) throw unused('timezone', 'a Cron: give it to the Cron');
+  if (missed === 'skip' && catchUpMs !== undefined) throw unused('catchUpMs', "missed: 'skip'");
+  if (interrupted === 'skip' && maxAttempts !== undefined) throw unused('maxAttempts', "interrupted: 'skip'");
+  return {
+    isLatestOnly: missed !== 'all',
+    catchUpMs: missed === 'skip' ? ON_TIME_MS : Math.ceil(catchUpMs ?? DEFAULT_CATCH_UP_MS),
+    maxAttempts: interrupted === 'skip' ? 1 : (maxAttempts ?? DEFAULT_MAX_ATTEMPTS),
+  };
+}
+
+function unused(option: string, other: string): GraftError {
+  return new GraftError('INVALID_OPTION', `${option} has no meaning with ${other}`);
+}

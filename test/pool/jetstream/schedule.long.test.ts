@@ -1,0 +1,142 @@
+// graft run --schedule as real processes. GRAFT_SCHEDULE_FAULTS=50 plays the full story, in about two minutes.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { builtRelease } from '../../../scripts/built-release.mjs';
+import { graftHere } from '../../cli/graft-here.js';
+import { GraftProcess } from '../../cli/graft-process.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+
+const FAULTS = Number(process.env['GRAFT_SCHEDULE_FAULTS'] ?? 6);
+const EVERY_SECOND = ['--schedule', '* * * * * *'];
+const WAIT = { timeout: 30_000, interval: 10 };
+
+let server: JetstreamCluster;
+let folder: string;
+let released: string;
+beforeAll(async () => {
+  released = join(builtRelease('03c27d7'), 'dist/cli/main.js');
+  server = await JetstreamCluster.start(1);
+  folder = mkdtempSync(join(tmpdir(), 'graft-schedule-'));
+}, 300_000);
+afterAll(async () => {
+  await server[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true });
+});
+
+const poolFlags = (pool: string) => ['--pool', pool, '--jetstream', '--server', server.urls.join()];
+
+function kept(process: GraftProcess): GraftProcess {
+  onTestFinished(() => process[Symbol.asyncDispose]());
+  return process;
+}
+
+test(`a job due every second runs through ${FAULTS} kills and handovers`, { timeout: 600_000 }, async () => {
+  const file = join(folder, 'runs.txt');
+  writeFileSync(file, '');
+  const note = (what: string) => `echo ${what} $GRAFT_SCHEDULED_AT $GRAFT_ATTEMPT $GRAFT_MEMBER >> ${file}`;
+  const lines = () =>
+    readFileSync(file, 'utf8')
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => line.split(' '))
+      .map(([what, at = '', attempt, member = '']) => ({ what, second: Date.parse(at) / 1_000, attempt, member }));
+  const members = new Map<string, GraftProcess>();
+  const start = async () => {
+    const member = `m${members.size}`;
+    const flags = [...poolFlags('orders'), '--election', 'report', '--member', member, '--promise', '1500ms'];
+    const program = ['sh', '-c', `${note('start')}; sleep 0.2; ${note('end')}`];
+    members.set(member, kept(await GraftProcess.start(['run', ...flags, ...EVERY_SECOND, '--', ...program])));
+  };
+  for (let count = 0; count < 3; count++) await start();
+
+  /** The members that were killed, each with the last run that it had started. */
+  const killedIn = new Map<string, number | undefined>();
+  for (let fault = 0; fault < FAULTS; fault++) {
+    // Each kind of fault strikes during a run, and at its end, in turn.
+    const [seen, what] = [lines().length, fault % 2 === 0 ? 'start' : 'end'];
+    const { member } = await vi.waitUntil(
+      () => lines().find((line, at) => at >= seen && line.what === what && !members.get(line.member)?.hasEnded),
+      WAIT,
+    );
+    if (fault % 3 === 2) await graftHere(['step-down', ...poolFlags('orders'), '--election', 'report']);
+    else {
+      await members.get(member)?.end(fault % 3 === 0 ? 'SIGKILL' : 'SIGTERM');
+      if (fault % 3 === 0) killedIn.set(member, lines().findLast((line) => line.member === member)?.second);
+      await start();
+    }
+  }
+  const lastDue = Math.floor(Date.now() / 1_000);
+  await vi.waitUntil(() => lines().some(({ second }) => second > lastDue), { ...WAIT, timeout: 120_000 });
+
+  const all = lines().filter(({ second }) => second <= lastDue);
+  const ends = all.filter(({ what }) => what === 'end');
+  const first = Number(all[0]?.second);
+  const due = Array.from({ length: lastDue - first + 1 }, (_, index) => first + index);
+  expect([...new Set(ends.map(({ second }) => second))]).toEqual(due);
+  const repeated = ends.filter((end) => all.slice(all.indexOf(end) + 1).some(({ second }) => second === end.second));
+  // A kill between the end of a job and its record makes that run an interrupted one. So does a signal that reaches the
+  // shell between its last line and its exit.
+  const wasStopped = ({ member, second }: (typeof ends)[number]) =>
+    members
+      .get(member)
+      ?.stderr.split('the run for ')
+      .some((run) => run.startsWith(new Date(second * 1_000).toISOString()) && /has ended: SIG/.test(run));
+  expect(repeated.filter((end) => killedIn.get(end.member) !== end.second && !wasStopped(end))).toEqual([]);
+  const attempts = all.filter(({ what }) => what === 'start').map(({ second, attempt }) => `${second} ${attempt}`);
+  expect(new Set(attempts).size).toBe(attempts.length);
+  expect(attempts.length).toBeGreaterThan(due.length);
+  console.info(
+    `${FAULTS} faults, ${killedIn.size} of them kills: ${due.length} runs, ${attempts.length - due.length} further ` +
+      `attempts, ${repeated.length} of them after the job's last line`,
+  );
+});
+
+test('a member and the commands of release 03c27d7 share the pool with a schedule, and report nothing', async () => {
+  const flags = [...poolFlags('mixed'), '--promise', '2s'];
+  const old = (...words: string[]) => kept(GraftProcess.startProgram(released, words));
+  const member = old('run', ...flags, '--election', 'other', '--member', 'old', '--', 'sleep', '600');
+  await member.says(/this node leads/);
+  const watch = old('watch', ...poolFlags('mixed'));
+  const words = ['run', ...flags, '--election', 'report', '--member', 'new', ...EVERY_SECOND, '--', 'echo', 'ran'];
+  const scheduled = kept(await GraftProcess.start(words));
+  await scheduled.says(/(ran\n){3}/);
+  await watch.says(/new leads report/);
+  const status = old('status', ...poolFlags('mixed'));
+  expect(await status.end()).toBe(0);
+  expect(status.stdout).toMatch(/^mixed: 2 members, 2 elections\n[\s\S]*other +old [\s\S]*report +new /);
+  expect(status.stderr + watch.stderr).toBe('');
+  expect(member.stderr.replaceAll('EVENT_LOOP_BLOCKED', '')).not.toMatch(/[A-Z]+_[A-Z]+|leads no more/);
+});
+
+test('in a cluster, the runs are recorded by --schedule-store, and a failed one is not repeated', async () => {
+  const store = join(folder, 'store.mjs');
+  writeFileSync(
+    store,
+    `let stored;
+    export default {
+      read: async () => stored,
+      async replace(name, expected, record) {
+        if (stored !== expected) return false;
+        console.log(name, (stored = record));
+        return true;
+      },
+    };`,
+  );
+  const node = ['-c', 'reports', '--voters', 'a', '--id', 'a', '--log', join(folder, 'a.json'), '--timings', 'relaxed'];
+  const flags = [...node, '--server', server.urls.join(), ...EVERY_SECOND, '--schedule-store', store];
+  const run = kept(await GraftProcess.start(['run', ...flags, '--', 'sh', '-c', 'exit 3']));
+  await run.says(/^reports .*"attempt":1,"state":"failed"[\s\S]*"attempt":1,"state":"failed"/m);
+  await run.logs(/WORK_FAILED: the run of reports for \S+ has failed: the program has ended with exit code 3/);
+  expect(await run.end('SIGTERM')).toBe(0);
+});
+
+test('without croner, graft run --schedule says what to install', async () => {
+  const hooks = join(folder, 'without-croner.mjs');
+  writeFileSync(hooks, "export const resolve = (name, _, next) => next(name === 'croner' ? 'not-installed' : name);");
+  const words = ['run', ...poolFlags('p'), '--election', 'e', ...EVERY_SECOND, '--', 'true'];
+  const run = kept(await GraftProcess.start(words, { env: { NODE_OPTIONS: `--no-warnings --loader ${hooks}` } }));
+  expect(await run.end()).toBe(6);
+  expect(run.stderr).toMatch(/schedules need the package croner, which does not load: npm install croner/);
+});

@@ -1,0 +1,66 @@
+import { Cron } from 'croner';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { nextScheduleStep, type Timetable } from '../../../src/base/schedule.js';
+import { parseCron, timetableOf } from '../../../src/runtime/schedule/cron.js';
+
+function runsOf({ next }: Timetable, from: string, count: number): readonly string[] {
+  let atMs = Date.parse(from);
+  return Array.from({ length: count }, () => {
+    atMs = next(atMs) ?? Number.NaN;
+    return new Date(atMs).toISOString().slice(5, 16);
+  });
+}
+
+describe('daylight saving time in Berlin', () => {
+  test.each([
+    ['a skipped 02:30 runs at 03:00', '30 2 * * *', '2026-03-28T02:00Z', ['03-29T01:00', '03-30T00:30']],
+    ['a repeated 02:30 runs once', '30 2 * * *', '2026-10-24T02:00Z', ['10-25T00:30', '10-26T01:30']],
+    ['an hourly job runs in both hours', '0 * * * *', '2026-10-24T23:30Z', ['10-25T00:00', '10-25T01:00']],
+  ])('%s', async (_what, pattern, from, runs) => {
+    expect(runsOf(timetableOf(await parseCron(pattern, 'Europe/Berlin')), from, 2)).toEqual(runs);
+  });
+
+  test('a time that has passed, which croner 9 and 10 return in the repeated hour, is not run again', () => {
+    const [first, end, second] = ['2026-10-25T00:30Z', '2026-10-25T01:30Z', '2026-10-26T01:30Z'].map(Date.parse);
+    const nextRun = (after: Date) => new Date(Number(+after < Number(end) ? first : second));
+    const timetable = timetableOf({ getPattern: () => '30 2 * * *', nextRun });
+    expect(runsOf(timetable, '2026-10-25T01:10Z', 1)).toEqual(['10-26T01:30']);
+  });
+});
+
+test('the time zone is UTC unless one is given', async () => {
+  expect(timetableOf(await parseCron('0 3 * * *')).timezone).toBe('UTC');
+  expect(timetableOf(new Cron('0 3 * * *', { timezone: 'Asia/Tokyo' })).timezone).toBe('Asia/Tokyo');
+});
+
+describe('the latest due run', () => {
+  function latestOf(next: Timetable['next'], wallMs: number): number | undefined {
+    const timetable = { pattern: 'p', timezone: 'UTC', next };
+    const record = { version: 1, token: 1, pattern: 'p', timezone: 'UTC', afterMs: 0, nextMs: 1, last: undefined };
+    const policy = { isLatestOnly: true, catchUpMs: Number.POSITIVE_INFINITY, maxAttempts: 1 };
+    const step = nextScheduleStep(record, { token: 1, timetable, policy }, wallMs);
+    return step.kind === 'write' ? step.run?.atMs : undefined;
+  }
+
+  test('is the one that listing all runs finds', () => {
+    const time = fc.integer({ min: 1, max: 300 });
+    fc.assert(
+      fc.property(fc.uniqueArray(time), time, (times, wallMs) => {
+        times.sort((one, other) => one - other);
+        const next = (afterMs: number) => times.find((atMs) => atMs > afterMs);
+        expect(latestOf(next, wallMs)).toBe(times.findLast((atMs) => atMs <= wallMs));
+      }),
+    );
+  });
+
+  test('is found among a year of seconds with fewer than 50 calls of the cron library', () => {
+    let calls = 0;
+    const next = (afterMs: number) => {
+      calls += 1;
+      return (Math.floor(afterMs / 1_000) + 1) * 1_000;
+    };
+    expect(latestOf(next, 31_536_000_500)).toBe(31_536_000_000);
+    expect(calls).toBeLessThan(50);
+  });
+});
