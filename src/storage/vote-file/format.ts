@@ -310,8 +310,8 @@ function parseSave(value: unknown, file: string): number | undefined {
 function corrupt(file: string, expected: string, found: string, cause?: unknown): GraftError {
   return new GraftError(
     'LOG_CORRUPT',
-    `log ${file} is corrupt: expected ${expected}, found ${found}. The file is left as it is: restore it from a backup ` +
-      'that is no older than the last vote, or move it away to start as a new node',
+    `log ${file} is corrupt: expected ${expected}, found ${found}. The file is left as it is: move it away and start ` +
+      'the node again. Do not restore a backup, which may lack a vote (docs/operations/recovery.md)',
     { cause },
   );
 }
