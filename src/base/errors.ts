@@ -19,6 +19,7 @@ export type GraftErrorCode =
   | 'NO_SUCCESSOR'
   // Responses to control requests, or their absence.
   | 'STEP_DOWN_OFF'
+  | 'ADMIN_OFF'
   | 'NO_LEADER'
   | 'NO_ANSWER'
   // The vote file and other storage.

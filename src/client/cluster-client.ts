@@ -14,6 +14,7 @@ import { warnIgnored } from '../runtime/warnings.js';
 import type { Arrival, AskFailure, Inquirer, Question } from '../transport/control/inquirer.js';
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import type { ControlError } from '../transport/control/protocol.js';
+import { AdminClient } from './admin-client.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './problems.js';
 
@@ -77,6 +78,8 @@ export class ClusterClient {
   readonly #cluster: ClusterName;
   readonly #voters: readonly NodeId[] | undefined;
   readonly #inquirer: Inquirer;
+  /** @internal */
+  readonly admin: AdminClient;
   readonly #stalls = new StallWatch();
 
   /** @throws GraftError `INVALID_OPTION`, `INVALID_CLUSTER`, `INVALID_ID`. */
@@ -85,6 +88,7 @@ export class ClusterClient {
     const { cluster, inquirer, voters } = options;
     this.#cluster = parseClusterName(cluster, 'cluster');
     this.#inquirer = inquirer;
+    this.admin = new AdminClient(this.#cluster, inquirer, this);
     this.#voters = voters === undefined ? undefined : parseVoters(voters, 'voters');
   }
 
@@ -97,9 +101,11 @@ export class ClusterClient {
   async status({ limitMs = STATUS_LIMIT_MS, signal }: CallLimit = {}): Promise<ClusterStatus> {
     const round = new Round(this.#cluster, this.#voters);
     let observers: TimeLimit | undefined;
-    const expected = new Set(this.#inquirer.audience);
+    const settled = new Set<NodeId>();
     const settle = (id: NodeId, end: () => void): void => {
-      if (expected.delete(id) && expected.size === 0) end();
+      settled.add(id);
+      const { audience = [] } = this.#inquirer;
+      if (audience.length > 0 && audience.every((each) => settled.has(each))) end();
     };
     const collector: Collector = {
       onResponse(response, end) {

@@ -14,7 +14,7 @@ import { StepLoop, type StepResult } from '../runtime/step-loop.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
 import type { WarmUpSchedule } from '../runtime/warm-up.js';
 import { LeaderTasks } from '../runtime/work/leader-tasks.js';
-import { warmUpDriver } from '../transport/rpc-driver.js';
+import { type NodeControls, warmUpDriver } from '../transport/rpc-driver.js';
 import { NodeApi, type NodeBackend } from './election-node.js';
 import { Eligibility } from './eligibility.js';
 import { EventLoopDelay, LeaderWatch, Measurements, TimingsWatch } from './health.js';
@@ -221,7 +221,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   }
 
   /** Warms up, starts the driver, and starts the election. If it rejects, the caller must close the storage. */
-  protected async join(): Promise<void> {
+  protected async join(admin?: NodeControls['admin']): Promise<void> {
     const { rpc, signal, clock } = this.#options;
     const { id, membership, interop, timings } = this.settings;
     await (this.#warmUps?.start(signal) ?? untilAborted(Promise.resolve(), signal));
@@ -241,6 +241,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
           heartbeatIntervalMs: timings.heartbeatIntervalMs,
           status: () => this.status(),
           stepDown: async (to) => void (to === undefined ? await api.stepDown() : await api.transfer({ to })),
+          admin,
         },
       },
       signal,

@@ -9,6 +9,7 @@ import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
+import { administer } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
 import type { ReplicaSettings } from './options.js';
@@ -70,7 +71,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         signal,
       );
       await shell.#channel.open();
-      await shell.join();
+      await shell.join((op, args, aborted) => administer(shell, op, args, aborted));
     } catch (error) {
       await closeSafely(() => shell.#stopServing());
       await within(

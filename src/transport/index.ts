@@ -27,4 +27,4 @@ export { SharedParts } from '../runtime/host.js';
 export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from './peer-channel-driver.js';
-export type { DriverContext, NodeControls, RpcDriver } from './rpc-driver.js';
+export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from './rpc-driver.js';

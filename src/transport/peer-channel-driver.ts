@@ -5,6 +5,11 @@ export interface PeerChannel {
   readonly longestPayload?: number | undefined;
   /** Sends `payload` to one peer, and keeps no part of it. Never throws: a message that cannot be sent is lost. */
   send(to: NodeId, payload: Uint8Array): void;
+  /**
+   * Sends `payload` to the node or nodes at `address`, whatever their ids are. A replica needs it to `join` by address.
+   * Never throws.
+   */
+  sendToAddress?(address: string, payload: Uint8Array): void;
   /** Stops receiving and sending. Messages that were already sent still leave. Idempotent; never rejects. */
   close(): Promise<void>;
 }

@@ -14,6 +14,21 @@ export interface NodeControls {
    * `NOT_LEADER`, `NO_HEIR` or `NO_SUCCESSOR` if `to` is given and does not take over.
    */
   readonly stepDown: (to?: NodeId) => Promise<void>;
+  /**
+   * Performs an administrative request, such as a change of members. Only a replica has it. Serve it only if the user
+   * has allowed that. `args` may be any JSON object, and `signal` aborts when the reply is not wanted any more.
+   */
+  readonly admin?:
+    | ((op: string, args: Readonly<Record<string, unknown>>, signal: AbortSignal) => Promise<AdminReply>)
+    | undefined;
+}
+
+/** The reply to an administrative request. */
+export interface AdminReply {
+  /** Plain data, of less than 64 KiB as JSON. */
+  readonly result?: unknown;
+  /** Bytes of any length, which are read as fast as the client takes them. */
+  readonly stream?: AsyncIterable<Uint8Array>;
 }
 
 /** The arguments of {@link RpcDriver.init}. No function in it throws. */
@@ -42,6 +57,15 @@ export interface DriverContext {
   readonly node?: NodeControls;
 }
 
+/** Another member of a cluster of replicas, and where it may be (rule 41, addresses are hints). */
+export interface DriverPeer {
+  readonly id: NodeId;
+  /** Its address in the list of members. */
+  readonly address: string | undefined;
+  /** The address that it has announced most recently, which another member may have relayed. */
+  readonly announced: string | undefined;
+}
+
 /**
  * Carries messages between the nodes of one cluster. One driver serves one node.
  *
@@ -65,6 +89,15 @@ export interface RpcDriver {
   warmUp?(message: Message): void;
   /** @deprecated Use {@link warmUp}. A node calls this only on a driver that has no `warmUp`. */
   rehearse?(message: Message): void;
+  /** The address that this node announces, on a transport that has addresses. A replica reads it before `init`. */
+  readonly address?: string | undefined;
+  /**
+   * Sets the receivers of `broadcast`. A replica calls it before `init`, and whenever the members change. From then on
+   * the driver also delivers the messages of authenticated nodes that are not listed, and `send` reaches them.
+   */
+  setPeers?(peers: readonly DriverPeer[]): void;
+  /** @throws GraftError `INVALID_OPTION` if the driver cannot use `address`. */
+  checkAddress?(address: string): void;
   /** Give the drivers of many nodes the same object, and the nodes share a timer. */
   readonly shared?: SharedParts;
   /** Stops listening, flushes what was sent, and closes only what `init` opened. Idempotent. */

@@ -91,6 +91,11 @@ export class TypedChannel<Message, Address extends string = string> {
     }
   }
 
+  /** Does nothing on a transport without addresses. */
+  sendToAddress(address: string, payload: Uint8Array): void {
+    this.#channel.sendToAddress?.(address, payload);
+  }
+
   close(): Promise<void> {
     return this.#channel.close();
   }

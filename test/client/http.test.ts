@@ -192,7 +192,7 @@ test('many peers are asked without a warning of a leak', async () => {
 test('an option that does not exist is refused by name', () => {
   const options = { peers: { a: 'http://127.0.0.1:1' }, ca: 'x' };
   expect(() => new HttpInquirer(options)).toThrow(
-    /^ca is not an option: the options are peers, prefix, secret, secretFile, tls$/,
+    /^ca is not an option: the options are peers, endpoints, prefix, secret, secretFile, tls$/,
   );
 });
 

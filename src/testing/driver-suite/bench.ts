@@ -16,6 +16,8 @@ export interface Joining {
   readonly cluster?: string;
   /** Default false. */
   readonly interop?: boolean;
+  /** Whether its driver comes from `createMember`. Default false. */
+  readonly isMember?: boolean;
 }
 
 /** The network of one test, and the peers on it. Every wait has a timeout. */
@@ -33,9 +35,10 @@ export class Bench {
   }
 
   /** Creates a peer whose driver has not been started. */
-  async newcomer({ id, cluster = 'suite', interop = false }: Joining): Promise<RecordingPeer> {
+  async newcomer({ id, cluster = 'suite', interop = false, isMember = false }: Joining): Promise<RecordingPeer> {
+    const { network } = this;
     const peer = new RecordingPeer({
-      driver: await this.network.createDriver(),
+      driver: await (isMember && network.createMember ? network.createMember() : network.createDriver()),
       cluster: parseClusterName(cluster),
       id: parseNodeId(id),
       interop,
@@ -191,6 +194,11 @@ export interface SuiteNetwork {
    * then shows that closing one leaves the others working.
    */
   createDriver(): RpcDriver | Promise<RpcDriver>;
+  /**
+   * Makes a driver that has an address of its own, and knows no other. For the capability `changingPeers`. Default:
+   * `createDriver`.
+   */
+  createMember?(): RpcDriver | Promise<RpcDriver>;
   /** Sends malformed bytes to the driver of the node `to`. Needed for the capability `injectable`. */
   injectGarbage?(garbage: { readonly cluster: ClusterName; readonly to: NodeId; readonly bytes: Uint8Array }): unknown;
   /** Frees everything. Called when the drivers have been closed. */
@@ -219,6 +227,8 @@ export interface DriverCapabilities {
   readonly interop: boolean;
   /** The network under test has the method `injectGarbage`. */
   readonly injectable: boolean;
+  /** Carries replicas whose members change: it has `setPeers`, or reaches every node without knowing it. */
+  readonly changingPeers?: boolean;
 }
 
 /** The capabilities of a driver that guarantees only the contract. */
@@ -229,6 +239,7 @@ export const NO_CAPABILITIES: DriverCapabilities = {
   sharedIds: false,
   interop: false,
   injectable: false,
+  changingPeers: false,
 };
 
 /** Timeouts and message sizes of the suite. */

@@ -9,6 +9,7 @@ import {
 } from './bench.js';
 import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
 import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
+import { PEER_CASES } from './peer-cases.js';
 
 /**
  * The two functions of a test runner that the suite needs. vitest, node:test, jest and mocha (`test: it`) have them.
@@ -50,10 +51,13 @@ export function describeRpcDriver(options: DriverSuiteOptions): void {
     ['content', CONTENT_CASES],
     ['delivery', DELIVERY_CASES],
     ['clusters', CLUSTER_CASES],
+    ['changing peers', PEER_CASES],
     ['close', CLOSE_CASES],
   ];
   runner.describe(`${name} keeps the contract of RpcDriver`, () => {
     for (const [group, cases] of groups) {
+      // Some runners reject a group without tests.
+      if (!cases.some(({ claimedBy }) => claimedBy?.(capabilities) ?? true)) continue;
       runner.describe(group, () => {
         for (const { title, claimedBy, run } of cases) {
           if (claimedBy !== undefined && !claimedBy(capabilities)) continue;

@@ -23,6 +23,13 @@ export interface AskFailure {
   readonly mayBeTaken: boolean;
 }
 
+/** An administrative request to one replica. */
+export interface AdminRequest {
+  readonly cluster: ClusterName;
+  readonly to: NodeId;
+  readonly payload: Uint8Array;
+}
+
 /** Sends control requests to nodes over one transport. It is not a node, and counts toward no quorum. */
 export interface Inquirer {
   /**
@@ -41,6 +48,11 @@ export interface Inquirer {
     signal: AbortSignal,
     fail?: (failure: AskFailure) => void,
   ): void;
+  /**
+   * Sends an administrative request, and resolves with the response. It need not settle once `signal` has aborted.
+   * @throws GraftError `DRIVER_DISCONNECTED` or `DRIVER_FAILED` when it was not delivered; `NO_ANSWER` when it may have been.
+   */
+  exchange?(request: AdminRequest, signal: AbortSignal): Promise<Uint8Array>;
   /** The nodes that a request to the whole cluster reaches, if the transport knows them, as HTTP does. */
   readonly audience?: readonly NodeId[] | undefined;
   /** Why no status arrives, if the transport knows: a missing permission, for example. */

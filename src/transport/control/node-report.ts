@@ -48,6 +48,8 @@ export interface NodeReport {
   readonly measured: Measured | undefined;
   /** The state of its replicated log. Absent unless the node belongs to a replica. */
   readonly replica?: ReplicaStatus;
+  /** Present if it accepts changes of members and backups from outside. */
+  readonly allowAdmin?: true;
   /** Counts by error code. */
   readonly errors: Readonly<Record<string, number>>;
   /** From request to response, by the client's clock. */
@@ -78,7 +80,8 @@ export function readArrival(
   const report = readReport(fields);
   if (report === INVALID) return undefined;
   const replica = readReplica(fields['replica']);
-  return { ...report, roundTripMs, ...(replica !== INVALID && { replica }) };
+  const admin = fields['allowAdmin'] === true && { allowAdmin: true as const };
+  return { ...report, roundTripMs, ...(replica !== INVALID && { replica }), ...admin };
 }
 
 export function isRefusal(response: NodeReport | NodeRefusal): response is NodeRefusal {
@@ -114,7 +117,7 @@ const readReplica = objectWith<ReplicaStatus>({
   appliedIndex: count,
 });
 
-const readReport = objectWith<Omit<NodeReport, 'replica' | 'roundTripMs'>>({
+const readReport = objectWith<Omit<NodeReport, 'replica' | 'allowAdmin' | 'roundTripMs'>>({
   id,
   version: (value) => (typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value) ? value : INVALID),
   voters: optional((value) => (Array.isArray(value) && value.length <= 255 && value.every(isNodeId) ? value : INVALID)),
@@ -152,6 +155,6 @@ function readErrorCounts(value: unknown): Readonly<Record<string, number>> {
 }
 
 /** Replaces control characters, which could move the cursor of a terminal. */
-function printable(text: string): string {
+export function printable(text: string): string {
   return text.slice(0, 1_024).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
 }

@@ -2,9 +2,16 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { systemClock } from '../../runtime/clock.js';
 import { pause, within } from '../../runtime/timeouts.js';
-import type { PeerObserver } from '../peers/peer-health.js';
+import { destinationText, type PeerObserver } from '../peers/peer-health.js';
 import type { PeerConnections, PeerResponse } from './peer-connections.js';
-import { CHANNEL_PATH, channelFrame, MAX_CHANNEL_BODY, MAX_CHANNEL_FRAMES, REJECTION_STATUS } from './protocol.js';
+import {
+  CHANNEL_PATH,
+  CHANNEL_TYPE,
+  channelFrame,
+  MAX_CHANNEL_BODY,
+  MAX_CHANNEL_FRAMES,
+  REJECTION_STATUS,
+} from './protocol.js';
 
 /** The delay after a failed request. Without it, each message to a dead peer would attempt a connection. */
 const BACKOFF_MS = 20;
@@ -60,7 +67,7 @@ export class ChannelLink {
   async close(): Promise<void> {
     if (this.#draining !== undefined) await within(systemClock, CLOSE_TIMEOUT_MS, this.#draining);
     this.#queue.clear();
-    await this.#connections.pool.destroy();
+    await this.#connections.destroy();
   }
 
   async #drain(): Promise<void> {
@@ -77,7 +84,7 @@ export class ChannelLink {
   /** Resolves with whether the peer accepted the body. Never rejects: outages are reported by the election's link. */
   async #post(body: Buffer): Promise<boolean> {
     const timeoutMs = body.length <= SHORT_BYTES ? this.#timeouts.shortMs : this.#timeouts.longMs;
-    const request = { path: CHANNEL_PATH, content: { type: 'application/octet-stream', body } };
+    const request = { path: CHANNEL_PATH, content: { type: CHANNEL_TYPE, body } };
     const response = await this.#connections.request(request, timeoutMs).catch(() => undefined);
     if (response === undefined || response.statusCode === REJECTION_STATUS.notServing) return false;
     if (response.statusCode < 300) return true;
@@ -89,8 +96,7 @@ export class ChannelLink {
   #reportRejection({ statusCode, text }: PeerResponse, bytes: number): void {
     if (this.#reportedStatuses.has(statusCode)) return;
     this.#reportedStatuses.add(statusCode);
-    const { peer, base } = this.#connections;
-    const what = `peer ${peer.id} at ${base.href} has refused ${bytes} bytes of this replica`;
+    const what = `${destinationText(this.#connections)} has refused ${bytes} bytes of this replica`;
     this.#observer.report(new GraftError('DRIVER_FAILED', `${what}: status ${statusCode}, ${describe(text.trim())}`));
   }
 }

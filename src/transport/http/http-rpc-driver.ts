@@ -1,28 +1,27 @@
 // Sending:   HttpRpcDriver -> HttpSender -> PeerLink (election) or ChannelLink (replica) -> PeerConnections
 // Receiving: OwnServer, or the user's server -> RequestHandler -> the node
 import { GraftError } from '../../base/errors.js';
-import { MAX_TIMER_MS } from '../../base/instants.js';
 import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
+import { AdminServer } from '../control/admin.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../peer-channel-driver.js';
+import { PEERS_ADVICE, parseAddress } from '../peers/addresses.js';
 import { Credentials, CredentialWatch } from '../peers/credentials.js';
-import { HandshakeBackoff } from '../peers/handshake-backoff.js';
-import type { PeerObserver } from '../peers/peer-health.js';
-import type { DriverContext, RpcDriver } from '../rpc-driver.js';
-import { type ChannelCounts, ChannelLink } from './channel-link.js';
+import { PeerTable } from '../peers/peer-table.js';
+import type { DriverContext, DriverPeer, RpcDriver } from '../rpc-driver.js';
+import type { ChannelCounts } from './channel-link.js';
+import { HttpSender } from './http-sender.js';
 import { importUndici } from './import-undici.js';
 import { decodeJson, encodeJson } from './json-body.js';
 import { type HttpDriverOptions, type HttpSettings, parseHttpOptions, requestTimeoutFor } from './options.js';
-import { type HttpClientDeps, type HttpPeer, PeerConnections } from './peer-connections.js';
-import { CONNECTIONS, type EncodedMessage, type PeerCounts, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.js';
+import type { EncodedMessage, PeerCounts } from './peer-link.js';
 import { JSON_TYPE, MAX_CHANNEL_PAYLOAD, PROTOBUF_TYPE, type Rejection, RejectionCounts } from './protocol.js';
 import { RequestHandler } from './request-handler.js';
 import { type HttpHandler, OwnServer } from './server.js';
 
-/** How often idle connections are checked. Every server keeps an idle connection open for longer. */
-const KEEP_ALIVE_INTERVAL_MS = 1_000;
+/** The server of a replica has room for the largest cluster, and for as many nodes that are joining or leaving. */
+const MAX_REPLICA_PEERS = 64;
 
 /** The traffic of a driver so far. */
 export interface HttpTransportCounts {
@@ -49,6 +48,7 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
   readonly #settings: HttpSettings;
   readonly #credentials: Credentials;
   readonly #rejections = new RejectionCounts();
+  readonly #table: PeerTable;
   readonly #requests: RequestHandler;
   readonly #closed = new AbortController();
   #opening: Promise<Opened> | undefined;
@@ -62,6 +62,7 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
   constructor(options: HttpDriverOptions) {
     this.#settings = parseHttpOptions(options);
     this.#credentials = new Credentials(options);
+    this.#table = new PeerTable(this.#settings);
     this.#requests = new RequestHandler(this.#settings, this.#credentials, this.#rejections);
   }
 
@@ -100,7 +101,27 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
       this.#opening = undefined;
       throw error;
     }
-    this.#requests.served = { context, driver: this, sender: this.#sender };
+    this.#requests.served = {
+      context,
+      driver: this,
+      table: this.#table,
+      admin: new AdminServer(context, this.#settings),
+    };
+  }
+
+  /** {@inheritDoc RpcDriver.address} */
+  get address(): string | undefined {
+    return this.#table.address;
+  }
+
+  /** {@inheritDoc RpcDriver.setPeers} The nodes in the option `peers` always get broadcasts too. */
+  setPeers(peers: readonly DriverPeer[]): void {
+    this.#table.setMembers(peers);
+  }
+
+  /** {@inheritDoc RpcDriver.checkAddress} */
+  checkAddress(address: string): void {
+    parseAddress('the address', address, this.#settings);
   }
 
   broadcast(message: Message): void {
@@ -122,6 +143,9 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
       longestPayload: MAX_CHANNEL_PAYLOAD,
       send: (to, payload) => {
         if (requests.receiver === receive) this.#sender?.sendOnChannel(to, payload);
+      },
+      sendToAddress: (address, payload) => {
+        if (requests.receiver === receive) this.#table.sendToAddress(address, payload);
       },
       close: async () => {
         if (requests.receiver === receive) requests.receiver = undefined;
@@ -163,17 +187,25 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     if (context.interop) {
       throw new GraftError('DRIVER_FAILED', 'plain graft speaks only NATS: interop does not work over HTTP');
     }
-    const address = settings.peers.get(id);
+    const address = settings.address ?? settings.peers.get(id);
     if (address === undefined) {
       const known = [...settings.peers.keys()].join(', ');
       throw new GraftError('INVALID_OPTION', `peers has no address of this node, ${describe(id)}, only of ${known}`);
     }
+    const isReplica = this.#table.isOpen;
+    if (!isReplica && settings.peers.size === 0) {
+      throw new GraftError(
+        'INVALID_OPTION',
+        `peers is missing: only replicas find each other by address; ${PEERS_ADVICE}`,
+      );
+    }
+    const peerCount = settings.peers.size + (isReplica ? MAX_REPLICA_PEERS : 0);
     const requestTimeoutMs = requestTimeoutFor(settings, context.node?.heartbeatIntervalMs);
     await credentials.read();
     const undici = settings.undici ?? (await importUndici());
     signal.throwIfAborted();
     const { tls } = credentials.current;
-    const options = { settings, tls, address, handler: this.handler, rejections: this.#rejections, report };
+    const options = { settings, tls, address, peerCount, handler: this.handler, rejections: this.#rejections, report };
     const server = settings.listen === 'mounted' ? undefined : await OwnServer.listen(options);
     if (signal.aborted) {
       await server?.close();
@@ -182,115 +214,18 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     const renewed = (): void => {
       if (credentials.current.tls !== undefined) server?.renew(credentials.current.tls);
     };
-    const sender = new HttpSender({ settings, context, undici, credentials, requestTimeoutMs });
+    const sender = new HttpSender({ settings, context, undici, credentials, table: this.#table, requestTimeoutMs });
     return { sender, server, watch: new CredentialWatch({ credentials, renewed, report }) };
   }
 
   async #close(): Promise<void> {
     this.#closed.abort(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
     const opened = await this.#opening?.catch(() => undefined);
+    this.#requests.served?.admin.close();
     this.#requests.served = undefined;
     this.#sender = undefined;
     opened?.watch.end();
     await opened?.sender.close();
     await opened?.server?.close();
-  }
-}
-
-interface SenderDeps extends HttpClientDeps {
-  readonly context: DriverContext;
-  readonly requestTimeoutMs: number;
-}
-
-/** Owns one node's links to all peers, from `init` to `close`. */
-class HttpSender implements PeerObserver {
-  readonly #deps: SenderDeps;
-  readonly #peers = new Map<string, HttpPeer>();
-  readonly #links = new Map<NodeId, PeerLink>();
-  /** Created on first use. */
-  readonly #channelLinks = new Map<NodeId, ChannelLink>();
-  /** {@link #links} without the one to this node. */
-  readonly #others: readonly (readonly [NodeId, PeerLink])[];
-  readonly #unknownIds = new Set<string>();
-  #keepAliveTimer: TimeLimit | undefined;
-  #isClosed = false;
-
-  constructor(deps: SenderDeps) {
-    this.#deps = deps;
-    for (const [id, address] of deps.settings.peers) {
-      const peer = { id, address, backoff: new HandshakeBackoff() };
-      this.#peers.set(id, peer);
-      this.#links.set(id, new PeerLink(new PeerConnections(peer, CONNECTIONS, deps), deps.requestTimeoutMs, this));
-    }
-    this.#others = [...this.#links].filter(([id]) => id !== deps.context.id);
-    this.#keepConnected();
-  }
-
-  get peerCounts(): Readonly<Record<string, PeerCounts>> {
-    return Object.fromEntries(this.#others.map(([id, link]) => [id, link.counts]));
-  }
-
-  get channelCounts(): Readonly<Record<string, ChannelCounts>> {
-    return Object.fromEntries([...this.#channelLinks].map(([id, link]) => [id, link.counts]));
-  }
-
-  broadcast(message: EncodedMessage): void {
-    for (const [, link] of this.#others) link.send(message);
-  }
-
-  send(to: NodeId, message: EncodedMessage): void {
-    const link = this.#links.get(to);
-    if (link === undefined) this.#reportUnknown(to);
-    else link.send(message);
-  }
-
-  sendOnChannel(to: NodeId, payload: Uint8Array): void {
-    const link = this.#channelLinks.get(to) ?? this.#addChannelLink(to);
-    if (link === undefined) this.#reportUnknown(to);
-    else link.send(payload);
-  }
-
-  /** A peer that has reached this node is back, and need not wait for a handshake backoff. */
-  onRequestFrom(id: string): void {
-    this.#peers.get(id)?.backoff.wake();
-  }
-
-  report(error: GraftError): void {
-    if (!this.#isClosed) this.#deps.context.report(error);
-  }
-
-  peerGone(id: NodeId): void {
-    if (!this.#isClosed) this.#deps.context.peerGone?.(id);
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#keepAliveTimer?.end();
-    for (const { backoff } of this.#peers.values()) backoff.close();
-    await Promise.all([...this.#links.values(), ...this.#channelLinks.values()].map((link) => link.close()));
-  }
-
-  #addChannelLink(to: NodeId): ChannelLink | undefined {
-    const peer = this.#peers.get(to);
-    if (peer === undefined) return undefined;
-    const { settings, requestTimeoutMs } = this.#deps;
-    const longMs = Math.min(MAX_TIMER_MS, settings.connectTimeoutMs + settings.bodyTimeoutMs);
-    const shortMs = Math.min(longMs, requestTimeoutMs * TIMEOUTS_UNTIL_ABORT);
-    const link = new ChannelLink(new PeerConnections(peer, 1, this.#deps), { longMs, shortMs }, this);
-    this.#channelLinks.set(to, link);
-    return link;
-  }
-
-  /** Reports each id once, and only a bounded number of them, since ids come from the wire. */
-  #reportUnknown(to: NodeId): void {
-    if (this.#unknownIds.has(to) || this.#unknownIds.size >= this.#links.size) return;
-    this.#unknownIds.add(to);
-    const text = `there is no address of ${describe(to)} in peers: give all nodes all addresses`;
-    this.report(new GraftError('DRIVER_FAILED', text));
-  }
-
-  #keepConnected(): void {
-    for (const [, link] of this.#others) link.keepConnected();
-    this.#keepAliveTimer = new TimeLimit(KEEP_ALIVE_INTERVAL_MS, () => this.#keepConnected());
   }
 }

@@ -9,7 +9,13 @@ import {
   oneOf,
   orNull,
 } from '../../base/options.js';
-import { isLoopback, PEERS_ADVICE, parsePeerAddresses } from '../peers/addresses.js';
+import {
+  checkAgainstPolicy,
+  PEERS_ADVICE,
+  parseAddress,
+  parsePeerAddresses,
+  requireLoopback,
+} from '../peers/addresses.js';
 import {
   type CredentialOptions,
   checkCredentialOptions,
@@ -31,15 +37,22 @@ export interface HttpDriverOptions extends CredentialOptions {
    * The address of every node, this one included, by id: `http:` or `https:`. It may have a path, if a gateway in front
    * of the node removes it. Each address must lead to a single process, so never put a load balancer there. At an
    * `https:` address, the driver's own server speaks TLS only if `tls` is given. Without `tls`, a gateway must end TLS,
-   * and `listen` tells where it reaches this node.
+   * and `listen` tells where it reaches this node. A replica that has `address` needs no `peers`.
    */
-  readonly peers: Readonly<Record<string, string>>;
+  readonly peers?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The address at which the others reach this replica. It announces that with every request, and the leader records it
+   * in the list of members, so it may differ from one start to the next. Default: its entry in `peers`.
+   */
+  readonly address?: string | undefined;
   /** The path below which the routes are, the same on every node. Default `/cluster`. */
   readonly prefix?: string;
   /** Where the driver's own server listens. With `'mounted'` it opens none, and you mount `handler` into yours. */
   readonly listen?: HttpListenOptions | 'mounted';
   /** Whether `POST /stepdown` is served. Default false. */
   readonly allowStepDown?: boolean;
+  /** Whether a replica accepts changes of members and backups from outside: `POST /admin`. Default false. */
+  readonly allowAdmin?: boolean;
   /** The format that this node writes. It reads both. Default `'protobuf'`. */
   readonly body?: 'protobuf' | 'json';
   /**
@@ -60,6 +73,7 @@ const GROUP: OptionGroup = {
   prefix: '',
   names: {
     peers: true,
+    address: true,
     prefix: { accepts: (prefix) => /^(?:\/[\w.~-]+)+$/.test(String(prefix)), advice: "give a path such as '/cluster'" },
     listen: {
       accepts: (listen) => listen === 'mounted' || (typeof listen === 'object' && listen !== null),
@@ -67,6 +81,7 @@ const GROUP: OptionGroup = {
     },
     ...{ secret: true, secretFile: true, tls: true },
     allowStepDown: oneOf(true, false),
+    allowAdmin: oneOf(true, false),
     body: oneOf('protobuf', 'json'),
     requestTimeoutMs: milliseconds(1),
     undici: true,
@@ -89,11 +104,13 @@ const LISTEN_GROUP: OptionGroup = {
 /** The validated options, with defaults. */
 export interface HttpSettings {
   readonly peers: ReadonlyMap<NodeId, URL>;
+  readonly address: URL | undefined;
   readonly prefix: string;
   readonly listen: HttpListenOptions | 'mounted';
   readonly hasSecret: boolean;
   readonly tls: HttpTlsOptions | undefined;
   readonly allowStepDown: boolean;
+  readonly allowAdmin: boolean;
   readonly body: 'protobuf' | 'json';
   readonly undici: UndiciLike | undefined;
   readonly requestTimeoutMs: number | undefined;
@@ -110,13 +127,16 @@ export function parseHttpOptions(options: HttpDriverOptions): HttpSettings {
   checkCredentialOptions(options);
   const { listen = {} } = options;
   if (listen !== 'mounted') checkOptions(listen, LISTEN_GROUP);
+  const { peers, address, tls } = options;
+  const policy = { hasSecret: (options.secret ?? options.secretFile) !== undefined, tls };
   const settings: HttpSettings = {
-    peers: parsePeerAddresses(options.peers),
+    ...policy,
+    peers: peers === undefined && address !== undefined ? new Map() : parsePeerAddresses(peers),
+    address: address === undefined ? undefined : parseAddress('address', address, policy),
     prefix: options.prefix ?? '/cluster',
     listen,
-    hasSecret: (options.secret ?? options.secretFile) !== undefined,
-    tls: options.tls,
     allowStepDown: options.allowStepDown ?? false,
+    allowAdmin: options.allowAdmin ?? false,
     body: options.body ?? 'protobuf',
     undici: options.undici,
     requestTimeoutMs: options.requestTimeoutMs,
@@ -127,23 +147,16 @@ export function parseHttpOptions(options: HttpDriverOptions): HttpSettings {
   return settings;
 }
 
-/** Without credentials, only loopback addresses are allowed: anyone who can reach a node can depose its leader. */
-function checkSecurity({ peers, hasSecret, tls, listen }: HttpSettings): void {
-  const requireLoopback = (host: string, what: string): void => {
-    if (tls !== undefined || hasSecret || isLoopback(host)) return;
-    throw new GraftError(
-      'INVALID_OPTION',
-      `${what}: without secret or tls only loopback addresses (127.0.0.1, ::1, localhost) are served, since whoever ` +
-        'reaches a node could vote; give all nodes a secret, or tls',
-    );
-  };
-  for (const [id, url] of peers) {
-    if (tls !== undefined && url.protocol !== 'https:') {
-      throw new GraftError('INVALID_OPTION', `peers.${id} is ${url.href} and tls is given: give https: addresses`);
-    }
-    requireLoopback(url.hostname, `peers.${id} is ${url.href}`);
+function checkSecurity(settings: HttpSettings): void {
+  const { peers, tls, listen } = settings;
+  for (const [id, url] of peers) checkAgainstPolicy(`peers.${id}`, url, settings);
+  if (listen !== 'mounted' && listen.host !== undefined) {
+    requireLoopback(listen.host, `listen.host is ${listen.host}`, settings);
   }
-  if (listen !== 'mounted' && listen.host !== undefined) requireLoopback(listen.host, `listen.host is ${listen.host}`);
+  if (tls !== undefined && peers.size === 0 && tls.members === undefined) {
+    const text = "tls is given without peers, so no certificate is a member's: give tls.members, such as 'kv-*'";
+    throw new GraftError('INVALID_OPTION', text);
+  }
 }
 
 /** @param intervalMs the heartbeat interval; `undefined` if the driver serves no node. */

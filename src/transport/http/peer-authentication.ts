@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import type { NodeId } from '../../base/names.js';
 import { isLoopback } from '../peers/addresses.js';
 import type { Credentials } from '../peers/credentials.js';
-import { certificateNameOf, certificateNames } from '../peers/credentials.js';
+import { certificateNameOf, certificateNames, matchesMembers } from '../peers/credentials.js';
 import type { HttpSettings } from './options.js';
 
 /** The headers that proxies add. */
@@ -12,7 +12,7 @@ const FORWARDED: readonly string[] = ['forwarded', 'via', 'x-forwarded-for', 'x-
 
 export type AuthenticationRejection = 'notLoopback' | 'webPage' | 'wrongSecret' | 'noCertificate';
 
-type Settings = Pick<HttpSettings, 'peers' | 'hasSecret' | 'tls'>;
+type Settings = Pick<HttpSettings, 'peers' | 'hasSecret' | 'tls'> & Partial<Pick<HttpSettings, 'address'>>;
 
 /** Decides whose requests are accepted, and which node each sender may act as. */
 export class PeerAuthentication {
@@ -39,11 +39,15 @@ export class PeerAuthentication {
     return tls === undefined && !hasSecret ? checkWithoutCredentials(request) : undefined;
   }
 
-  /** `id` must be a peer's and, with mutual TLS, match the sender's certificate. */
-  maySpeakAs(id: NodeId, request: IncomingMessage): boolean {
+  /**
+   * `id` must be a peer's and, with mutual TLS, match the sender's certificate.
+   * @param isOpen whether nodes may join. Then the secret is enough, or a certificate that matches `tls.members`.
+   */
+  maySpeakAs(id: NodeId, request: IncomingMessage, { isOpen }: { readonly isOpen: boolean }): boolean {
     const { peers, tls } = this.#settings;
-    if (!peers.has(id)) return false;
-    return tls === undefined || (clientCertificateNames(request) ?? []).includes(certificateNameOf(id, tls));
+    if (tls === undefined) return isOpen || peers.has(id);
+    if (!peers.has(id) && !(isOpen && matchesMembers(id, tls))) return false;
+    return (clientCertificateNames(request) ?? []).includes(certificateNameOf(id, tls));
   }
 
   /**
@@ -52,7 +56,8 @@ export class PeerAuthentication {
    * and other programs do not.
    */
   isFromAnotherSite({ headers: { origin } }: IncomingMessage, id: NodeId): boolean {
-    return origin !== undefined && origin !== this.#settings.peers.get(id)?.origin;
+    const { address, peers } = this.#settings;
+    return origin !== undefined && origin !== (address ?? peers.get(id))?.origin;
   }
 
   #hasSecret({ headers }: IncomingMessage): boolean {

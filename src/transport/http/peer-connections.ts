@@ -1,12 +1,26 @@
 import { Socket } from 'node:net';
 import type { NodeId } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import { authorization, type Credentials, certificateNameOf, toPeerNamed } from '../peers/credentials.js';
-import type { HandshakeBackoff } from '../peers/handshake-backoff.js';
+import {
+  authorization,
+  type Credentials,
+  certificateNameOf,
+  isNodeName,
+  toPeerNamed,
+  toPeerWhere,
+} from '../peers/credentials.js';
+import type { Peer } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
-import { CLUSTER_HEADER, FROM_HEADER, MAX_HEADER_BYTES, TO_HEADER } from './protocol.js';
+import {
+  ADDRESS_HEADER,
+  CLUSTER_HEADER,
+  FROM_HEADER,
+  MAX_HEADER_BYTES,
+  REJECTION_STATUS,
+  TO_HEADER,
+} from './protocol.js';
 
 const MAX_RESPONSE_BYTES = 16_384;
 
@@ -18,11 +32,11 @@ export interface HttpClientDeps {
   readonly credentials: Credentials;
 }
 
-export interface HttpPeer {
-  readonly id: NodeId;
-  readonly address: URL;
-  /** Shared by all connections to this peer. */
-  readonly backoff: HandshakeBackoff;
+/** A {@link Peer}, or without an id whichever node is at an address. */
+export interface HttpPeer
+  extends Pick<Peer, 'address' | 'backoff'>,
+    Partial<Pick<Peer, 'answers' | 'answered' | 'failed'>> {
+  readonly id: NodeId | undefined;
 }
 
 export interface PeerRequest {
@@ -37,32 +51,57 @@ export interface PeerResponse {
   readonly text: string;
 }
 
-/** A few authenticated keep-alive connections to one peer. Each link has its own. */
-export class PeerConnections {
-  readonly peer: HttpPeer;
-  /** The peer's address with the prefix. */
+/** The peer itself has seen the request, and objects to its size, content or timing. Its address is right. */
+const OWN_REJECTIONS: ReadonlySet<number> = new Set(
+  (['malformed', 'slowBody', 'bodyTooLarge', 'tooManyAtOnce'] as const).map((name) => REJECTION_STATUS[name]),
+);
+
+interface Endpoint {
+  readonly address: URL;
   readonly base: URL;
   readonly pool: HttpPoolLike;
-  readonly #headers: Readonly<Record<string, string>>;
-  readonly #credentials: Credentials;
+}
 
-  constructor(peer: HttpPeer, connections: number, deps: HttpClientDeps) {
-    const { id, address } = peer;
-    const { settings, context, undici, credentials } = deps;
+/** A few authenticated keep-alive connections to one peer, at its current address. Each link has its own. */
+export class PeerConnections<Target extends HttpPeer = HttpPeer> {
+  readonly peer: Target;
+  /** Called when an established connection has ended. */
+  onDisconnect: (() => void) | undefined;
+  readonly #connections: number;
+  readonly #deps: HttpClientDeps;
+  readonly #headers: Readonly<Record<string, string>>;
+  #endpoint: Endpoint;
+  #isDestroyed = false;
+
+  constructor(peer: Target, connections: number, deps: HttpClientDeps) {
+    const { id } = peer;
+    const { settings, context } = deps;
     this.peer = peer;
-    this.base = new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address);
-    this.#headers = { [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id, [TO_HEADER]: id };
-    this.#credentials = credentials;
-    this.pool = new undici.Pool(address.origin, {
-      connect: connectorFor(peer, deps),
-      connections,
-      pipelining: 1,
-      // Each request has its own timeout, which is shorter and covers all of it.
-      headersTimeout: 0,
-      bodyTimeout: 0,
-      maxHeaderSize: MAX_HEADER_BYTES,
-      maxResponseSize: MAX_RESPONSE_BYTES,
-    });
+    this.#connections = connections;
+    this.#deps = deps;
+    // Nodes in each other's `peers` keep to those entries, which may lead through a different gateway for each sender.
+    const isConfigured = id !== undefined && settings.peers.has(id);
+    const own = settings.address ?? (isConfigured ? undefined : settings.peers.get(context.id));
+    this.#headers = {
+      ...{ [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id },
+      ...(id !== undefined && { [TO_HEADER]: id }),
+      ...(own !== undefined && { [ADDRESS_HEADER]: own.href }),
+    };
+    this.#endpoint = this.#connect(peer.address);
+  }
+
+  get id(): Target['id'] {
+    return this.peer.id;
+  }
+
+  /** The address of the latest request, with the prefix. */
+  get base(): URL {
+    return this.#endpoint.base;
+  }
+
+  destroy(): Promise<void> {
+    this.#isDestroyed = true;
+    return this.#endpoint.pool.destroy();
   }
 
   /**
@@ -73,8 +112,11 @@ export class PeerConnections {
    * time of a message on loopback, and a leadership transfer needs five messages.
    */
   request({ path: route, content }: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
-    const path = this.base.pathname + route;
-    const headers = { ...this.#headers, ...authorization(this.#credentials) };
+    const { peer } = this;
+    const { answers = 0 } = peer;
+    const { address, base, pool } = this.#currentEndpoint();
+    const path = base.pathname + route;
+    const headers = { ...this.#headers, ...authorization(this.#deps.credentials) };
     const request: HttpRequestLike = content
       ? { method: 'POST', path, headers: { ...headers, 'content-type': content.type }, body: content.body }
       : { method: 'GET', path, headers };
@@ -87,7 +129,7 @@ export class PeerConnections {
         timedOut = new Error(`no answer within ${timeoutMs} ms`);
         started?.abort(timedOut);
       });
-      this.pool.dispatch(request, {
+      pool.dispatch(request, {
         onRequestStart(controller) {
           // Throwing ends only the request. Aborting would also end the connection that was just made, and a peer whose
           // handshakes take longer than the timeout would never get a message.
@@ -101,14 +143,40 @@ export class PeerConnections {
         onResponseData: (_controller, chunk) => void chunks.push(chunk),
         onResponseEnd() {
           timer.end();
+          if (statusCode < 300 || OWN_REJECTIONS.has(statusCode)) peer.answered?.(address);
+          else peer.failed?.(address, answers);
           resolve({ statusCode, text: Buffer.concat(chunks).toString('utf8') });
         },
         onResponseError(_controller, error) {
           timer.end();
+          peer.failed?.(address, answers);
           reject(error);
         },
       });
     });
+  }
+
+  #currentEndpoint(): Endpoint {
+    if (this.#isDestroyed || this.#endpoint.address === this.peer.address) return this.#endpoint;
+    void this.#endpoint.pool.destroy();
+    this.#endpoint = this.#connect(this.peer.address);
+    return this.#endpoint;
+  }
+
+  #connect(address: URL): Endpoint {
+    const { settings, undici } = this.#deps;
+    const pool = new undici.Pool(address.origin, {
+      connect: connectorFor(this.peer, this.#deps),
+      connections: this.#connections,
+      pipelining: 1,
+      // Each request has its own timeout, which is shorter and covers all of it.
+      headersTimeout: 0,
+      bodyTimeout: 0,
+      maxHeaderSize: MAX_HEADER_BYTES,
+      maxResponseSize: MAX_RESPONSE_BYTES,
+    });
+    pool.on('disconnect', () => this.onDisconnect?.());
+    return { address, base: new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address), pool };
   }
 }
 
@@ -116,7 +184,12 @@ export class PeerConnections {
 function connectorFor({ id, backoff }: HttpPeer, { settings, undici, credentials }: HttpClientDeps): object {
   const { tls, connectTimeoutMs: timeout } = settings;
   if (tls === undefined) return { timeout };
-  const toPeer = { timeout, ...toPeerNamed(certificateNameOf(id, tls)) };
+  const isMember = (name: string): boolean => isNodeName(name, [...settings.peers.keys()], tls);
+  const identity =
+    id === undefined
+      ? toPeerWhere(isMember, 'a node in peers or tls.members')
+      : toPeerNamed(certificateNameOf(id, tls));
+  const toPeer = { timeout, ...identity };
   const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
   const { buildConnector } = undici;
   if (buildConnector === undefined) return current();

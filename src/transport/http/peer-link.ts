@@ -2,6 +2,7 @@ import type { MessageKind } from '../../base/messages.js';
 import { describe } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
+import type { Peer } from '../peers/peer-table.js';
 import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.js';
 import { ID_PATH, pathOf, REJECTION_STATUS } from './protocol.js';
 
@@ -48,7 +49,7 @@ export interface PeerCounts {
  * Each peer has its own link, so none waits for another.
  */
 export class PeerLink {
-  readonly #connections: PeerConnections;
+  readonly #connections: PeerConnections<Peer>;
   readonly #timeoutMs: number;
   readonly #observer: PeerObserver;
   readonly #health: PeerHealth;
@@ -64,15 +65,15 @@ export class PeerLink {
   #lastDisconnectProbeMs = Number.NEGATIVE_INFINITY;
 
   /** @param requestTimeoutMs how long a request may delay the next one. */
-  constructor(connections: PeerConnections, requestTimeoutMs: number, observer: PeerObserver) {
+  constructor(connections: PeerConnections<Peer>, requestTimeoutMs: number, observer: PeerObserver) {
     this.#connections = connections;
     this.#timeoutMs = requestTimeoutMs;
     this.#observer = observer;
-    this.#health = new PeerHealth(connections.peer.id, connections.base, observer);
-    connections.pool.on('disconnect', () => {
+    this.#health = new PeerHealth(connections, observer);
+    connections.onDisconnect = () => {
       this.#hasLostConnection = true;
       this.#probeAfterDisconnect();
-    });
+    };
   }
 
   get counts(): PeerCounts {
@@ -102,7 +103,7 @@ export class PeerLink {
   async close(): Promise<void> {
     this.#isClosing = true;
     if (this.#isSending) await new Promise<void>((resolve) => (this.#onIdle = resolve));
-    await this.#connections.pool.destroy();
+    await this.#connections.destroy();
   }
 
   /**

@@ -7,11 +7,14 @@ export const CLUSTER_HEADER = 'graft-cluster';
 export const FROM_HEADER = 'graft-from';
 /** The target node. A different node at that address rejects the request. */
 export const TO_HEADER = 'graft-to';
+/** The address at which the sender can be reached (rule 41, addresses are hints). */
+export const ADDRESS_HEADER = 'graft-address';
 /** Our own requests need less. Node's default of 16 KiB would let any client use twice the memory. */
 export const MAX_HEADER_BYTES = 8_192;
 
 export const PROTOBUF_TYPE = 'application/x-protobuf';
 export const JSON_TYPE = 'application/json';
+export const CHANNEL_TYPE = 'application/octet-stream';
 
 /** The first two are named after Raft's RPCs. The codec tells a presence from a vote response. */
 const MESSAGE_ROUTES = {
@@ -26,7 +29,7 @@ const MESSAGE_ROUTES = {
 
 export interface Route {
   readonly method: 'GET' | 'POST';
-  readonly use: MessageKind | 'replica' | 'id' | 'status' | 'stepDown';
+  readonly use: MessageKind | 'replica' | 'id' | 'status' | 'stepDown' | 'admin';
 }
 
 /** By the part of the path that follows the prefix. */
@@ -38,6 +41,7 @@ export const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['id', { method: 'GET', use: 'id' }],
   ['status', { method: 'GET', use: 'status' }],
   ['stepdown', { method: 'POST', use: 'stepDown' }],
+  ['admin', { method: 'POST', use: 'admin' }],
 ]);
 
 /** Every node serves this, and it changes nothing, so it is used as a probe. */
@@ -70,7 +74,7 @@ export const REJECTION_STATUS = {
   notServing: 503,
   /** The node has neither secret nor tls, and the request is not from this machine. */
   notLoopback: 403,
-  /** A step-down request from a page of another site. Without secret and tls: any request from a web page. */
+  /** A command from a page of another site. Without secret and tls: any request from a web page. */
   webPage: 403,
   wrongSecret: 401,
   noCertificate: 401,
@@ -81,6 +85,7 @@ export const REJECTION_STATUS = {
   /** The request is in the name of an unknown node, or of one that the sender is not. */
   forgedId: 403,
   stepDownOff: 403,
+  adminOff: 403,
   notLeader: 409,
   noHeir: 409,
   /** The node stepped down, and has seen no new leader. */

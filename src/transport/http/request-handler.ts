@@ -3,14 +3,18 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { describe, isNodeId } from '../../base/names.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
+import { type AdminServer, MAX_ADMIN_REQUEST_BYTES } from '../control/admin.js';
 import { MAX_QUESTION_BYTES, respond, statusResponse } from '../control/protocol.js';
 import type { PeerReceiver } from '../peer-channel-driver.js';
 import type { Credentials } from '../peers/credentials.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import { decodeJson, MAX_JSON_BYTES } from './json-body.js';
 import type { HttpSettings } from './options.js';
 import { type AuthenticationRejection, PeerAuthentication } from './peer-authentication.js';
 import {
+  ADDRESS_HEADER,
+  CHANNEL_TYPE,
   CLUSTER_HEADER,
   channelPayloads,
   FROM_HEADER,
@@ -40,7 +44,8 @@ const MAX_IN_FLIGHT_PER_SENDER = 8;
 interface ServedNode {
   readonly context: DriverContext;
   readonly driver: { readonly counts: object };
-  readonly sender: { onRequestFrom(id: string): void };
+  readonly table: PeerTable;
+  readonly admin: AdminServer;
 }
 
 interface Exchange extends ServedNode {
@@ -88,15 +93,17 @@ export class RequestHandler {
   async #handle(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { served } = this;
     if (served === undefined) return this.#reject(response, NOT_SERVING);
-    const route = this.#admit(name, request, served.context);
+    const route = this.#admit(name, request, served);
     if ('rejection' in route) return this.#reject(response, route);
-    const from = request.headers[FROM_HEADER];
-    if (typeof from === 'string') served.sender.onRequestFrom(from);
+    const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address } = request.headers;
+    if (isNodeId(from) && from !== served.context.id) {
+      served.table.onRequestFrom(from, typeof address === 'string' ? address : undefined);
+    }
 
     // Without a limit, one connection could leave any number of requests waiting for a body or a step-down. Replication
-    // is counted separately, so that long bodies on a slow link never crowd out a heartbeat. The sender has been
-    // checked, so the keys are bounded.
-    const key = `${route.use === 'replica' ? 'replica' : 'election'} ${from ?? ''}`;
+    // is counted separately, so that long bodies on a slow link never crowd out a heartbeat. Nor do slow
+    // administrative requests crowd out a status request.
+    const key = `${route.use === 'replica' || route.use === 'admin' ? route.use : 'election'} ${from ?? ''}`;
     const inFlight = this.#inFlight.get(key) ?? 0;
     if (inFlight >= MAX_IN_FLIGHT_PER_SENDER) {
       const message = `${inFlight} requests of this sender are in flight`;
@@ -107,12 +114,15 @@ export class RequestHandler {
       const rejection = await this.#serve(route, { ...served, request, response });
       if (rejection !== undefined) this.#reject(response, rejection);
     } finally {
-      this.#inFlight.set(key, (this.#inFlight.get(key) ?? 1) - 1);
+      const left = (this.#inFlight.get(key) ?? 1) - 1;
+      if (left === 0) this.#inFlight.delete(key);
+      else this.#inFlight.set(key, left);
     }
   }
 
   /** Checks everything that the headers tell: credentials, route, receiver, sender and origin. */
-  #admit(name: string, request: IncomingMessage, { cluster, id }: DriverContext): Route | HttpRejection {
+  #admit(name: string, request: IncomingMessage, { context, table }: ServedNode): Route | HttpRejection {
+    const { cluster, id } = context;
     const rejection = this.#authentication.check(request);
     if (rejection !== undefined) return { rejection, ...NOT_AUTHENTICATED[rejection] };
     const route = ROUTES.get(name);
@@ -128,9 +138,9 @@ export class RequestHandler {
       const meant = `node ${describe(to)} of cluster ${describe(toCluster)}`;
       return { rejection: 'misdirected', message: `this is node ${id} of cluster ${cluster}, and ${meant} was meant` };
     }
-    if (from !== undefined && !(isNodeId(from) && this.#authentication.maySpeakAs(from, request)))
+    if (from !== undefined && !(isNodeId(from) && this.#authentication.maySpeakAs(from, request, table)))
       return forgedId(from);
-    if (route.use === 'stepDown' && this.#authentication.isFromAnotherSite(request, id)) {
+    if ((route.use === 'stepDown' || route.use === 'admin') && this.#authentication.isFromAnotherSite(request, id)) {
       return { rejection: 'webPage', message: `a page of ${describe(request.headers.origin)} may not send commands` };
     }
     return route;
@@ -139,14 +149,17 @@ export class RequestHandler {
   #serve({ use }: Route, exchange: Exchange): Promise<Outcome> | undefined {
     if (use === 'replica') return this.#receiveFrames(exchange);
     if (use === 'stepDown') return this.#stepDown(exchange);
+    if (use === 'admin') return this.#administer(exchange);
     if (use !== 'id' && use !== 'status') return this.#receiveMessage(use, exchange);
     const { id, cluster, node } = exchange.context;
     const status = use === 'status' && node !== undefined ? statusResponse({ id, cluster, node }) : { id, cluster };
-    answerJson(exchange.response, use === 'id' ? status : { ...status, transport: exchange.driver.counts });
+    const { response, driver, admin, table } = exchange;
+    const details = use === 'status' && { ...admin.statusFields, addresses: table.addresses, transport: driver.counts };
+    answerJson(response, { ...status, ...details });
     return undefined;
   }
 
-  async #receiveMessage(kind: MessageKind, { context, request, response }: Exchange): Promise<Outcome> {
+  async #receiveMessage(kind: MessageKind, { context, table, request, response }: Exchange): Promise<Outcome> {
     const type = request.headers['content-type']?.split(';')[0]?.trim().toLowerCase();
     if (type !== JSON_TYPE && type !== PROTOBUF_TYPE) {
       return { rejection: 'unknownType', message: `give content-type ${JSON_TYPE} or ${PROTOBUF_TYPE}` };
@@ -162,7 +175,7 @@ export class RequestHandler {
       return { rejection: 'malformed', message: error.message };
     }
     const sender = senderOf(message);
-    if (sender === undefined || !this.#authentication.maySpeakAs(sender, request)) return forgedId(sender);
+    if (sender === undefined || !this.#authentication.maySpeakAs(sender, request, table)) return forgedId(sender);
     if (this.served === undefined) return NOT_SERVING;
     context.receive(message);
     accept(response);
@@ -185,6 +198,8 @@ export class RequestHandler {
       return { rejection: 'malformed', message };
     }
     accept(response);
+    // A name in `join` may lead to the sender itself.
+    if (from === context.id && request.headers[TO_HEADER] === undefined) return undefined;
     for (const payload of payloads) receiver(from, payload);
     return undefined;
   }
@@ -197,6 +212,16 @@ export class RequestHandler {
     if ('error' in result && result.error === 'malformed') return { rejection: 'malformed', message: result.message };
     if ('error' in result) this.#rejections.count(result.error);
     answerJson(response, result, 'error' in result ? REJECTION_STATUS[result.error] : 200);
+    return undefined;
+  }
+
+  async #administer({ admin, request, response }: Exchange): Promise<Outcome> {
+    const body = await this.#readBody(request, MAX_ADMIN_REQUEST_BYTES);
+    if ('rejection' in body) return body;
+    const { payload, error } = await admin.serve(body);
+    if (error !== undefined) this.#rejections.count(error);
+    const headers = { 'content-type': CHANNEL_TYPE, 'content-length': payload.length, 'cache-control': 'no-store' };
+    response.writeHead(error === undefined ? 200 : REJECTION_STATUS[error], headers).end(payload);
     return undefined;
   }
 
@@ -220,7 +245,7 @@ function accept(response: ServerResponse): void {
 }
 
 function forgedId(id: unknown): HttpRejection {
-  const message = `${describe(id)} is not among the peers, or not the name in the certificate`;
+  const message = `${describe(id)} is not among the peers or tls.members, or not the name in the certificate`;
   return { rejection: 'forgedId', message };
 }
 

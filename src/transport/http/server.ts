@@ -42,6 +42,8 @@ interface OwnServerOptions {
   readonly tls: PresentedTls | undefined;
   /** This node's own address among the peers. */
   readonly address: URL;
+  /** The greatest number of nodes that may connect. */
+  readonly peerCount: number;
   readonly handler: HttpHandler;
   readonly rejections: RejectionCounts;
   readonly report: (error: GraftError) => void;
@@ -59,7 +61,8 @@ export class OwnServer {
    * @throws GraftError `DRIVER_FAILED` when it cannot listen at the address, or when the certificate cannot be used;
    *   `INVALID_OPTION` when the address is `https:` and nothing would speak TLS there.
    */
-  static async listen({ settings, tls, address, handler, rejections, report }: OwnServerOptions): Promise<OwnServer> {
+  static async listen(options: OwnServerOptions): Promise<OwnServer> {
+    const { settings, tls, address, peerCount, handler, rejections, report } = options;
     checkTlsAtOwnAddress(settings, address);
     const { host, port } = listenAt(settings, address);
     try {
@@ -67,7 +70,7 @@ export class OwnServer {
       const server = create(settings, tls, listener);
       // By default Node would respond with 417 itself, and the rejection would not be counted.
       server.on('checkExpectation', listener);
-      server.maxConnections = CONNECTIONS_FOR_OPERATORS + CONNECTIONS_PER_PEER * settings.peers.size;
+      server.maxConnections = CONNECTIONS_FOR_OPERATORS + CONNECTIONS_PER_PEER * peerCount;
       countEarlyRejections(server, rejections);
       await new Promise<void>((resolve, reject) => {
         server.once('error', reject).listen({ host, port }, resolve);
@@ -147,7 +150,7 @@ function adviceFor(cause: unknown): string {
 /** Rejects HTTP/1.1 requests without a host, as the standard requires. Node would too, but without counting them. */
 function requireHost(handler: HttpHandler, rejections: RejectionCounts): RequestListener {
   return (request, response) => {
-    // Node calls with two arguments. The handler would onData a third one for Express's `next`.
+    // Node calls with two arguments. The handler would mistake a third one for Express's `next`.
     if (request.headers.host !== undefined || request.httpVersion !== '1.1') handler(request, response);
     else {
       rejections.count('notHttp');

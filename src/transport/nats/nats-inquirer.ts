@@ -2,9 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { checkValue, milliseconds } from '../../base/options.js';
-import type { Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
+import { untilAborted } from '../../runtime/timeouts.js';
+import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { encodeQuestion } from '../control/protocol.js';
-import type { NatsConnectionLike, NatsMessageLike, NatsSource } from './connection-like.js';
+import type { NatsConnectionLike, NatsMessageLike, NatsSource, NatsSubscriptionLike } from './connection-like.js';
 import { readClientFailure } from './connection-monitor.js';
 import { NatsChannel } from './nats-channel.js';
 import { NatsLink } from './nats-link.js';
@@ -18,7 +19,7 @@ import { ClusterSubjects } from './subjects.js';
 export class NatsInquirer implements Inquirer {
   readonly #link: NatsLink;
   readonly #timeoutMs: number;
-  /** The failure callbacks of the pending step-down requests, by subject. */
+  /** The failure callbacks of the pending requests to one node, by subject. */
   readonly #pending = new Map<string, (reason: string) => void>();
   #channel: NatsChannel | undefined;
   #opening: Promise<void> | undefined;
@@ -81,6 +82,32 @@ export class NatsInquirer implements Inquirer {
     }
   }
 
+  /** {@inheritDoc Inquirer.exchange} */
+  async exchange({ cluster, to, payload }: AdminRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const connection = this.#requireConnection();
+    const subjects = new ClusterSubjects(cluster, { interop: false });
+    const [subject, reply] = [subjects.admin(to), subjects.responseTo(parseNodeId(randomUUID()))];
+    let subscription: NatsSubscriptionLike | undefined;
+    try {
+      const response = new Promise<Uint8Array>((resolve, reject) => {
+        const denied = `the server does not let this user subscribe to ${reply}`;
+        subscription = connection.subscribe(reply, {
+          callback: (error, message) => (error ? reject(new GraftError('NO_ANSWER', denied)) : resolve(message.data)),
+        });
+        this.#pending.set(subject, (reason) => reject(new GraftError('DRIVER_FAILED', reason)));
+        connection.publish(subject, payload, { reply });
+      });
+      return await untilAborted(response, signal);
+    } catch (cause) {
+      if (cause instanceof GraftError || signal.aborted) throw cause;
+      const text = `the NATS connection rejects requests: ${readClientFailure(cause).text}`;
+      throw new GraftError('DRIVER_FAILED', text, { cause });
+    } finally {
+      this.#pending.delete(subject);
+      subscription?.unsubscribe();
+    }
+  }
+
   /** {@inheritDoc Inquirer.obstacle} */
   get obstacle(): string | undefined {
     return this.#obstacle;
@@ -111,7 +138,7 @@ export class NatsInquirer implements Inquirer {
 
   #onDenied(subject: string): void {
     // Other subjects belong to other users of a shared connection.
-    if (!/^graft\..*\.(?:status|step_down)$/.test(subject)) return;
+    if (!/^graft\..*\.(?:status|step_down|to\.admin)$/.test(subject)) return;
     this.#obstacle = `the server does not let this user publish to ${subject}`;
     this.#pending.get(subject)?.(this.#obstacle);
   }

@@ -5,6 +5,7 @@ import { checkOptions, milliseconds, type OptionGroup, type OptionTable, oneOf }
 import type { SharedParts } from '../../runtime/host.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';
+import { AdminServer } from '../control/admin.js';
 import { type QuestionKind, respond } from '../control/protocol.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
 import type { NatsMessageLike, NatsSource } from './connection-like.js';
@@ -23,6 +24,8 @@ export interface NatsDriverOptions {
    * Default false.
    */
   readonly allowStepDown?: boolean;
+  /** Likewise for changes of members and backups, if the driver serves a replica. Default false. */
+  readonly allowAdmin?: boolean;
   /** Milliseconds that `init` may take, including the dial of the driver's own connection. 1 to 2^31 - 1, default 5000. */
   readonly initTimeoutMs?: number;
   /** Milliseconds that `close` waits for sent messages to be flushed. 1 to 2^31 - 1, default 1000. */
@@ -33,6 +36,7 @@ const GROUP: OptionGroup = {
   prefix: '',
   names: {
     allowStepDown: oneOf(true, false),
+    allowAdmin: oneOf(true, false),
     initTimeoutMs: milliseconds(1),
     closeTimeoutMs: milliseconds(1),
   } satisfies OptionTable<NatsDriverOptions>,
@@ -40,6 +44,7 @@ const GROUP: OptionGroup = {
 
 interface Settings extends ChannelTimeouts {
   readonly allowStepDown: boolean;
+  readonly allowAdmin: boolean;
   /** Whether the user has passed a link, which many nodes may share. */
   readonly isShared: boolean;
 }
@@ -63,10 +68,10 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
    */
   constructor(source: NatsSource | NatsLink, options: NatsDriverOptions = {}) {
     checkOptions(options, GROUP);
-    const { initTimeoutMs = 5_000, closeTimeoutMs = 1_000, allowStepDown = false } = options;
+    const { initTimeoutMs = 5_000, closeTimeoutMs = 1_000, allowStepDown = false, allowAdmin = false } = options;
     const isShared = source instanceof NatsLink;
     this.#link = isShared ? source : new NatsLink(tolerantSource(source));
-    this.#settings = { openTimeoutMs: initTimeoutMs, closeTimeoutMs, allowStepDown, isShared };
+    this.#settings = { openTimeoutMs: initTimeoutMs, closeTimeoutMs, allowStepDown, allowAdmin, isShared };
   }
 
   /**
@@ -126,6 +131,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
    * server is silent. Aborts a pending `init`. Never rejects.
    */
   close(): Promise<void> {
+    this.#session?.admin.close();
     this.#closing ??= this.#session?.channel.close() ?? Promise.resolve();
     this.#session = undefined;
     return this.#closing;
@@ -135,6 +141,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
 /** Maps one node's messages to its cluster's subjects and back, and serves its control requests. */
 class NodeSession {
   readonly channel: NatsChannel;
+  readonly admin: AdminServer;
   readonly #context: DriverContext;
   readonly #subjects: ClusterSubjects;
   readonly #allowStepDown: boolean;
@@ -143,14 +150,16 @@ class NodeSession {
   #windowStartMs = Number.NEGATIVE_INFINITY;
   #requestsInWindow = 0;
 
-  constructor(link: NatsLink, { isShared, allowStepDown, ...timeouts }: Settings, context: DriverContext) {
+  constructor(link: NatsLink, { isShared, allowStepDown, allowAdmin, ...timeouts }: Settings, context: DriverContext) {
     const { cluster, interop, report, ended } = context;
     this.#context = context;
     this.#allowStepDown = allowStepDown;
     this.#subjects = new ClusterSubjects(cluster, { interop });
+    this.admin = new AdminServer(context, { allowAdmin });
+    const listeners = isShared && !interop ? this.#wildcardListeners() : this.#exactListeners();
     this.channel = new NatsChannel(link, {
       ...{ ...timeouts, report, ended },
-      listeners: isShared && !interop ? this.#wildcardListeners() : this.#exactListeners(),
+      listeners: [...listeners, ...this.#adminListeners()],
       kindOf: (subject) => (this.#subjects.covers(subject) ? subject.slice(subject.lastIndexOf('.') + 1) : undefined),
       permissions: 'what a node needs is in docs/reference/nats.md, permissions',
     });
@@ -212,18 +221,36 @@ class NodeSession {
     return this.#ownHeartbeat !== undefined && Buffer.compare(this.#ownHeartbeat, payload) === 0;
   }
 
+  #adminListeners(): readonly SubjectListener[] {
+    if (this.admin.statusFields.allowAdmin === undefined) return [];
+    // `AdminServer` has its own limits. The one for status requests would slow down a backup.
+    const receive = ({ data, reply }: NatsMessageLike): void => {
+      if (!this.channel.isOpen || !reply || !this.#mayRespond('an admin', reply)) return;
+      const maxBytes = this.channel.linked?.connection.info?.max_payload;
+      void this.admin.serve(data, maxBytes).then(({ payload }) => this.channel.publish(reply, payload));
+    };
+    const ifDenied = 'this replica works, but serves no administrative requests';
+    return [{ subject: this.#subjects.admin(this.#context.id), receive, ifDenied }];
+  }
+
   #serve(inquiry: QuestionKind, { data, reply }: NatsMessageLike): void {
-    const { id, cluster, node, report } = this.#context;
+    const { id, cluster, node } = this.#context;
     if (node === undefined || !this.channel.isOpen || !reply || !this.#isWithinRateLimit()) return;
-    if (!this.#subjects.mayRespondTo(reply)) {
-      const text = `a ${inquiry} request has the reply subject ${describe(reply)}: responses go to inboxes only`;
-      report(new GraftError('MALFORMED_MESSAGE', text));
-      return;
-    }
+    if (!this.#mayRespond(`a ${inquiry}`, reply)) return;
     // A response that cannot be sent is not reported: the client then counts this node as missing.
     void respond({ id, cluster, node, allowStepDown: this.#allowStepDown }, inquiry, data).then((response) => {
-      this.channel.publish(reply, new TextEncoder().encode(JSON.stringify(response)));
+      this.channel.publish(
+        reply,
+        new TextEncoder().encode(JSON.stringify({ ...response, ...this.admin.statusFields })),
+      );
     });
+  }
+
+  #mayRespond(kind: string, reply: string): boolean {
+    if (this.#subjects.mayRespondTo(reply)) return true;
+    const text = `${kind} request has the reply subject ${describe(reply)}: responses go to inboxes only`;
+    this.#context.report(new GraftError('MALFORMED_MESSAGE', text));
+    return false;
   }
 
   #isWithinRateLimit(): boolean {

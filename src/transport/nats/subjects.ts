@@ -100,6 +100,11 @@ export class ClusterSubjects {
     return `${this.#prefix}${id}.step_down`;
   }
 
+  /** It is too long to match {@link wildcardsFor}, so that only a replica that allows such requests receives them. */
+  admin(id: NodeId): string {
+    return `${this.#prefix}${id}.to.admin`;
+  }
+
   /** The reply subject of a control request. It is below the cluster, so that one permission covers it. */
   responseTo(token: NodeId): string {
     return `${this.#prefix}${token}.answer`;

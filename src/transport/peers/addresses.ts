@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns/promises';
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
@@ -16,12 +17,12 @@ export const PEERS_ADVICE = "give { peers: { a: 'https://a:7400', b: 'https://b:
  * Parses the option `peers` of a node.
  * @throws GraftError `INVALID_OPTION` or `INVALID_ID`.
  */
-export function parsePeerAddresses(peers: Readonly<Record<string, string>>): ReadonlyMap<NodeId, URL> {
+export function parsePeerAddresses(peers: Readonly<Record<string, string>> | undefined): ReadonlyMap<NodeId, URL> {
   if (!isRecord(peers) || peers instanceof Map) throw invalidOption('peers', peers, PEERS_ADVICE);
   const parsed = new Map<NodeId, URL>();
   for (const [key, address] of Object.entries(peers)) {
     const id = parseNodeId(key, 'an id among peers');
-    const url = parseAddress(id, address);
+    const url = parseUrl(`peers.${id}`, address);
     const [owner] = [...parsed].find(([, { href }]) => href === url.href) ?? [];
     if (owner !== undefined) {
       throw new GraftError(
@@ -35,13 +36,13 @@ export function parsePeerAddresses(peers: Readonly<Record<string, string>>): Rea
   return parsed;
 }
 
-function parseAddress(id: NodeId, address: unknown): URL {
+function parseUrl(name: string, address: unknown): URL {
   const url = typeof address === 'string' && URL.canParse(address) ? new URL(address) : undefined;
   const isPlain = url !== undefined && `${url.username}${url.password}${url.search}${url.hash}` === '';
   if (isPlain && (url.protocol === 'http:' || url.protocol === 'https:')) return url;
   // Show only part of a URL, since a password in it must not reach a log.
   throw invalidOption(
-    `peers.${id}`,
+    name,
     url === undefined ? withoutLogin(address) : `${url.protocol}//${url.host}…`,
     "give an http: or https: address without user, query and fragment, such as 'https://a:7400'",
   );
@@ -50,4 +51,72 @@ function parseAddress(id: NodeId, address: unknown): URL {
 /** Hides what may be a password in an address that cannot be parsed. */
 export function withoutLogin(address: unknown): unknown {
   return typeof address === 'string' ? address.replace(/^.*@/s, '…@').replace(/\?.*/s, '?…') : address;
+}
+
+/** The credentials of a driver, which decide the addresses that it may use. */
+export interface AddressPolicy {
+  readonly hasSecret: boolean;
+  readonly tls: object | undefined;
+}
+
+/** An address travels in a header and in the list of members. */
+const MAX_ADDRESS_LENGTH = 512;
+
+/**
+ * Parses an address that is not in `peers`.
+ * @throws GraftError `INVALID_OPTION`.
+ */
+export function parseAddress(name: string, address: unknown, policy: AddressPolicy): URL {
+  const url = parseUrl(name, address);
+  if (url.href.length > MAX_ADDRESS_LENGTH) {
+    throw invalidOption(name, url.href, `give at most ${MAX_ADDRESS_LENGTH} characters`);
+  }
+  if (url.hostname === '0.0.0.0' || url.hostname === '[::]') {
+    throw invalidOption(name, url.href, 'give the name or address at which the other nodes reach it');
+  }
+  checkAgainstPolicy(name, url, policy);
+  return url;
+}
+
+/** @throws GraftError `INVALID_OPTION`. */
+export function checkAgainstPolicy(name: string, url: URL, policy: AddressPolicy): void {
+  if (policy.tls !== undefined && url.protocol !== 'https:') {
+    throw new GraftError('INVALID_OPTION', `${name} is ${url.href} and tls is given: give https: addresses`);
+  }
+  requireLoopback(url.hostname, `${name} is ${url.href}`, policy);
+}
+
+/** Without credentials, only loopback addresses are allowed: anyone who can reach a node can depose its leader. */
+export function requireLoopback(host: string, what: string, { tls, hasSecret }: AddressPolicy): void {
+  if (tls !== undefined || hasSecret || isLoopback(host)) return;
+  throw new GraftError(
+    'INVALID_OPTION',
+    `${what}: without secret or tls only loopback addresses (127.0.0.1, ::1, localhost) are served, since whoever ` +
+      'reaches a node could vote; give all nodes a secret, or tls',
+  );
+}
+
+/** More than the members of a cluster, each with an IPv4 and an IPv6 address. */
+const MAX_RESOLVED = 64;
+
+type Lookup = (host: string, options: { readonly all: true }) => Promise<readonly { readonly address: string }[]>;
+
+/**
+ * Returns an address for each machine behind a name. A connection by name would always reach the same one, which may be
+ * the caller itself. Never rejects: a name that does not resolve is returned as it is, and the request to it fails.
+ */
+export async function resolveTarget(
+  url: URL,
+  { tls }: AddressPolicy,
+  resolve: Lookup = lookup,
+): Promise<readonly URL[]> {
+  // A gateway that terminates TLS has a certificate for its name, and not for its IP addresses.
+  if (url.protocol === 'https:' && tls === undefined) return [url];
+  const found = await resolve(url.hostname.replace(/^\[(.*)\]$/, '$1'), { all: true }).catch(() => []);
+  if (found.length <= 1) return [url];
+  return found.slice(0, MAX_RESOLVED).map(({ address }) => {
+    const one = new URL(url);
+    one.hostname = address.includes(':') ? `[${address}]` : address;
+    return one;
+  });
 }

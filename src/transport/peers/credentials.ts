@@ -1,6 +1,6 @@
 import type { PeerCertificate, SecureContext } from 'node:tls';
 import { causeText, GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
+import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import {
   checkOptions,
   checkValue,
@@ -38,6 +38,11 @@ export interface HttpTlsOptions {
    * none. Default: the id itself.
    */
   readonly names?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The ids that may be members of a cluster of replicas, besides those in `peers`: a pattern such as `'kv-*'`, or several.
+   * A certificate with any other name, such as a person's, cannot join.
+   */
+  readonly members?: string | readonly string[] | undefined;
 }
 
 /** The credentials that a node sends to others, and expects from them. */
@@ -59,11 +64,17 @@ const PATH: OptionRule = {
 const TLS_ADVICE = 'mutual TLS needs cert, key and ca, each in PEM, or certFile, keyFile and caFile';
 const BAD_SECRET = 'not 16 to 1024 visible ASCII characters: try `openssl rand -base64 32`';
 
+const MEMBER_PATTERN = /^(?=.{1,128}$)[\w-]*(?:\*[\w-]*)?$/;
+
 export const TLS_GROUP: OptionGroup = {
   prefix: 'tls.',
   names: {
     ...{ cert: true, certFile: PATH, key: true, keyFile: PATH, ca: true, caFile: PATH },
     names: true,
+    members: {
+      accepts: (members) => [members].flat().every((one) => typeof one === 'string' && MEMBER_PATTERN.test(one)),
+      advice: "give an id with at most one * for any characters, such as 'kv-*', or a list of them",
+    },
   } satisfies OptionTable<HttpTlsOptions>,
 };
 
@@ -91,6 +102,22 @@ export function certificateNameOf(id: NodeId, { names }: HttpTlsOptions): string
   return new Map(Object.entries(names ?? {})).get(id) ?? id;
 }
 
+/** Whether `id` matches `tls.members`. */
+export function matchesMembers(id: string, { members = [] }: HttpTlsOptions): boolean {
+  return [members].flat().some((pattern) => {
+    const [start = '', end] = pattern.split('*');
+    if (end === undefined) return id === start;
+    return id.length >= start.length + end.length && id.startsWith(start) && id.endsWith(end);
+  });
+}
+
+/** Whether `name` is the name in the certificate of a node: one of `ids`, or one that matches `tls.members`. */
+export function isNodeName(name: string, ids: readonly NodeId[], tls: HttpTlsOptions): boolean {
+  return [...ids, ...Object.keys(tls.names ?? {}), name].some(
+    (id) => isNodeId(id) && certificateNameOf(id, tls) === name && (ids.includes(id) || matchesMembers(id, tls)),
+  );
+}
+
 /**
  * The DNS names among the certificate's alternative names, or its common name if it has none (RFC 6125). They are
  * compared case-sensitively and without wildcards, since `a` and `A` are two ids.
@@ -107,6 +134,11 @@ export function certificateNames(certificate: PeerCertificate): readonly string[
 
 /** Settings for a TLS connection on which the other side's certificate must be for `name`. */
 export function toPeerNamed(name: string) {
+  return toPeerWhere((other) => other === name, name);
+}
+
+/** Likewise, for any name that `accepts`. `wanted` describes those in an error. */
+export function toPeerWhere(accepts: (name: string) => boolean, wanted: string) {
   return {
     rejectUnauthorized: true,
     // No sessions are resumed: a resumed one would not ask for the certificate again.
@@ -114,8 +146,8 @@ export function toPeerNamed(name: string) {
     // Check the node's name rather than the host's: if an address is reassigned, another node may respond there.
     checkServerIdentity: (_host: string, certificate: PeerCertificate) => {
       const names = certificateNames(certificate);
-      if (names.includes(name)) return undefined;
-      return new Error(`its certificate is for ${names.map(describe).join(', ')}, not for ${name}`);
+      if (names.some(accepts)) return undefined;
+      return new Error(`its certificate is for ${names.map(describe).join(', ')}, not for ${wanted}`);
     },
   };
 }

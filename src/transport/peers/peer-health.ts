@@ -9,18 +9,31 @@ export interface PeerObserver {
   report(error: GraftError): void;
   /** Nothing listens at the peer's address; see `DriverContext.peerGone`. */
   peerGone(id: NodeId): void;
+  /** Whether the peer should be running. The outage of a removed member is not reported. */
+  isExpected(id: NodeId): boolean;
+}
+
+/** The receiver of some requests. Its address may change. */
+export interface Destination {
+  /** `undefined` for an address in `join`. */
+  readonly id: NodeId | undefined;
+  readonly base: URL;
+}
+
+export function destinationText({ id, base }: Destination): string {
+  return id === undefined ? `the join address ${base.href}` : `peer ${id} at ${base.href}`;
 }
 
 /** Tracks one peer by the results of its requests, and reports each problem once. */
 export class PeerHealth {
-  readonly #name: string;
+  readonly #destination: Destination;
   readonly #observer: PeerObserver;
   #hasResponded = false;
   #failingSinceMs: number | undefined;
   #reported: number | 'outage' | undefined;
 
-  constructor(id: NodeId, address: URL, observer: PeerObserver) {
-    this.#name = `peer ${id} at ${address.href}`;
+  constructor(destination: Destination, observer: PeerObserver) {
+    this.#destination = destination;
     this.#observer = observer;
   }
 
@@ -41,15 +54,17 @@ export class PeerHealth {
     this.#failingSinceMs = undefined;
     if (this.#reported === status) return;
     this.#reported = status;
-    const text = `${this.#name} rejects the messages of this node: status ${status}, ${reason}`;
+    const text = `${destinationText(this.#destination)} rejects the messages of this node: status ${status}, ${reason}`;
     this.#observer.report(new GraftError('DRIVER_FAILED', text));
   }
 
   failed(cause: unknown, nowMs: number): void {
     this.#failingSinceMs ??= nowMs;
     if (nowMs - this.#failingSinceMs < OUTAGE_MS || this.#reported === 'outage') return;
+    const { id } = this.#destination;
+    if (id !== undefined && !this.#observer.isExpected(id)) return;
     this.#reported = 'outage';
-    const text = `${this.#name} has not answered for ${OUTAGE_MS} ms: ${causeText(cause)}`;
+    const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${causeText(cause)}`;
     this.#observer.report(new GraftError('DRIVER_DISCONNECTED', text, { cause }));
   }
 }

@@ -17,7 +17,7 @@ import { ReservedPorts } from './reserved-ports.js';
  * There is one request at a time to each peer, so messages stay in order and none is repeated. Of several waiting
  * heartbeats, only the newest is sent.
  */
-const capabilities = { ordered: true, unrepeated: true, injectable: true } as const;
+const capabilities = { ordered: true, unrepeated: true, injectable: true, changingPeers: true } as const;
 /**
  * Generous, since a busy machine drops messages that have waited for 160 ms, and the suite sends them again and again.
  */
@@ -125,6 +125,12 @@ async function mountedNetwork(): Promise<SuiteNetwork> {
         handlers.set(`/${cluster}/${id}`, driver.handler);
         return driver;
       }),
+    createMember: () => {
+      const path = `/members/${handlers.size}`;
+      const driver = new HttpRpcDriver({ address: origin + path, listen: 'mounted' });
+      handlers.set(path, driver.handler);
+      return driver;
+    },
     injectGarbage: ({ cluster, to, bytes }) => post(origin, `/${cluster}/${to}`, bytes),
     close: async () => {
       server.close().closeAllConnections();
@@ -156,6 +162,17 @@ async function ownServers(
           ...options(),
         });
       }),
+    createMember: async () => {
+      const book = await bookOf('members');
+      const port = book.all.find((each) => !book.isTaken(each)) ?? 0;
+      await book.take(port);
+      const { tls, ...others } = options();
+      return new HttpRpcDriver({
+        ...others,
+        address: `${scheme}://127.0.0.1:${port}`,
+        tls: tls && { ...tls, members: '*' },
+      });
+    },
     injectGarbage: async ({ cluster, to, bytes }) => {
       const { secret, tls } = options();
       const authorization = secret === undefined ? {} : { authorization: `Bearer ${secret}` };

@@ -8,6 +8,7 @@ import { CLIENTS } from './clients.js';
 
 /** The promises of NATS while no connection breaks. When one does, fewer hold (docs/reference/nats.md). */
 const capabilities = {
+  changingPeers: true,
   reliable: true,
   ordered: true,
   unrepeated: true,
