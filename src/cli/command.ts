@@ -27,6 +27,8 @@ export interface Command {
   readonly exits: readonly (keyof typeof EXIT)[];
   /** True if the words after `--` are a command line of their own. */
   readonly takesProgram?: boolean;
+  /** True if it has positional arguments, which it reads from `flags.words`. */
+  readonly takesWords?: boolean;
   /** True if it handles signals itself. */
   readonly ownsSignals?: boolean;
   /** Whether it streams results, and so should exit when their reader goes away. */

@@ -115,7 +115,7 @@ async function execute(
     }
     const flags = parseFlags(allFlags(command), args, env);
     isJson = flags.switch('json');
-    if (flags.words.length > 0 && name !== 'log') {
+    if (flags.words.length > 0 && command.takesWords !== true) {
       throw new UsageError(`${JSON.stringify(flags.words[0])} is not an option of graft ${name}`);
     }
     const terminal = new Terminal({ out, error, env, json: isJson, noColor: flags.switch('no-color') });

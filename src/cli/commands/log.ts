@@ -22,6 +22,7 @@ export const logCommand: Command = {
     'graft log /var/lib/owners',
   ],
   flags: [],
+  takesWords: true,
   exits: ['log'],
   async run({ flags, terminal }) {
     const [path, ...rest] = flags.words;

@@ -21,7 +21,15 @@ const CLUSTER_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** The connection flags. `served` adds the HTTP flags that only a node has. */
+const ENDPOINTS_FLAG = {
+  endpoints: {
+    value: 'URLS',
+    env: 'GRAFT_ENDPOINTS',
+    help: 'instead of --peers: URLs of some replicas, which name the others',
+  },
+} as const satisfies Flags;
+
+/** The connection flags. `served` adds the HTTP flags that only a node has, or only a client. */
 export function transportFlags(served: Flags = {}) {
   return [
     { title: 'NATS (named as in the nats CLI)', flags: NATS_FLAGS },
@@ -34,15 +42,18 @@ export function transportFlags(served: Flags = {}) {
 export function clusterClientFlags(limitMs: number, help = 'how long to wait for responses') {
   const timeout: Flag = { value: 'TIME', help, default: durationText(limitMs) };
   const flags = { ...CLUSTER_FLAGS, timeout };
-  return [{ title: 'The cluster', flags }, ...transportFlags()] as const;
+  return [{ title: 'The cluster', flags }, ...transportFlags(ENDPOINTS_FLAG)] as const;
 }
 
 /** Creates a client for the cluster named on the command line. */
 export async function openClient({ flags, env }: CommandCall): Promise<ClusterClient> {
   const cluster = flags.required('cluster');
-  const http = await readHttpFlags(flags);
+  const endpoints = flags.list('endpoints');
+  const http = await readHttpFlags(flags, { isSelected: endpoints !== undefined });
   const inquirer =
-    http === undefined ? new NatsInquirer(await natsSource(flags, env, 'graft')) : new HttpInquirer(http);
+    http === undefined
+      ? new NatsInquirer(await natsSource(flags, env, 'graft'))
+      : new HttpInquirer({ ...http, endpoints });
   return new ClusterClient({ cluster, voters: flags.list('voters'), inquirer });
 }
 
@@ -54,17 +65,20 @@ export const HTTP_FLAGS = {
 
 /** Holds paths rather than contents, because the files may be rotated while a command runs. */
 interface HttpFlagValues {
-  readonly peers: Readonly<Record<string, string>>;
+  readonly peers: Readonly<Record<string, string>> | undefined;
   readonly prefix: string;
   readonly secretFile: string | undefined;
   readonly tls: HttpTlsOptions | undefined;
 }
 
-/** Returns `undefined` without `--peers`. */
-export async function readHttpFlags(flags: FlagValues): Promise<HttpFlagValues | undefined> {
+/** Returns `undefined` without `--peers`, unless another flag has selected HTTP. */
+export async function readHttpFlags(
+  flags: FlagValues,
+  { isSelected = false } = {},
+): Promise<HttpFlagValues | undefined> {
   const peers = flags.list('peers');
-  if (peers === undefined) return undefined;
-  const pairs = peers.map((peer) => {
+  if (peers === undefined && !isSelected) return undefined;
+  const pairs = (peers ?? []).map((peer) => {
     const [, id, url] = /^([^=:@]+)=(.+)$/.exec(peer) ?? [];
     if (id === undefined || url === undefined)
       throw new UsageError(`--peers has ${describe(withoutLogin(peer))}: give ID=URL`);
@@ -74,7 +88,7 @@ export async function readHttpFlags(flags: FlagValues): Promise<HttpFlagValues |
   if (twice !== undefined)
     warn(new GraftError('INVALID_OPTION', `--peers names ${describe(twice)} twice: the last URL is used`));
   return {
-    peers: Object.fromEntries(pairs),
+    peers: peers && Object.fromEntries(pairs),
     prefix: flags.text('prefix') ?? '/cluster',
     secretFile: await readableFile('secret-file', flags.text('secret-file')),
     tls: await readTlsFlags(flags),

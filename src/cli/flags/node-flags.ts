@@ -63,15 +63,28 @@ export async function createDriver(
   { flags, env }: CommandCall,
   command: string,
 ): Promise<HttpRpcDriver | NatsRpcDriver> {
-  const http = await readHttpFlags(flags);
+  const address = flags.text('address');
+  const http = await readHttpFlags(flags, { isSelected: address !== undefined });
+  const allowAdmin = flags.switch('allow-admin');
+  const members = flags.list('tls-members');
+  if (members !== undefined && http?.tls === undefined) {
+    throw new UsageError('--tls-members is for nodes over HTTP with --tlscert, --tlskey and --tlsca');
+  }
   const allowStepDown = flags.switch('allow-step-down');
   const listenText = flags.text('listen');
   if (http !== undefined) {
     const listen = listenText === undefined ? {} : parseListenAddress(listenText);
-    return new HttpRpcDriver({ ...http, listen, allowStepDown });
+    return new HttpRpcDriver({
+      ...http,
+      tls: http.tls && { ...http.tls, members },
+      address,
+      listen,
+      allowStepDown,
+      allowAdmin,
+    });
   }
   if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP: give --peers too');
   const source = await natsSource(flags, env, `graft ${command} ${flags.required('id')}`);
   // Wait indefinitely for the first connection, as after losing one.
-  return new NatsRpcDriver(source, { allowStepDown, initTimeoutMs: MAX_TIMER_MS });
+  return new NatsRpcDriver(source, { allowStepDown, allowAdmin, initTimeoutMs: MAX_TIMER_MS });
 }

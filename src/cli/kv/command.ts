@@ -7,7 +7,7 @@ import type { Command, CommandCall } from '../command.js';
 import { EXIT, exitCodeOf, UsageError } from '../exit.js';
 import { transportFlags } from '../flags/cluster-flags.js';
 import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.js';
-import { createDriver, NODE_FLAGS, readTimingFlags, SERVING_FLAGS, TIMING_FLAGS } from '../flags/node-flags.js';
+import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flags/node-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { type KvCommand, KvMachine, type KvReplica, type KvResult } from './kv-machine.js';
@@ -26,6 +26,13 @@ const REPLICA_FLAGS = {
   },
   'keep-snapshots': { value: 'N', help: 'snapshot files to keep in DIR, for graft snapshot restore', default: '1' },
   'allow-step-down': NODE_FLAGS['allow-step-down'],
+  'allow-admin': { help: 'let graft members change the members, and graft snapshot save take backups' },
+} as const satisfies Flags;
+
+const ADDRESS_FLAGS = {
+  address: { value: 'URL', help: 'URL at which the others reach this node; selects HTTP, and makes --peers optional' },
+  'tls-members': { value: 'PATTERNS', help: "ids whose certificates may join, besides those in --peers: 'kv-*'" },
+  listen: { value: 'HOST:PORT', help: 'listen address, if different from its own URL' },
 } as const satisfies Flags;
 
 const CLIENT_FLAGS = {
@@ -55,7 +62,7 @@ export const kvCommand: Command = {
     { title: 'The node', flags: REPLICA_FLAGS },
     { title: 'Clients', flags: CLIENT_FLAGS },
     { title: 'Timings (the same on every node)', flags: TIMING_FLAGS },
-    ...transportFlags(SERVING_FLAGS),
+    ...transportFlags(ADDRESS_FLAGS),
   ],
   exits: ['unreachable', 'log'],
   run: serveKv,
