@@ -51,6 +51,7 @@ export type GraftErrorCode =
   | 'PLAIN_GRAFT_PEER'
   | 'TERM_EXHAUSTED'
   | 'POOL_FULL'
+  | 'PEER_TOO_OLD'
   | 'VOTERS_DIFFER'
   | 'VOTER_DISK_LOST'
   | 'VOTER_REPLACED'

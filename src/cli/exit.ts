@@ -43,7 +43,7 @@ export class UsageError extends Error {
 const ERRORS_BY_EXIT: readonly (readonly [exit: number, codes: readonly GraftErrorCode[]])[] = [
   [EXIT.usage, ['INVALID_CLUSTER', 'INVALID_ID', 'INVALID_OPTION', 'CONTRADICTING_TIMINGS', 'MISSING_LOG']],
   [EXIT.noLeader, ['NO_LEADER', 'NOT_LEADER', 'NO_SUCCESSOR']],
-  [EXIT.refused, ['STEP_DOWN_OFF', 'ADMIN_OFF', 'NO_HEIR', 'FOREIGN_VOTER']],
+  [EXIT.refused, ['STEP_DOWN_OFF', 'ADMIN_OFF', 'NO_HEIR', 'FOREIGN_VOTER', 'PEER_TOO_OLD']],
   [EXIT.unreachable, ['DRIVER_FAILED', 'DRIVER_DISCONNECTED', 'DRIVER_CLOSED', 'MISSING_PACKAGE']],
   [EXIT.log, ['LOG_CORRUPT', 'LOG_LOCKED', 'LOG_OWNED_BY_OTHER_ID', 'LOG_TERM_TOO_LARGE', 'LOG_READ_FAILED']],
   [EXIT.log, ['LOG_WRITE_FAILED', 'ENTRIES_LOST', 'VOTER_DISK_LOST', 'VOTER_REPLACED']],

@@ -25,6 +25,7 @@ const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['watch', async () => (await import('./commands/watch.js')).watchCommand],
   ['dashboard', async () => (await import('./dashboard/command.js')).dashboardCommand],
   ['step-down', async () => (await import('./commands/step-down.js')).stepDownCommand],
+  ['drain', async () => (await import('./commands/drain.js')).drainCommand],
   ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],

@@ -13,7 +13,8 @@ export type { ElectionName, PoolName, Session } from '../core/pool/ids.js';
 export type { LossReason } from '../core/pool/member-io.js';
 export type { Seat, VoterList } from '../core/pool/messages.js';
 export type { VoterOptions } from '../core/pool/options.js';
-export type { Shards } from '../core/pool/shards.js';
+export type { MemberMetadata } from '../core/pool/profile.js';
+export type { NamedShards, Shards } from '../core/pool/shards.js';
 export type {
   MemberElectionStatus,
   MemberStatus,
@@ -33,9 +34,11 @@ export type { Leadership, Work } from '../runtime/work/leader-task.js';
 export type { VoterJournal } from '../storage/journal/voter-journal.js';
 export { MemoryJournal } from '../storage/journal/voter-journal.js';
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
+export type { LeaderChange } from './member/leaders/leader-directory.js';
+export type { LeaderHint } from './member/leaders/leader-source.js';
 export type { PoolOptions } from './member/options.js';
-export type { LedElectionStatus, MembershipStatus, PoolEvents } from './member/pool.js';
+export type { LeaderOfOptions, LedElectionStatus, MembershipStatus, PoolEvents } from './member/pool.js';
 export { Pool } from './member/pool.js';
-export type { ShardLeadership, ShardWork } from './member/sharded-work.js';
+export type { NamedShardLeadership, NamedShardWork, ShardLeadership, ShardWork } from './member/sharded-work.js';
 export type { VoterStartOptions } from './voter/options.js';
 export { Voter, type VoterEvents } from './voter/voter.js';

@@ -29,6 +29,8 @@ export interface BucketContext {
   readonly id: NodeId;
   /** The name of the bucket. The driver creates it whenever it does not exist. */
   readonly bucket: string;
+  /** The bytes that the owner's metadata adds to a write. The bucket must accept writes of that size. */
+  readonly metadataBytes?: number | undefined;
   /** The prefix of all keys that the owner uses: dot-separated tokens. */
   readonly scope: string;
   /** The subject below which users of the same keys exchange notices and receive replies. */

@@ -51,7 +51,13 @@ describe('with more elections than a report can list', () => {
     const pools = [{ pool, sessions: 1, elections, spreads: EVEN.spreads }];
     const own = { id: parseNodeId('v1'), list: undefined, membership: 'listed', votes: true, inStepMs: 1 } as const;
     const status = () => ({ ...own, waitsFor: [], pools });
-    const answerer = new ReportBuilder({ voters: [], promiseMs: 500, status, nowMs: () => 0 });
+    const answerer = new ReportBuilder({
+      voters: [],
+      promiseMs: 500,
+      status,
+      nowMs: () => 0,
+      directoryOf: () => undefined,
+    });
     const listed = (wanted?: ElectionName) =>
       answerer.answer(1, pool, wanted)?.pools[0]?.elections.map(({ election }) => election);
     expect([listed()?.length, listed()?.[0]]).toEqual([MAX_REPORTED, 'nightly']);

@@ -8,7 +8,13 @@ import { POOL, Stage } from '../core/pool/stage.js';
 function shown(stage, voters) {
   const reports = voters.map((id) => {
     const status = () => stage.voter(id).status(stage.nowMs);
-    const report = new ReportBuilder({ voters, promiseMs: 500, status, nowMs: () => 0 }).answer(1, POOL);
+    const report = new ReportBuilder({
+      voters,
+      promiseMs: 500,
+      status,
+      nowMs: () => 0,
+      directoryOf: () => undefined,
+    }).answer(1, POOL);
     return decodePoolMessage(encodePoolMessage(report));
   });
   return overviewOf(POOL, reports).elections.map(({ leader, term }) => `${leader} leads ${term}`);

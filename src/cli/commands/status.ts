@@ -1,6 +1,7 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
 import { mayBeStalled, STALL_MS } from '../../client/problems.js';
+import { parseElectionName } from '../../core/pool/ids.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import {
   isDegraded,
@@ -22,7 +23,7 @@ import {
   TIMEOUT_FLAG,
 } from '../flags/pool-flags.js';
 import { statusLines } from '../text/cluster-text.js';
-import { overviewLines, voterLines } from '../text/pool-text.js';
+import { electionLines, overviewLines, voterLines } from '../text/pool-text.js';
 
 /** The polling interval while a node may be stalled. */
 const RECHECK_MS = 100;
@@ -79,13 +80,34 @@ export const poolStatusCommand: Command = {
   examples: [
     'graft status --pool orders',
     'graft status --pool orders --jetstream',
+    'graft status --pool orders --election tenant.17    # its leader and its last error',
     'graft status --pool orders --json | jq ".elections[].leader"',
   ],
-  flags: POOL_CLIENT_FLAGS,
+  flags: [
+    ...POOL_CLIENT_FLAGS,
+    {
+      title: 'The output',
+      flags: { election: { value: 'NAME', help: 'show only this election or shard', default: 'all' } },
+    },
+  ],
   exits: ['noLeader', 'degraded', 'unreachable'],
   async run(call) {
+    const named = call.flags.text('election');
+    const election = named === undefined ? undefined : parseElectionName(named);
     await using query = await PoolQuery.open(call);
-    const overview = await query.overview(call.signal);
+    const overview = await query.overview(call.signal, election);
+    if (election !== undefined) {
+      const state = overview.elections.find((each) => each.election === election);
+      const [problem] = overview.problems;
+      const { metadata } = overview.members.find(({ session }) => session === state?.session) ?? {};
+      const { isFailing = false, lastFailure } = problem ?? {};
+      call.terminal.result(
+        { election, ...state, metadata, isFailing, lastFailure },
+        electionLines(overview, election, call.terminal),
+      );
+      if (state?.leader === undefined) return EXIT.noLeader;
+      return isFailing ? EXIT.degraded : EXIT.done;
+    }
     call.terminal.result(overview, overviewLines(overview, call.terminal));
     return poolExitCodeFor(overview);
   },

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { type ClusterClient, type ClusterStatus, changesBetween } from '../../client/index.js';
-import { overviewOf, type PoolOverview } from '../../pool/client/pool-overview.js';
+import { overviewOf } from '../../pool/client/pool-overview.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
@@ -9,6 +9,7 @@ import { type FlagValues, INTERVAL_FLAG, readIntervalFlag } from '../flags/flags
 import { POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
 import type { Terminal } from '../output/terminal.js';
 import { changeText, statusLines } from '../text/cluster-text.js';
+import { PoolChanges } from '../text/pool-changes.js';
 import { overviewLines } from '../text/pool-text.js';
 import { clockTime } from '../text/time-text.js';
 
@@ -51,6 +52,7 @@ export const poolWatchCommand: Command = {
   details: [
     'On a terminal, shows the pool and its recent changes until Ctrl-C. Otherwise prints one line per change; with --json,',
     'one object per change: {"at", "change"}. It polls every --interval, so it misses changes that are over sooner.',
+    'Without --json, many changes in one shard group become one line.',
   ],
   examples: ['graft watch --pool orders', 'graft watch --pool orders --json --for 10m > changes.txt'],
   flags: [WATCH_FLAGS, ...POOL_CLIENT_FLAGS],
@@ -174,34 +176,22 @@ class ClusterSource implements WatchSource {
 class PoolSource implements WatchSource {
   readonly #query: PoolQuery;
   readonly #terminal: Terminal;
-  #previous: ReadonlySet<string> | undefined;
+  readonly #changes: PoolChanges;
 
   constructor(query: PoolQuery, terminal: Terminal) {
     this.#query = query;
+    // Programs that read the JSON get every change.
+    this.#changes = new PoolChanges({ summarises: !terminal.json });
     this.#terminal = terminal;
   }
 
   async poll(signal: AbortSignal): Promise<Round> {
     const overview = await this.#query.overview(signal).catch((error: unknown) => {
       // An outage is reported as a change, so that it also appears in the JSON output.
-      if (this.#previous !== undefined && error instanceof GraftError) return overviewOf(this.#query.pool, []);
+      if (this.#changes.hasBegun && error instanceof GraftError) return overviewOf(this.#query.pool, []);
       throw error;
     });
-    const facts = factsOf(overview);
-    const changes = facts
-      .filter((fact) => !this.#previous?.has(fact))
-      .map((text) => ({ text, fields: { change: text } }));
-    this.#previous = new Set(facts);
+    const changes = this.#changes.take(overview).map((text) => ({ text, fields: { change: text } }));
     return { atMs: Date.now(), statusLines: overviewLines(overview, this.#terminal), changes };
   }
-}
-
-/** Lists the state of the pool as sentences. A sentence that was not in the previous round is a change. */
-function factsOf({ elections, voters, servers, missing, troubles }: PoolOverview): readonly string[] {
-  if (voters.length === 0 && servers === undefined) return ['no voter answers'];
-  return [
-    ...elections.map(({ election, leader, term }) => `${leader ?? 'nobody'} leads ${election}, term ${term}`),
-    ...missing.map((name) => `${servers === undefined ? 'voter' : 'server'} ${name} does not answer`),
-    ...troubles.map((text) => `! ${text}`),
-  ];
 }

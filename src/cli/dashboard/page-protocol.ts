@@ -85,6 +85,7 @@ export interface HolderView {
   readonly share: number;
   /** The shards gained in the current or a recent move; negative if it gave some away. */
   readonly gained: number;
+  readonly isDraining?: boolean;
 }
 
 /** The spread of one shard group over its members. */
@@ -108,6 +109,8 @@ export interface PoolSnapshot extends Pick<Snapshot, 'sinceMs' | 'troubles' | 'c
   readonly headline: StateView;
   readonly counts: string;
   readonly spreads: readonly SpreadView[];
+  /** The shards and elections that have no leader or have failed, and the members that drain. It has untrusted text. */
+  readonly problems: readonly PoolRow[];
   readonly isOnJetstream: boolean;
   /** The voters, or on JetStream the servers that keep the bucket. */
   readonly keepers: readonly PoolRow[];

@@ -1,6 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
 import { isDegraded, isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
-import { spreadText } from '../text/pool-text.js';
+import { lastFailureText, problemText, shownProblemsOf, spreadText } from '../text/pool-text.js';
 import { elapsed } from '../text/time-text.js';
 import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
 
@@ -34,6 +34,7 @@ export class PoolObservation {
       counts: isSeen ? poolCounts(overview) : '',
       troubles: isSeen ? overview.troubles : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
       spreads,
+      problems: problemRows(overview),
       isOnJetstream: overview.servers !== undefined,
       keepers: backendRows(overview),
       elections: electionRows(overview),
@@ -49,6 +50,7 @@ export class PoolObservation {
     if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'reachable again' }]);
     for (const rowsOf of [backendRows, electionRows])
       this.#note(changesIn(rowsOf(this.#overview), rowsOf(overview), atMs));
+    this.#note(changesIn(alarmRows(this.#overview), alarmRows(overview), atMs));
     const all = new Map<string, ShardMoves>();
     for (const spread of overview.spreads) {
       const moves = this.#moves.get(spread.group) ?? new ShardMoves(spread);
@@ -90,6 +92,8 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
 function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): StateView {
   const tones = spreads.map(({ state }) => state.tone);
   if (overview.memberCount === 0) return { tone: 'bad', text: 'The pool has no members' };
+  const failing = overview.problems.filter(({ isFailing }) => isFailing);
+  if (failing.some(({ isLeaderless }) => isLeaderless)) return { tone: 'bad', text: 'Work is failing' };
   if (tones.includes('bad')) return { tone: 'bad', text: 'Shards have no leader' };
   if (electionRows(overview).some(({ tone }) => tone === 'bad'))
     return { tone: 'bad', text: 'An election has no leader' };
@@ -98,6 +102,7 @@ function poolHeadline(overview: PoolOverview, spreads: readonly SpreadView[]): S
   if (servers === undefined && voters.filter(({ votes }) => votes).length < quorumSize(voterCount)) {
     return { tone: 'bad', text: 'The voters have no quorum' };
   }
+  if (failing.length > 0) return { tone: 'warn', text: 'Work is failing' };
   if (tones.includes('warn')) return { tone: 'warn', text: 'Shards are moving' };
   if (isDegraded(overview)) return { tone: 'warn', text: 'The pool is degraded' };
   if (servers === undefined && voterCount === 1) return { tone: 'warn', text: 'The pool depends on a single voter' };
@@ -146,6 +151,28 @@ function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] 
       if (leader === undefined) return { name, tone: 'bad', text: 'has no leader', detail: '' };
       return { name, tone: 'good', text: `is led by ${leader}`, detail: `term ${term}` };
     });
+}
+
+function problemRows(overview: PoolOverview): readonly PoolRow[] {
+  const rows = shownProblemsOf(overview).map((problem): PoolRow => {
+    const tone = problem.isFailing || problem.isLeaderless ? 'bad' : 'warn';
+    return { name: problem.election, tone, text: problemText(problem), detail: lastFailureText(problem) };
+  });
+  return [...rows, ...drainingRows(overview)];
+}
+
+function drainingRows({ members }: PoolOverview): readonly PoolRow[] {
+  const names = new Set(members.filter(({ isDraining }) => isDraining).map(({ member }) => `member ${member}`));
+  return [...names].map((name) => ({ name, tone: 'warn', text: 'is draining', detail: '' }));
+}
+
+/** The problems that go into the list of changes. Shards that lack a leader during a move would flood it. */
+function alarmRows(overview: PoolOverview): readonly PoolRow[] {
+  const failed = overview.problems.filter(({ lastFailure }) => lastFailure !== undefined);
+  const rows = failed.map(
+    ({ election }): PoolRow => ({ name: election, tone: 'warn', text: 'has failed', detail: '' }),
+  );
+  return [...rows, ...drainingRows(overview)];
 }
 
 function counted(count: number, what: string): string {

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
-import { parsePoolName } from '../../core/pool/ids.js';
+import { type ElectionName, parsePoolName } from '../../core/pool/ids.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import type { PoolName } from '../../pool/index.js';
@@ -98,8 +98,8 @@ export class PoolQuery implements AsyncDisposable {
     return new PoolQuery(pool, readTimeoutFlag(call.flags), await openPoolClient(call, pool));
   }
 
-  overview(signal: AbortSignal): Promise<PoolOverview> {
-    return this.#client.overview(this.pool, { timeoutMs: this.limitMs, signal });
+  overview(signal: AbortSignal, election?: ElectionName): Promise<PoolOverview> {
+    return this.#client.overview(this.pool, { timeoutMs: this.limitMs, signal }, election);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

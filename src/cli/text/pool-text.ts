@@ -1,9 +1,11 @@
+import { MAX_METADATA_LENGTH, shortLine } from '../../core/pool/profile.js';
+import type { ElectionProblem } from '../../pool/client/election-problems.js';
 import { isShardOf, type PoolOverview, type SpreadOverview } from '../../pool/client/pool-overview.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { scheduleLines } from './schedule-text.js';
 import { brief, elapsed } from './time-text.js';
 
-const MAX_LEADERLESS = 10;
+const MAX_SHOWN_PROBLEMS = 20;
 
 /** Why a voter does not vote. */
 const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], string>> = {
@@ -16,16 +18,17 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
 /** Renders the status of a pool for the terminal. */
 export function overviewLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
   const { pool, memberCount, electionCount, elections, spreads, voters, servers } = overview;
-  // Shards are counted, not listed. The first few without a leader are named, as a starting point for debugging.
-  const named = elections.filter(({ election }) => !isShardOf(spreads, election));
-  const leaderless = elections.filter(({ election, leader }) => leader === undefined && isShardOf(spreads, election));
-  const listed = [...named, ...leaderless.slice(0, MAX_LEADERLESS)];
+  // Shards are counted, and named only if they have a problem.
+  const listed = elections.filter(({ election }) => !isShardOf(spreads, election));
+  const draining = overview.members.filter(({ isDraining }) => isDraining).map(({ member }) => member);
   const counted = spreads.reduce((sum, { shards }) => sum + shards, 0);
-  const unnamed = Math.max(0, electionCount - named.length - counted);
+  const unnamed = Math.max(0, electionCount - listed.length - counted);
   return [
     `${terminal.paint('bold', pool)}: ${count(memberCount, 'member')}, ${count(electionCount, 'election')}`,
+    ...(draining.length > 0 ? [terminal.paint('yellow', `draining: ${draining.join(', ')}`)] : []),
     ...spreads.flatMap((spread) => ['', ...spreadLines(spread, terminal)]),
     '',
+    ...problemLines(overview, terminal),
     ...(listed.length === 0
       ? []
       : table([
@@ -46,6 +49,70 @@ export function overviewLines(overview: PoolOverview, terminal: Terminal): reado
     ...(listed.length + unnamed > 0 ? [''] : []),
     ...scheduleLines(overview.schedules, terminal),
     ...(servers === undefined ? voterLines(overview, terminal) : serverLines({ ...overview, servers }, terminal)),
+  ];
+}
+
+/** The problems that the table of elections does not show. */
+export function shownProblemsOf({ problems, spreads }: PoolOverview): readonly ElectionProblem[] {
+  return problems.filter(({ election, lastFailure }) => lastFailure !== undefined || isShardOf(spreads, election));
+}
+
+function problemLines(overview: PoolOverview, terminal: Terminal): readonly string[] {
+  const problems = shownProblemsOf(overview);
+  if (problems.length === 0) return [];
+  const rows = problems.slice(0, MAX_SHOWN_PROBLEMS).map((problem) => {
+    const colour = problem.isLeaderless || problem.isFailing ? 'red' : 'yellow';
+    return [problem.election, terminal.paint(colour, problemText(problem)), lastFailureText(problem)];
+  });
+  return [
+    ...table([['needs attention', 'state', 'last error'].map((heading) => terminal.paint('dim', heading)), ...rows]),
+    ...(problems.length > MAX_SHOWN_PROBLEMS ? ['and more: see --json, or name one with --election'] : []),
+    '',
+  ];
+}
+
+export function problemText({ isLeaderless, isFailing }: ElectionProblem): string {
+  if (isFailing) return isLeaderless ? 'failing, no leader' : 'failing';
+  return isLeaderless ? 'no leader' : 'failed recently';
+}
+
+export function lastFailureText({ lastFailure }: ElectionProblem): string {
+  if (lastFailure === undefined) return '';
+  return `${elapsed(lastFailure.agoMs)} ago on ${lastFailure.member}: ${workErrorText(lastFailure)}`;
+}
+
+export function workErrorText({ error }: { readonly error: string }): string {
+  return error === '' ? 'the work makes no progress' : error;
+}
+
+/** Renders all that is known about one election or shard, from an overview that was queried for it. */
+export function electionLines(overview: PoolOverview, election: string, terminal: Terminal): readonly string[] {
+  const {
+    pool,
+    elections,
+    members,
+    problems: [problem],
+    troubles,
+  } = overview;
+  const state = elections.find((each) => each.election === election);
+  const { metadata = {} } = members.find(({ session }) => session === state?.session) ?? {};
+  const draining = members.filter(({ isDraining }) => isDraining).map(({ member }) => member);
+  const nobody = state === undefined ? `nobody: no member of pool ${pool} campaigns for it` : 'nobody';
+  const rows = [
+    ['leader', state?.leader === undefined ? terminal.paint('red', nobody) : `${state.leader}, term ${state.term}`],
+    ['metadata', Object.keys(metadata).length === 0 ? '' : shortLine(JSON.stringify(metadata), MAX_METADATA_LENGTH)],
+    ['state', problem === undefined ? '' : problemText(problem)],
+    ['last error', problem === undefined ? '' : lastFailureText(problem)],
+    ['draining', state?.leader === undefined ? draining.join(', ') : ''],
+  ];
+  return [
+    terminal.paint('bold', election),
+    ...table(
+      rows
+        .filter(([, value]) => value !== '')
+        .map(([name = '', value = '']) => [`  ${terminal.paint('dim', name)}`, value]),
+    ),
+    ...warningLines(troubles, terminal),
   ];
 }
 
@@ -104,9 +171,13 @@ const MAX_BARS = 40;
 /** Draws a bar for each member's shards, with a line at the fair share, so that an uneven spread shows at a glance. */
 export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonly string[] {
   const { group, shards, holders } = spread;
-  const share = shards / Math.max(1, holders.length);
+  const share = Math.max(1, shards) / Math.max(1, activeCount(spread));
   const shown = holders.slice(0, MAX_BARS);
-  const rows = shown.map(({ member, led }) => [`  ${member}`, String(led).padStart(6), bar(led / share, terminal)]);
+  const rows = shown.map(({ member, led, isDraining }) => [
+    `  ${member}`,
+    String(led).padStart(6),
+    isDraining ? terminal.paint('yellow', 'draining') : bar(led / share, terminal),
+  ]);
   const more = holders.length - shown.length;
   return [
     `${terminal.paint('bold', group)}: ${grouped(shards)} shards over ${grouped(holders.length)} members, ${state(spread, terminal)}`,
@@ -121,15 +192,21 @@ function state(spread: SpreadOverview, terminal: Terminal): string {
 }
 
 /** Summarises how far the spread is from even. */
-export function spreadText({ shards, holders, leaderless, toMove }: SpreadOverview): string {
+export function spreadText(spread: SpreadOverview): string {
+  const { shards, leaderless, toMove } = spread;
   const open = [
     ...(leaderless > 0 ? [`${grouped(leaderless)} without a leader`] : []),
     ...(toMove > 0 ? [`${grouped(toMove)} still to move`] : []),
   ];
   if (open.length > 0) return open.join(', ');
-  const least = Math.floor(shards / holders.length);
-  const each = shards % holders.length === 0 ? grouped(least) : `${grouped(least)} or ${grouped(least + 1)}`;
+  const members = Math.max(1, activeCount(spread));
+  const least = Math.floor(shards / members);
+  const each = shards % members === 0 ? grouped(least) : `${grouped(least)} or ${grouped(least + 1)}`;
   return `evenly spread: ${each} each`;
+}
+
+function activeCount({ holders }: SpreadOverview): number {
+  return holders.filter(({ isDraining }) => isDraining !== true).length;
 }
 
 /** @param shares the number of fair shares that a member leads. */

@@ -1,6 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId } from './ids.js';
+import type { MemberProfile } from './profile.js';
 import type { ShardOffer } from './shards.js';
 
 /**
@@ -25,6 +26,8 @@ export interface Frame {
   readonly groups?: readonly ShardOffer[] | undefined;
   /** The same for groups with named shards. Voters of release 03c27d7 would take them for numbered ones. */
   readonly namedGroups?: readonly ShardOffer[] | undefined;
+  /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
+  readonly profile?: MemberProfile | undefined;
 }
 
 export interface VoterEpoch {

@@ -1,8 +1,8 @@
 import type { BackOffOptions } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
-import { describe, isNodeId } from '../../base/names.js';
+import { describe, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
 import { checkOptions, integerIn, type OptionTable, required } from '../../base/options.js';
-import { type ElectionName, isElectionName, parseElectionName } from './ids.js';
+import { type ElectionName, parseElectionName } from './ids.js';
 
 /** A shard within its group: its number or its name. A name that reads as a number is that number. */
 export type ShardKey = number | string;
@@ -56,11 +56,6 @@ export const MAX_REFUSED = 400;
 /** About as many as voters elect at once. More would wait for their turn without a leader. */
 export const DEFAULT_MAX_MOVES = 1_000;
 
-export interface ShardPlace {
-  readonly group: ElectionName;
-  readonly shard: number;
-}
-
 /** A group of shards, as given to `Pool.lead`. */
 export interface Shards {
   /** The number of shards, the same in every instance. 1 to 1000000. */
@@ -77,40 +72,68 @@ export interface Shards {
   readonly maxMoves?: number | undefined;
 }
 
+/** A group of shards with names, such as tenant ids, as given to `Pool.lead`. */
+export interface NamedShards extends Omit<Shards, 'shards'> {
+  /**
+   * At most 1000 different names, in any order, each of 1 to 64 letters, digits, `_` and `-`. Shard `acme` is the
+   * election `<name>.acme`. The list may be empty, and `Pool.setShards` changes it.
+   */
+  readonly shards: readonly string[];
+}
+
 const SHARDS_OPTIONS: OptionTable<Shards> = {
   shards: required(integerIn(1, MAX_SHARDS)),
   name: true,
   maxMoves: integerIn(1, MAX_SHARDS),
 };
 
-export function parseShards(given: Shards): ShardGroup {
+export function parseShards(given: Shards | NamedShards): ShardGroup {
   if (typeof given !== 'object' || given === null) {
     const text = `lead() was given ${describe(given)}: give the name of an election, or { shards: 1000 }`;
     throw new GraftError('INVALID_OPTION', text);
   }
-  checkOptions(given, { prefix: '', names: SHARDS_OPTIONS });
+  const isNamed = typeof given.shards === 'object' && given.shards !== null;
+  checkOptions(given, { prefix: '', names: isNamed ? { ...SHARDS_OPTIONS, shards: true } : SHARDS_OPTIONS });
   const { shards, name = 'shard', maxMoves } = given;
   const group = parseElectionName(name);
+  if (typeof shards !== 'number') return withShardNames({ group, shards: 0, maxMoves }, shards);
   // Throws if the shards' names would be too long.
   electionOf(group, shards);
   return { group, shards, maxMoves };
 }
 
+/** Returns the group with a copy of this list. @throws GraftError `INVALID_OPTION`. */
+export function withShardNames(group: ShardGroup, given: readonly string[]): ShardGroup {
+  const invalid = (text: string) => new GraftError('INVALID_OPTION', text);
+  if (!Array.isArray(given)) throw invalid(`shards is ${describe(given)}: give an array of names, such as ['acme']`);
+  if (given.length > MAX_SHARD_NAMES) {
+    throw invalid(
+      `shards has ${given.length} names, and the limit is ${MAX_SHARD_NAMES}: hash the names to numbered shards instead`,
+    );
+  }
+  const maxLength = Math.min(MAX_SHARD_NAME_LENGTH, MAX_NAME_LENGTH - group.group.length - 1);
+  const names = new Set<string>();
+  for (const [index, name] of given.entries()) {
+    if (!isShardName(name) || name.length > maxLength) {
+      throw invalid(
+        `shards[${index}] is ${describe(name)}: a shard's name is a string of 1 to ${maxLength} letters, digits, '_' and '-'`,
+      );
+    }
+    if (names.has(name)) throw invalid(`shards names ${describe(name)} twice: remove one`);
+    names.add(name);
+  }
+  return { ...group, shards: names.size, names: [...names] };
+}
+
+/** Orders names as people expect: `tenant.9` before `tenant.10`. */
+export function compareNames(one: string, other: string): number {
+  const padded = (name: string) => name.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
+  const [a, b] = [`${padded(one)} ${one}`, `${padded(other)} ${other}`];
+  return a < b ? -1 : Number(a > b);
+}
+
 export function electionOf(group: ElectionName, shard: ShardKey): ElectionName {
   return parseElectionName(`${group}.${shard}`);
-}
-
-/** The group of a shard's election; any other election is returned unchanged. */
-export function groupOf(election: ElectionName): ElectionName {
-  return shardOf(election)?.group ?? election;
-}
-
-/** `undefined` if the name does not end with a number. */
-export function shardOf(election: ElectionName): ShardPlace | undefined {
-  const dot = election.lastIndexOf('.');
-  if (dot <= 0 || !SHARD.test(election.slice(dot + 1))) return undefined;
-  const group = election.slice(0, dot);
-  return isElectionName(group) ? { group, shard: Number(election.slice(dot + 1)) } : undefined;
 }
 
 /** The group and shard that an election would be, if there is such a group; `undefined` for a name without a dot. */

@@ -40,6 +40,8 @@ export interface ShardSpread {
   readonly shards: number;
   /** Includes members that lead nothing. */
   readonly holders: readonly ShardHolder[];
+  /** Set if the shards have names instead of numbers. */
+  readonly isNamed?: boolean | undefined;
 }
 
 export interface ShardHolder {

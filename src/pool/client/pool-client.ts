@@ -1,6 +1,6 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
-import { parseNodeId } from '../../base/names.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
@@ -17,6 +17,8 @@ const QUIET_MS = 50;
 export interface QueryOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** A member to wait for, and to list even if there are too many to list them all. */
+  readonly member?: NodeId | undefined;
 }
 
 /** Queries a pool from outside, without being a member or a voter. */
@@ -30,6 +32,8 @@ export interface PoolClient extends AsyncDisposable {
   readonly refusal: GraftError | undefined;
   /** Asks a member to step down. There is no response: poll {@link overview} for the result. */
   requestStepDown(pool: PoolName, session: Session, election: ElectionName): void;
+  /** Asks a member to drain or to resume. There is no response either. */
+  requestDrain(pool: PoolName, session: Session, isDraining: boolean): void;
 }
 
 /** Queries the voters, about one pool or about themselves. */
@@ -73,7 +77,7 @@ export class VoterClient implements PoolClient {
    * Resolves once all voters have responded, or after the timeout.
    * @throws GraftError `DRIVER_FAILED` if none has.
    */
-  async reports({ timeoutMs, signal }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
+  async reports({ timeoutMs, signal, member }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
     const reports = new VoterReports();
     const complete = new AbortController();
     this.#onReport = (report) => {
@@ -81,7 +85,7 @@ export class VoterClient implements PoolClient {
       if (reports.isComplete) complete.abort();
     };
     const subject = this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool);
-    this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election });
+    this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election, member });
     await pause(timeoutMs, AbortSignal.any([complete.signal, signal]));
     signal.throwIfAborted();
     if (reports.all.length > 0) return reports.all;
@@ -94,7 +98,7 @@ export class VoterClient implements PoolClient {
   }
 
   async overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview> {
-    return overviewOf(pool, await this.reports(options, election));
+    return overviewOf(pool, await this.reports(options, election), election);
   }
 
   get refusal(): GraftError | undefined {
@@ -103,6 +107,10 @@ export class VoterClient implements PoolClient {
 
   requestStepDown(pool: PoolName, session: Session, election: ElectionName): void {
     this.#channel?.send(toMember(pool, session), { kind: 'stepDown', election });
+  }
+
+  requestDrain(pool: PoolName, session: Session, isDraining: boolean): void {
+    this.#channel?.send(toMember(pool, session), { kind: 'drain', isDraining });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -148,7 +156,11 @@ export class BucketClient implements PoolClient {
     return client;
   }
 
-  async overview(pool: PoolName, { timeoutMs, signal }: QueryOptions): Promise<PoolOverview> {
+  async overview(
+    pool: PoolName,
+    { timeoutMs, signal, member }: QueryOptions,
+    election?: ElectionName,
+  ): Promise<PoolOverview> {
     this.#reports.clear();
     const endMs = performance.now() + timeoutMs;
     const describing = this.#bucket?.describe();
@@ -159,9 +171,12 @@ export class BucketClient implements PoolClient {
       await pause(QUIET_MS, signal);
       signal.throwIfAborted();
       if (this.#refusal !== undefined) throw this.#refusal;
-      const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket);
-      const isLed = overview.elections.length > 0 && isAllLed(overview);
-      if (performance.now() >= endMs || (isLed && received === this.#reports.size)) return overview;
+      const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket, election);
+      const isComplete =
+        member === undefined
+          ? overview.elections.length > 0 && isAllLed(overview)
+          : overview.members.some((each) => each.member === member);
+      if (performance.now() >= endMs || (isComplete && received === this.#reports.size)) return overview;
     }
   }
 
@@ -171,6 +186,10 @@ export class BucketClient implements PoolClient {
 
   requestStepDown(_pool: PoolName, session: Session, election: ElectionName): void {
     this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'stepDown', session, election }));
+  }
+
+  requestDrain(_pool: PoolName, session: Session, isDraining: boolean): void {
+    this.#bucket?.tell(MEMBERS_EAR, encodeRecord({ kind: 'drain', session, isDraining }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

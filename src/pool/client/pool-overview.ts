@@ -1,13 +1,22 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
-import type { ElectionName, Session } from '../../core/pool/ids.js';
+import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
 import { describeBucket, isSameBucket } from '../../core/pool/jetstream/bucket-identity.js';
-import { shardOf } from '../../core/pool/shards.js';
+import { MAX_CLAIMS } from '../../core/pool/messages.js';
+import type { ReportedMember } from '../../core/pool/profile.js';
+import { compareNames, splitShard } from '../../core/pool/shards.js';
 import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
 import type { BucketServer, BucketServers } from '../../transport/nats/jetstream/stream-settings.js';
 import type { MemberReport } from '../../wire/pool/bucket-json.js';
 import type { ElectionReport, PoolReport, Report } from '../../wire/pool/codec.js';
+import {
+  type ElectionProblem,
+  type MemberOverview,
+  memberOverviewOf,
+  mergeMembers,
+  problemsOf,
+} from './election-problems.js';
 import { schedulesOf } from './schedule-overview.js';
 
 /** The state of a pool, merged from the reports of all voters or, on JetStream, of all members. */
@@ -18,6 +27,12 @@ export interface PoolOverview {
   /** Sorted by name. May omit some if there are too many. */
   readonly elections: readonly ElectionOverview[];
   readonly spreads: readonly SpreadOverview[];
+  /** Sorted by name. May omit some if there are too many. Empty if the voters run release 03c27d7. */
+  readonly members: readonly MemberOverview[];
+  /** The members that are known to run release 03c27d7, which reports no failures and cannot drain. JetStream only. */
+  readonly outdated: readonly string[];
+  /** The elections and shards that have no leader or have failed. If the query named an election, only that one. */
+  readonly problems: readonly ElectionProblem[];
   readonly voters: readonly Omit<Report, 'kind' | 'asker' | 'pools'>[];
   readonly notInStep: readonly VoterLag[];
   /** Absent if there are none. JetStream only, since voters know nothing of schedules. */
@@ -44,12 +59,12 @@ export interface ElectionOverview {
   readonly standingBy: number;
 }
 
-export function overviewOf(pool: string, reports: readonly Report[]): PoolOverview {
+export function overviewOf(pool: string, reports: readonly Report[], wanted?: ElectionName): PoolOverview {
   const ofPool = reports.flatMap((report) => report.pools);
   const max = (count: (one: Report['pools'][number]) => number) => Math.max(0, ...ofPool.map(count));
   const names = new Set(ofPool.flatMap(({ elections }) => elections.map(({ election }) => election)));
   const quorum = quorumSize(votersOf(reports).length);
-  const seen = [...names].sort().flatMap((election) => {
+  const seen = [...names].sort(compareNames).flatMap((election) => {
     const listed = ofPool.map(({ elections }) => elections.find((each) => each.election === election));
     const overview = electionOf(
       election,
@@ -62,6 +77,7 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
     );
     return overview.leader === undefined && isUnsure ? [] : [overview];
   });
+  const members = mergeMembers(ofPool.flatMap((each) => each.members ?? []));
   const spreads = spreadsOf(ofPool, quorum);
   const memberCount = max((each) => each.memberCount);
   const noMembers = `the voters see no member of pool ${pool}: nobody leads. Start the service, or check the pool's name`;
@@ -71,6 +87,9 @@ export function overviewOf(pool: string, reports: readonly Report[]): PoolOvervi
     electionCount: max(({ electionCount }) => electionCount),
     elections: seen,
     spreads,
+    members: members.map(memberOverviewOf),
+    outdated: [],
+    problems: problemsOf(leaderlessOf(seen), members, wanted),
     voters: reports.map(({ kind: _kind, asker: _asker, pools: _pools, ...voter }) => voter),
     notInStep: notInStepOf(reports, spreads, quorum),
     missing: missingOf(reports),
@@ -82,6 +101,7 @@ export function overviewOfMembers(
   pool: string,
   reports: readonly MemberReport[],
   { servers, trouble, isSilent = false }: BucketServers,
+  wanted?: ElectionName,
 ): PoolOverview {
   const newest = new Map<ElectionName, ElectionOverview>();
   for (const { member, session, elections: all } of reports) {
@@ -92,7 +112,17 @@ export function overviewOfMembers(
       newest.set(election, { election, ...who, term, promiseLeftMs, standingBy: 0 });
     }
   }
-  const elections = [...newest.values()].sort((one, other) => (one.election < other.election ? -1 : 1));
+  // Members list only the shards that they have taken.
+  for (const election of shardsOf(reports)) {
+    if (newest.has(election)) continue;
+    newest.set(election, { election, leader: undefined, session: undefined, term: 0, promiseLeftMs: 0, standingBy: 0 });
+  }
+  const elections = [...newest.values()].sort((one, other) => compareNames(one.election, other.election));
+  const members = mergeMembers(
+    reports.map(({ member, session, elections: all, profile }) => {
+      return { member, session, led: all.filter(({ term }) => term !== undefined).length, profile };
+    }),
+  );
   const missing = servers.filter(({ answers }) => !answers).map(({ server }) => server);
   const silence = reports.length === 0 ? [`no member of pool ${pool} answers: nobody leads`] : [];
   const troubles = [...silence, ...(trouble === undefined ? [] : [trouble])];
@@ -108,6 +138,9 @@ export function overviewOfMembers(
     electionCount,
     elections,
     spreads,
+    members: members.map(memberOverviewOf),
+    outdated: members.filter(({ profile }) => profile === undefined).map(({ member }) => member),
+    problems: problemsOf(leaderlessOf(elections), members, wanted),
     voters: [],
     notInStep: [],
     ...(schedules.length > 0 && { schedules }),
@@ -116,6 +149,19 @@ export function overviewOfMembers(
     missing,
     troubles: [...troubles, ...bucketTroubleOf(reports)],
   };
+}
+
+function leaderlessOf(elections: readonly ElectionOverview[]): readonly ElectionName[] {
+  return elections.filter(({ leader }) => leader === undefined).map(({ election }) => election);
+}
+
+/** The shards that any member can take. */
+function shardsOf(reports: readonly Pick<MemberReport, 'groups'>[]): ReadonlySet<ElectionName> {
+  const all = reports.flatMap(({ groups }) => groups);
+  const names = all.flatMap(({ group, shards, names }) =>
+    (names ?? [...Array(Math.min(shards, MAX_CLAIMS)).keys()]).map((shard) => `${group}.${shard}`),
+  );
+  return new Set([...new Set(names)].filter(isElectionName));
 }
 
 export function isAllLed({ elections, spreads }: PoolOverview): boolean {
@@ -182,8 +228,8 @@ export function lacksLeader(overview: PoolOverview): boolean {
 }
 
 /** Whether something needs an operator, even if every election has a leader. */
-export function isDegraded({ missing, troubles, notInStep }: PoolOverview): boolean {
-  return missing.length + troubles.length + notInStep.length > 0;
+export function isDegraded({ missing, troubles, notInStep, problems }: PoolOverview): boolean {
+  return missing.length + troubles.length + notInStep.length > 0 || problems.some(({ isFailing }) => isFailing);
 }
 
 /** Returns the voters of other sets that any of these reports names (rule P13, voter sets). */
@@ -256,7 +302,7 @@ export function notInStepOf(
 /** The distribution of a shard group over its members, merged from all reports. */
 export interface SpreadOverview extends ShardSpread {
   /** Sorted by name. `share` is the number of shards that each leads once the group is balanced. */
-  readonly holders: readonly (ShardHolder & { readonly share: number })[];
+  readonly holders: readonly (ShardHolder & { readonly share: number; readonly isDraining?: true })[];
   readonly leaderless: number;
   /** How many shards must still move until the group is balanced. */
   readonly toMove: number;
@@ -265,10 +311,12 @@ export interface SpreadOverview extends ShardSpread {
 export function spreadsOf(reports: readonly PoolReport[], quorum: number): readonly SpreadOverview[] {
   const all = reports.flatMap(({ spreads }) => spreads);
   const groups = [...new Set(all.map(({ group }) => group))].sort();
+  const draining = drainingOf(reports.flatMap(({ members = [] }) => members));
   return groups.map((group) => {
     const listed = all.filter((each) => each.group === group);
     const shards = Math.max(...listed.map((each) => each.shards));
-    return spreadOf({ group, shards, holders: holdersOf(listed, quorum) });
+    const isNamed = listed.some((each) => each.isNamed === true);
+    return spreadOf({ group, shards, isNamed, holders: holdersOf(listed, quorum) }, draining);
   });
 }
 
@@ -279,20 +327,29 @@ export function spreadsOfMembers(
 ): readonly SpreadOverview[] {
   const all = reports.flatMap(({ groups }) => groups);
   return [...new Set(all.map(({ group }) => group))].sort().map((group) => {
-    const shards = Math.max(...all.filter((each) => each.group === group).map((each) => each.shards));
-    const ofGroup = elections.filter(({ election }) => isShardOf([{ group, shards }], election));
+    const offers = all.filter((each) => each.group === group);
+    const isNamed = offers.some(({ names }) => names !== undefined);
+    const known = shardsOf([{ groups: offers }]);
+    const shards = known.size;
+    const ofGroup = elections.filter(({ election }) => known.has(election));
     const holders = reports.flatMap(({ member, session, groups }) => {
       const led = ofGroup.filter((each) => each.session === session).length;
       // A member that has left the group leads its shards until their work has drained.
       return led > 0 || groups.some((each) => each.group === group) ? [{ member, session, led }] : [];
     });
-    return spreadOf({ group, shards, holders });
+    return spreadOf({ group, shards, isNamed, holders }, drainingOf(reports));
   });
 }
 
+function drainingOf(members: readonly Pick<ReportedMember, 'session' | 'profile'>[]): ReadonlySet<Session> {
+  return new Set(members.filter(({ profile }) => profile?.isDraining === true).map(({ session }) => session));
+}
+
 export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], election: ElectionName): boolean {
-  const place = shardOf(election);
-  return spreads.some(({ group, shards }) => place?.group === group && place.shard < shards);
+  const place = splitShard(election);
+  return spreads.some(({ group, shards, isNamed }) => {
+    return place?.group === group && (isNamed === true || (typeof place.key === 'number' && place.key < shards));
+  });
 }
 
 /** A member leads as many shards as a quorum reports. A single voter may have just restarted. */
@@ -308,15 +365,29 @@ function holdersOf(listed: readonly ShardSpread[], quorum: number): readonly Sha
   });
 }
 
-function spreadOf({ group, shards, holders: unsorted }: ShardSpread): SpreadOverview {
+function spreadOf(
+  { group, shards, isNamed, holders: unsorted }: ShardSpread,
+  draining: ReadonlySet<Session>,
+): SpreadOverview {
   const sorted = unsorted.toSorted(
     (one, other) => one.member.localeCompare(other.member, 'en', { numeric: true }) || one.session - other.session,
   );
-  const base = Math.floor(shards / sorted.length);
+  const active = sorted.filter(({ session }) => !draining.has(session));
+  const base = Math.floor(shards / active.length);
   // The remainder goes to the members that already lead the most.
-  const withExtra = new Set(sorted.toSorted((one, other) => other.led - one.led).slice(0, shards % sorted.length));
-  const holders = sorted.map((holder) => ({ ...holder, share: withExtra.has(holder) ? base + 1 : base }));
+  const withExtra = new Set(active.toSorted((one, other) => other.led - one.led).slice(0, shards % active.length));
+  const holders = sorted.map((holder) => {
+    if (draining.has(holder.session)) return { ...holder, share: 0, isDraining: true as const };
+    return { ...holder, share: withExtra.has(holder) ? base + 1 : base };
+  });
   const allLed = holders.reduce((sum, { led }) => sum + led, 0);
   const toMove = holders.reduce((sum, { led, share }) => sum + Math.max(0, led - share), 0);
-  return { group, shards, holders, leaderless: Math.max(0, shards - allLed), toMove };
+  return {
+    group,
+    shards,
+    ...(isNamed === true && { isNamed }),
+    holders,
+    leaderless: Math.max(0, shards - allLed),
+    toMove,
+  };
 }

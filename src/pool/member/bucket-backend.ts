@@ -6,6 +6,7 @@ import type { BucketAction, BucketAnswer } from '../../core/pool/jetstream/recor
 import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
+import type { Timers } from '../../runtime/clock.js';
 import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
 import {
   decodeElectionRecord,
@@ -21,8 +22,10 @@ import {
   sessionKey,
 } from '../../wire/pool/bucket-json.js';
 import { BucketScheduleStore } from './bucket-schedule-store.js';
+import { BucketLeaders } from './leaders/bucket-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { BucketSettings, PoolSettings } from './options.js';
+import type { OwnProfile } from './own-profile.js';
 
 /** A session's key expires long after every member has seen that the session has ended. */
 const KEEP_SESSION_SECONDS = 7 * 86_400;
@@ -37,26 +40,31 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly scheduleStore: BucketScheduleStore;
   readonly #settings: PoolSettings;
   readonly #bucketSettings: BucketSettings;
-  /** The size of each shard group that this member has joined. */
-  readonly #shards = new Map<ElectionName, number>();
+  readonly #profile: OwnProfile;
+  readonly #groups = new Map<ElectionName, ShardGroup>();
+  #leaders: BucketLeaders | undefined;
   #listener: MemberListener | undefined;
   #bucket: OpenBucket | undefined;
   /** When the first request since the last response was sent. */
   #requestedMs: number | undefined;
   #isSilenceReported = false;
+  #lastRequest = 0;
+  /** Numbers the requests of schedules and lookups below zero, to tell their replies from those to the rules. */
+  readonly #nextRequest = (): number => --this.#lastRequest;
 
-  constructor(settings: PoolSettings, bucketSettings: BucketSettings) {
+  constructor(settings: PoolSettings, bucketSettings: BucketSettings, profile: OwnProfile) {
     const { promiseMs } = bucketSettings;
     this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs }, rng: settings.rng });
     this.promiseMs = promiseMs;
-    this.scheduleStore = new BucketScheduleStore(settings.pool, settings.host.clock);
+    this.scheduleStore = new BucketScheduleStore(settings.pool, settings.host.clock, this.#nextRequest);
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
+    this.#profile = profile;
   }
 
   /** Resolves once the bucket responds. */
   async open(owner: BackendOwner<FromBucket>): Promise<void> {
-    const { pool, member, signal } = this.#settings;
+    const { pool, member, metadata, signal } = this.#settings;
     const { driver, bucket } = this.#bucketSettings;
     const { listener } = owner;
     // A message that arrives while the bucket is being opened would start the rules before `start`.
@@ -68,25 +76,34 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       {
         id: member.name,
         bucket,
+        metadataBytes: metadata === '' ? 0 : Buffer.byteLength(JSON.stringify({ metadata })),
         scope: pool,
         subject: `graft-pool.${pool}`,
         ear: MEMBERS_EAR,
         answered: (number, reply) => {
-          if (this.scheduleStore.receive(number, reply)) return;
+          if (number < 0) {
+            this.scheduleStore.receive(number, reply);
+            this.#leaders?.receive(number, reply);
+            return;
+          }
           this.#requestedMs = undefined;
           this.#isSilenceReported = false;
           owner.post({ kind: 'answer', number, answer: this.#decode(reply) });
         },
         heard: (key, value) => {
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
-          if (write !== undefined) postIfOpen({ kind: 'observed', write });
+          if (write === undefined) return;
+          this.#leaders?.observe(write);
+          postIfOpen({ kind: 'observed', write });
         },
         told: (payload) => {
           const notice = decodeNotice(payload);
           if (notice === undefined) return;
           if (notice.kind === 'rollCall') this.#sendReport(notice, owner.status());
-          else if (notice.kind !== 'stepDown') postIfOpen({ kind: 'notice', notice });
-          else if (notice.session === this.rules.session) listener.stepDownRequested(notice.election);
+          else if (notice.kind !== 'stepDown' && notice.kind !== 'drain') postIfOpen({ kind: 'notice', notice });
+          else if (notice.session !== this.rules.session) return;
+          else if (notice.kind === 'drain') listener.drainRequested(notice.isDraining);
+          else listener.stepDownRequested(notice.election);
         },
         report: (error) => listener.report(error),
         ended: (error) => listener.ended(error),
@@ -97,17 +114,31 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   }
 
   /** Every member reads the key of every shard, which limits their number (rule J10, limits). */
-  addGroup({ group, shards }: ShardGroup): void {
-    const total = [...this.#shards.values()].reduce((sum, each) => sum + each, shards);
+  addGroup({ group, shards, names }: ShardGroup): void {
+    const others = [...this.#groups.values()].filter((each) => each.group !== group);
+    const total = others.reduce((sum, each) => sum + each.shards, shards);
     if (total > MAX_CLAIMS) {
       const text = `shards is ${total}: a pool on JetStream has ${MAX_CLAIMS} at most. For more, start voters, and join with rpc`;
       throw new GraftError('INVALID_OPTION', text);
     }
-    this.#shards.set(group, shards);
+    this.#groups.set(group, { group, shards, names });
   }
 
   removeGroup(group: ElectionName): void {
-    this.#shards.delete(group);
+    this.#groups.delete(group);
+  }
+
+  createLeaderSource(timers: Timers): BucketLeaders {
+    const { pool, host } = this.#settings;
+    const read = (request: number, key: string) => this.#bucket?.read(request, `${pool}.${key}`);
+    this.#leaders = new BucketLeaders({
+      timers,
+      clock: host.clock,
+      promiseMs: this.promiseMs,
+      nextRequest: this.#nextRequest,
+      read,
+    });
+    return this.#leaders;
   }
 
   send(message: BucketMessage): void {
@@ -123,7 +154,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       return;
     }
     const keepSeconds = action.kind === 'writeSession' ? KEEP_SESSION_SECONDS : undefined;
-    this.#bucket?.write(number, { key, expected: action.expected, value: encodeRecord(action.record), keepSeconds });
+    const { metadata } = this.#settings;
+    const hasMetadata = metadata !== '' && action.kind === 'writeSession' && action.session === this.rules.session;
+    const value = encodeRecord(hasMetadata ? { ...action.record, metadata } : action.record);
+    this.#bucket?.write(number, { key, expected: action.expected, value, keepSeconds });
   }
 
   watchReleases(): (() => boolean) | undefined {
@@ -149,12 +183,12 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
 
   #sendReport({ asker }: RollCall, { name: member, session, elections: all }: MemberStatus): void {
     const elections = all.map(({ election, term, leaseLeftMs }) => ({ election, term, leaseLeftMs }));
-    const groups = [...this.#shards].map(([group, shards]) => ({ group, shards }));
+    const [groups, profile] = [[...this.#groups.values()], this.#profile.current()];
     const [bucket, trouble] = [this.rules.bucket, this.#bucket?.misfit ?? this.rules.conflict];
     const schedules = this.#listener?.schedules();
     this.#bucket?.tell(
       asker,
-      encodeRecord({ kind: 'report', schedules, session, member, elections, groups, bucket, trouble }),
+      encodeRecord({ kind: 'report', schedules, session, member, elections, groups, bucket, trouble, profile }),
     );
   }
 

@@ -13,31 +13,29 @@ interface KnownValue {
 }
 
 /**
- * Keeps the records of a pool's schedules in its bucket. It shares the open bucket with the elections, and numbers its
- * requests below zero to tell its replies from theirs.
+ * Keeps the records of a pool's schedules in its bucket. It shares the open bucket with the elections.
  */
 export class BucketScheduleStore implements ScheduleStore {
   readonly #pool: string;
   readonly #timers: Timers;
+  readonly #nextRequest: () => number;
   readonly #pending = new Map<number, (reply: BucketReply) => void>();
   /** The latest value of each key, whose revision a write has to name. */
   readonly #known = new Map<string, KnownValue>();
   #bucket: OpenBucket | undefined;
-  #requests = 0;
 
-  constructor(pool: string, timers: Timers) {
+  constructor(pool: string, timers: Timers, nextRequest: () => number) {
     this.#pool = pool;
     this.#timers = timers;
+    this.#nextRequest = nextRequest;
   }
 
   use(bucket: OpenBucket): void {
     this.#bucket = bucket;
   }
 
-  /** @returns whether the request was one of this store's. */
-  receive(request: number, reply: BucketReply): boolean {
+  receive(request: number, reply: BucketReply): void {
     this.#pending.get(request)?.(reply);
-    return request < 0;
   }
 
   async read(name: string, waiting: Waiting): Promise<string | undefined> {
@@ -63,8 +61,7 @@ export class BucketScheduleStore implements ScheduleStore {
   }
 
   #request(send: (request: number) => void, { signal }: Waiting): Promise<BucketReply> {
-    this.#requests += 1;
-    const request = -this.#requests;
+    const request = this.#nextRequest();
     return new Promise((resolve, reject) => {
       const resend = (): void => {
         timer = this.#timers.setTimer(RESEND_MS, resend);

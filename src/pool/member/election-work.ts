@@ -48,6 +48,7 @@ export class ElectionWork {
   #ledTerm: Term | undefined;
   #takesPart = false;
   #isClosed = false;
+  #isSuspended = false;
 
   constructor(election: ElectionName, { member, drainTimeoutMs, report, nowMs }: ElectionWorkDeps) {
     this.#election = election;
@@ -102,6 +103,12 @@ export class ElectionWork {
     return this.#leaderTasks.drain();
   }
 
+  /** While suspended, the member does not campaign. It keeps a leadership until that is handed over. */
+  setSuspended(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    this.#update();
+  }
+
   /**
    * Drains the work for good and releases the election, so that the next leader need not wait for the rest of the pool
    * to close. Every `lead()` rejects with `failure`, if it is given.
@@ -134,6 +141,7 @@ export class ElectionWork {
   #couldWork(): boolean {
     const { state } = this;
     if (this.#isClosed || state === 'none' || state === 'failed') return false;
+    if (this.#isSuspended && this.#ledTerm === undefined) return false;
     // Work is expected to be stopping during a handover. After it, work that is still running would block new work.
     return state !== 'stopping' || this.#ledTerm !== undefined;
   }

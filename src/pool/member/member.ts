@@ -3,7 +3,7 @@ import type { Instant } from '../../base/instants.js';
 import { leaseDurationMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
-import type { ElectionName } from '../../core/pool/ids.js';
+import type { ElectionName, Session } from '../../core/pool/ids.js';
 import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
 import type {
   Broadcast,
@@ -19,6 +19,7 @@ import type { Timers } from '../../runtime/clock.js';
 import type { ScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
+import type { LeaderSource } from './leaders/leader-source.js';
 import type { PoolSettings } from './options.js';
 
 /** What a member tells its pool. No method may throw. */
@@ -29,6 +30,8 @@ export interface MemberListener {
   handOver(election: ElectionName): void;
   /** An operator wants another member to lead this election. */
   stepDownRequested(election: ElectionName): void;
+  /** An operator wants this member to give up all leadership, or to take part again. */
+  drainRequested(isDraining: boolean): void;
   report(error: GraftError): void;
   /** The driver has failed permanently. */
   ended(error: GraftError): void;
@@ -52,6 +55,7 @@ export interface BackendOwner<Event> {
  */
 export interface PoolBackend<Event, Message> {
   readonly rules: {
+    readonly session: Session;
     handle(input: Instant & (MemberCall | Deadline | Event)): MemberOutcome<LeadershipEffect | Message>;
     isLeader(election: ElectionName, at: Instant): boolean;
     status(at: Instant): MemberStatus;
@@ -67,6 +71,8 @@ export interface PoolBackend<Event, Message> {
   /** Sees each change of the shard groups first. Throws `INVALID_OPTION` for more shards than it supports. */
   addGroup?(group: ShardGroup): void;
   removeGroup?(group: ElectionName): void;
+  /** Creates the source for `leaderOf`. Called at most once, after {@link open}. */
+  createLeaderSource(timers: Timers): LeaderSource;
   send(message: Message): void;
   /** Returns a test for whether others can take over everything released so far; `undefined` if they already can. */
   watchReleases(): (() => boolean) | undefined;
@@ -86,6 +92,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   readonly #loop: StepLoop<MemberCall | Event, LeadershipEffect | Message>;
   /** The pending calls of {@link flush}: each one's `resolve`, and its condition. */
   readonly #flushes = new Map<() => void, () => boolean>();
+  #leaders: LeaderSource | undefined;
   #ledCount = 0;
   #onClosed: () => void = () => undefined;
 
@@ -126,6 +133,15 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   get timers(): Timers {
     return this.#loop.timer;
+  }
+
+  get session(): Session {
+    return this.#backend.rules.session;
+  }
+
+  get leaders(): LeaderSource {
+    this.#leaders ??= this.#backend.createLeaderSource(this.timers);
+    return this.#leaders;
   }
 
   /** How long a lease lasts from the sending of its heartbeat. */
@@ -169,6 +185,17 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
     this.#flushes.delete(resolve);
   }
 
+  /** Resolves once this member leads nothing, has closed, or `isCancelled` after some step. */
+  async untilLeadsNothing(isCancelled: () => boolean): Promise<void> {
+    if (this.#ledCount === 0 || this.#loop.hasFailed) return;
+    let resolve = (): void => undefined;
+    await new Promise<void>((resolveDone) => {
+      resolve = resolveDone;
+      this.#flushes.set(resolve, () => this.#ledCount === 0 || isCancelled());
+    });
+    this.#flushes.delete(resolve);
+  }
+
   /** Leaves every election, then closes the backend. Never rejects. */
   async close(): Promise<void> {
     await new Promise<void>((resolve) => {
@@ -181,6 +208,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   #release(): Promise<void> {
     this.#loop.stop();
+    for (const resolve of this.#flushes.keys()) resolve();
     return this.#backend.close();
   }
 

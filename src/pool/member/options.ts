@@ -7,6 +7,7 @@ import type { Rng } from '../../base/random.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
 import type { MemberSettings } from '../../core/pool/options.js';
+import { encodeMetadata, type MemberMetadata } from '../../core/pool/profile.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { Host } from '../../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../../runtime/logger.js';
@@ -66,6 +67,11 @@ export interface PoolOptions extends KeeperOptions {
    */
   readonly member?: string | undefined;
   /**
+   * What other members get from `leaderOf` when this one leads, such as `{ address: 'http://10.0.0.7:8080' }`. Strings
+   * only, and at most 512 characters as JSON. Everybody with access to the pool can read it, so include no secrets.
+   */
+  readonly metadata?: MemberMetadata | undefined;
+  /**
    * How long work may take to stop before an election is handed over. The lease holds meanwhile (rule P8, handover). 0
    * to 2^31 - 1. Default 5000.
    */
@@ -85,6 +91,8 @@ export interface PoolOptions extends KeeperOptions {
 export interface PoolSettings {
   readonly pool: PoolName;
   readonly member: MemberSettings;
+  /** As JSON; empty if there is none. */
+  readonly metadata: string;
   readonly backend: BackendSettings;
   readonly drainTimeoutMs: number;
   readonly writeLine: WriteLine | undefined;
@@ -103,6 +111,7 @@ const POOL_OPTIONS: OptionTable<PoolOptions> = {
   jetstreamApiPrefix: true,
   initTimeoutMs: true,
   member: true,
+  metadata: true,
   drainTimeoutMs: milliseconds(0),
   maxClockDrift: numberIn(0, 0.25),
   logger: true,
@@ -120,6 +129,7 @@ export function parsePoolOptions(options: PoolOptions): PoolSettings {
   return {
     pool,
     member: { name, maxClockDrift },
+    metadata: encodeMetadata(options.metadata),
     backend,
     drainTimeoutMs,
     writeLine: logger === undefined ? undefined : lineWriter(logger),

@@ -3,28 +3,40 @@
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { OptionNames } from '../../base/options.js';
+import { describe } from '../../base/names.js';
+import { type OptionNames, type OptionTable, oneOf } from '../../base/options.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import type { WorkState } from '../../base/states.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../../core/pool/ids.js';
 import type { LossReason } from '../../core/pool/member-io.js';
 import { MAX_CLAIMS } from '../../core/pool/messages.js';
-import { groupOf, MAX_GROUPS, parseShards, type ShardGroup, type Shards } from '../../core/pool/shards.js';
+import { decodeMetadata } from '../../core/pool/profile.js';
+import {
+  MAX_GROUPS,
+  type NamedShards,
+  parseShards,
+  type ShardGroup,
+  type Shards,
+  splitShard,
+} from '../../core/pool/shards.js';
 import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
 import type { Listener } from '../../runtime/events.js';
 import { Reporter } from '../../runtime/reporter.js';
 import type { CronLike } from '../../runtime/schedule/cron.js';
 import type { ScheduledJob, ScheduleOptions } from '../../runtime/schedule/options.js';
 import { Schedules } from '../../runtime/schedule/schedules.js';
-import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { type LeadOptions, type LeadSettings, parseLead } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { VERSION } from '../../version.js';
 import { BucketBackend } from './bucket-backend.js';
 import { WorkRegistry } from './election-work.js';
+import { type LeaderChange, LeaderDirectory } from './leaders/leader-directory.js';
+import type { LeaderHint } from './leaders/leader-source.js';
 import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js';
 import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
-import { ShardedWork, type ShardWork } from './sharded-work.js';
+import { OwnProfile } from './own-profile.js';
+import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.js';
 import { VoterBackend } from './voter-backend.js';
 
 /** The events of a pool, each with its data. */
@@ -38,6 +50,16 @@ export interface PoolEvents {
 }
 
 const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
+
+/** The options of {@link Pool.leaderOf}. */
+export interface LeaderOfOptions extends Waiting {
+  /** Asks the voters or the bucket instead of the cache, for example after the hinted member has refused a request. */
+  readonly fresh?: boolean | undefined;
+}
+
+const LEADER_OF_OPTIONS = {
+  group: { prefix: '', names: { signal: true, fresh: oneOf(true, false) } satisfies OptionTable<LeaderOfOptions> },
+};
 
 /** The status of a member at one instant. */
 export interface MembershipStatus extends MemberStatus {
@@ -76,6 +98,8 @@ export class Pool implements AsyncDisposable {
   /** The number of pending `lead()` calls for each election that is not a shard. */
   readonly #leadCalls = new Map<ElectionName, number>();
   readonly #schedules: Schedules;
+  readonly #profile: OwnProfile;
+  readonly #leaders: LeaderDirectory;
   readonly #shardGroups = new Map<string, ShardedWork>();
   /** Elections that were won without work to run. No `elected` was emitted for them, so no `deposed` is. */
   readonly #unwanted = new Set<ElectionName>();
@@ -109,7 +133,9 @@ export class Pool implements AsyncDisposable {
       fields: { pool, member: member.name },
       events: POOL_EVENTS,
     });
-    this.#member = createMember(settings, {
+    const workState = (election: ElectionName) => this.#works.all.get(election)?.state;
+    this.#profile = new OwnProfile({ metadata: settings.metadata, clock, workState });
+    this.#member = createMember(settings, this.#profile, {
       won: (election, term) => this.#onWon(election, term),
       lost: (election, term, reason) => this.#onLost(election, term, reason),
       report: this.#reporter.report,
@@ -117,6 +143,7 @@ export class Pool implements AsyncDisposable {
         this.#reporter.log('info', `was asked to let another member lead ${election}`, { election });
         void this.stepDown(election);
       },
+      drainRequested: (isDraining) => this.#setDraining(isDraining),
       handOver: (election) => void this.stepDown(election),
       ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
@@ -130,6 +157,12 @@ export class Pool implements AsyncDisposable {
     });
     const { report } = this.#reporter;
     this.#works = new WorkRegistry({ member: this.#member, drainTimeoutMs, report, nowMs: () => clock.nowMs() });
+    const metadata = decodeMetadata(settings.metadata);
+    const ownLeadership = (election: ElectionName) => {
+      const term = this.fencingToken(election);
+      return term === undefined ? undefined : { member: member.name, session: this.#member.session, term, metadata };
+    };
+    this.#leaders = new LeaderDirectory({ member: this.#member, clock, ownLeadership });
   }
 
   // ---------------------------------------------------------------- queries
@@ -148,6 +181,40 @@ export class Pool implements AsyncDisposable {
    */
   fencingToken(election: string): Term | undefined {
     return this.#works.all.get(election)?.term;
+  }
+
+  /**
+   * The member that leads an election or a shard, such as `tenant.17`, with its `metadata`; `undefined` if nobody does.
+   * This member need not take part in the election.
+   *
+   * The result is a hint for routing. It can be out of date, so the receiver must check {@link Pool.fencingToken}. The
+   * first call for an election asks the voters or the bucket. Later ones read a cache, which is kept up to date until
+   * the election has not been asked about for a minute.
+   *
+   * @throws GraftError `NO_ANSWER` if the voters or the bucket do not respond; `PEER_TOO_OLD` if the voters run release
+   *   03c27d7; `POOL_CLOSED`; `INVALID_OPTION`.
+   */
+  async leaderOf(election: string, options: LeaderOfOptions = {}): Promise<LeaderHint | undefined> {
+    const name = parseElectionName(election);
+    const signal = checkWaiting('leaderOf', options, LEADER_OF_OPTIONS);
+    signal?.throwIfAborted();
+    return await untilAborted(this.#leaders.leaderOf(name, { fresh: options.fresh === true }), signal);
+  }
+
+  /**
+   * Yields the current leader of each election, and then every change, as {@link Pool.leaderOf} would report it. A slow
+   * reader skips to the latest leader. The iteration ends when the pool closes, and throws when `signal` aborts.
+   *
+   * @throws GraftError `POOL_FULL` beyond 10000 watched elections; `PEER_TOO_OLD`; `POOL_CLOSED`; `INVALID_OPTION`.
+   */
+  watchLeaders(elections: string | readonly string[], options: Waiting = {}): AsyncIterableIterator<LeaderChange> {
+    const names = Array.from(Array.isArray(elections) ? elections : [elections], (each) => parseElectionName(each));
+    return this.#leaders.watch(names, checkWaiting('watchLeaders', options));
+  }
+
+  /** True from {@link Pool.drain} or `graft drain` until {@link Pool.resume} or `graft drain --resume`. */
+  get isDraining(): boolean {
+    return this.#profile.isDraining;
   }
 
   /** A snapshot of this member's state. */
@@ -201,6 +268,11 @@ export class Pool implements AsyncDisposable {
    */
   lead(election: string, work: Work, options?: LeadOptions): Promise<void>;
   /**
+   * Does the same as for numbered shards, with a list of names. {@link Pool.setShards} changes the list. A shard goes
+   * only to instances that list it, so they need not change their lists at the same time.
+   */
+  lead(shards: NamedShards, work: NamedShardWork, options?: LeadOptions): Promise<void>;
+  /**
    * Takes part in one election per shard, and leads a fair share of them: `shards` divided by the number of instances,
    * rounded up or down (rule P12, fair share). `work` runs once for each shard that this instance leads. When an
    * instance joins or leaves, only as many shards move as necessary.
@@ -211,9 +283,13 @@ export class Pool implements AsyncDisposable {
    *   releases all its shards.
    */
   lead(shards: Shards, work: ShardWork, options?: LeadOptions): Promise<void>;
-  async lead(wanted: string | Shards, work: ShardWork, options: LeadOptions = {}): Promise<void> {
+  async lead(
+    wanted: string | Shards | NamedShards,
+    work: ShardWork | NamedShardWork,
+    options: LeadOptions = {},
+  ): Promise<void> {
     const name = typeof wanted === 'string' ? parseElectionName(wanted) : parseShards(wanted);
-    const settings = parseLead(work, options);
+    const settings = parseLead(work as Work, options);
     settings.signal?.throwIfAborted();
     if (this.#closing !== undefined) {
       throw new GraftError('POOL_CLOSED', `lead() was called on pool ${this.name}, which is closed or closing`);
@@ -251,8 +327,9 @@ export class Pool implements AsyncDisposable {
     }
     this.#leadCalls.set(name, (this.#leadCalls.get(name) ?? 0) + 1);
     const electionWork = this.#works.getOrCreate(name);
+    electionWork.setSuspended(this.isDraining);
     try {
-      await electionWork.run(work, settings);
+      await electionWork.run((leadership) => this.#profile.observe(name, work, leadership), settings);
     } finally {
       // A service that keeps using new election names would leak memory otherwise.
       if (electionWork.state === 'none') this.#works.all.delete(name);
@@ -264,7 +341,7 @@ export class Pool implements AsyncDisposable {
     }
   }
 
-  async #leadShards(group: ShardGroup, work: ShardWork, options: LeadOptions): Promise<void> {
+  async #leadShards(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions): Promise<void> {
     const name = group.group;
     if (this.#shardGroups.has(name)) {
       throw new GraftError(
@@ -278,13 +355,66 @@ export class Pool implements AsyncDisposable {
         'with more shards each';
       throw new GraftError('POOL_FULL', text);
     }
-    const sharded = new ShardedWork(group, work, options, { member: this.#member, works: this.#works });
+    const sharded = new ShardedWork(group, work, options, {
+      member: this.#member,
+      works: this.#works,
+      profile: this.#profile,
+    });
     this.#shardGroups.set(name, sharded);
     try {
       await sharded.run();
     } finally {
       this.#shardGroups.delete(name);
       await this.#closing;
+    }
+  }
+
+  /**
+   * Replaces this instance's list of names in a group that it is leading with `lead({ name, shards: [...] })`. The work
+   * on a removed shard is drained. The other shards keep their leaders, unless the group has to be balanced. Does
+   * nothing once the pool is closing.
+   *
+   * @throws GraftError `INVALID_OPTION`, and keeps the old list.
+   */
+  setShards(name: string, shards: readonly string[]): void {
+    if (this.#closing !== undefined) return;
+    const sharded = this.#shardGroups.get(name);
+    if (sharded === undefined) {
+      const text = `this instance has no shards ${describe(name)}: call lead({ name, shards: [...] }) first`;
+      throw new GraftError('INVALID_OPTION', text);
+    }
+    sharded.setNames(shards);
+  }
+
+  /**
+   * Hands over every shard and election that this member leads, and takes none until {@link Pool.resume}, even if nobody
+   * else can. Calls of `lead()` stay pending. Resolves once others can take over, or if the member resumes before that.
+   * `signal` cancels the wait, not the drain.
+   */
+  async drain(options: Waiting = {}): Promise<void> {
+    const signal = checkWaiting('drain', options);
+    signal?.throwIfAborted();
+    this.#setDraining(true);
+    const drained = async (): Promise<void> => {
+      await this.#member.untilLeadsNothing(() => !this.isDraining);
+      await (this.#closing ?? this.#member.flush());
+    };
+    await untilAborted(drained(), signal);
+  }
+
+  /** Ends a drain. This member takes part in its elections again, and gets its share of the shards. */
+  resume(): void {
+    this.#setDraining(false);
+  }
+
+  #setDraining(isDraining: boolean): void {
+    if (isDraining === this.isDraining || this.#closing !== undefined) return;
+    this.#profile.isDraining = isDraining;
+    this.#reporter.log('info', isDraining ? 'is draining, and leads nothing until it resumes' : 'has resumed');
+    for (const sharded of this.#shardGroups.values()) sharded.drainingChanged();
+    for (const election of this.#leadCalls.keys()) {
+      this.#works.all.get(election)?.setSuspended(isDraining);
+      if (isDraining) void this.stepDown(election);
     }
   }
 
@@ -341,19 +471,22 @@ export class Pool implements AsyncDisposable {
 
   async #close(failure: GraftError | undefined): Promise<void> {
     const reason = `pool ${this.name} is closing`;
+    this.#leaders.close(new GraftError('POOL_CLOSED', `pool ${this.name} is closed or closing`));
     const sharded = [...this.#shardGroups.values()].map((group) => group.stop(reason, failure));
     await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);
     await this.#member.close();
   }
 
   #onWon(election: ElectionName, term: Term): void {
-    const work = this.#works.all.get(election) ?? this.#shardGroups.get(groupOf(election))?.workFor(election);
+    const work =
+      this.#works.all.get(election) ?? this.#shardGroups.get(splitShard(election)?.group ?? '')?.workFor(election);
     // The work was cancelled during the candidacy, so another instance has to lead.
     if (work === undefined) {
       this.#unwanted.add(election);
       this.#member.post({ kind: 'leave', election });
     }
     work?.win(term, () => {
+      this.#leaders.ownChanged(election);
       this.#reporter.events.emit('elected', { election, term });
       this.#reporter.log('info', `leads ${election} with token ${term}`, { election, term });
     });
@@ -361,6 +494,7 @@ export class Pool implements AsyncDisposable {
 
   #onLost(election: ElectionName, term: Term, reason: LossReason): void {
     this.#works.all.get(election)?.lose(`leadership of ${election} is over: ${reason}`);
+    this.#leaders.ownChanged(election);
     if (this.#unwanted.delete(election)) return;
     this.#reporter.events.emit('deposed', { election, term, reason });
     const level = reason === 'leaseExpired' ? 'warn' : 'info';
@@ -368,8 +502,9 @@ export class Pool implements AsyncDisposable {
   }
 }
 
-function createMember(settings: PoolSettings, listener: MemberListener): AnyPoolMember {
+function createMember(settings: PoolSettings, profile: OwnProfile, listener: MemberListener): AnyPoolMember {
   const { backend } = settings;
-  if (backend.kind === 'bucket') return new PoolMember(settings, new BucketBackend(settings, backend), listener);
-  return new PoolMember(settings, new VoterBackend(settings, backend.driver), listener);
+  if (backend.kind === 'bucket')
+    return new PoolMember(settings, new BucketBackend(settings, backend, profile), listener);
+  return new PoolMember(settings, new VoterBackend(settings, backend.driver, profile), listener);
 }

@@ -1,11 +1,12 @@
-import type { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import { electionOf, type ShardGroup, shardOf } from '../../core/pool/shards.js';
+import { compareNames, electionOf, type ShardGroup, withShardNames } from '../../core/pool/shards.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
 import type { ElectionWork, WorkRegistry } from './election-work.js';
 import type { AnyPoolMember } from './member.js';
+import type { OwnProfile } from './own-profile.js';
 
 /** The argument of a {@link ShardWork}. */
 export interface ShardLeadership extends Leadership {
@@ -18,24 +19,42 @@ export interface ShardLeadership extends Leadership {
 /** Runs for each shard that this instance leads, while it leads it. */
 export type ShardWork = (leadership: ShardLeadership) => Promise<void> | void;
 
+/** The argument of a {@link NamedShardWork}. */
+export interface NamedShardLeadership extends Leadership {
+  /** The name of the shard. */
+  readonly shard: string;
+  /** The shards that this instance leads now, by the clock, sorted by name. */
+  readonly ledShards: () => readonly string[];
+}
+
+/** Runs for each named shard that this instance leads, while it leads it. */
+export type NamedShardWork = (leadership: NamedShardLeadership) => Promise<void> | void;
+
 export interface ShardedWorkDeps {
+  readonly profile: OwnProfile;
   readonly member: AnyPoolMember;
   readonly works: WorkRegistry;
 }
 
 /** One call of `lead()` for a shard group: runs the work once for each shard that this member leads. */
 export class ShardedWork {
-  readonly #group: ShardGroup;
-  readonly #work: ShardWork;
+  #group: ShardGroup;
+  /** A {@link NamedShardWork} if the group has names. */
+  readonly #work: ShardWork | NamedShardWork;
   readonly #options: LeadOptions;
   readonly #deps: ShardedWorkDeps;
-  readonly #shards = new Map<number, ElectionWork>();
+  /** By number or name, as it appears in the election's name. */
+  readonly #shards = new Map<string, ElectionWork>();
+  /** The shards that were removed from the list, until their work has returned. */
+  readonly #removed = new Set<string>();
+  /** For each entry of {@link #shards}, a promise that resolves once its work has returned for good. */
+  readonly #ends = new Map<string, Promise<void>>();
   #stopping: Promise<void> | undefined;
   /** The error with which `lead()` rejects. */
   #failure: unknown;
   #settle: { readonly resolve: () => void; readonly reject: (failure: unknown) => void } | undefined;
 
-  constructor(group: ShardGroup, work: ShardWork, options: LeadOptions, deps: ShardedWorkDeps) {
+  constructor(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions, deps: ShardedWorkDeps) {
     this.#group = group;
     this.#work = work;
     this.#options = options;
@@ -45,7 +64,7 @@ export class ShardedWork {
   /** Takes part until {@link stop} is called or `signal` aborts; see `Pool.lead`. */
   async run(): Promise<void> {
     const { signal } = this.#options;
-    this.#deps.member.joinGroup(this.#group);
+    this.#join(this.#group);
     const over = new Promise<void>((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
@@ -58,10 +77,48 @@ export class ShardedWork {
     }
   }
 
+  /** Replaces the list of names; see `Pool.setShards`. Nothing changes if it throws. */
+  setNames(names: readonly string[]): void {
+    const { group } = this.#group;
+    if (this.#group.names === undefined) {
+      throw new GraftError('INVALID_OPTION', `shards ${group} are numbered: give lead() a list of names to change it`);
+    }
+    const changed = withShardNames(this.#group, names);
+    if (this.#stopping !== undefined) return;
+    this.#join(changed);
+    const listed = new Set(changed.names);
+    for (const [shard, work] of this.#shards) {
+      if (!listed.has(shard) && !this.#removed.has(shard)) void this.#remove(shard, work);
+    }
+  }
+
+  /** Tells the rules that this member has begun or stopped draining. */
+  drainingChanged(): void {
+    if (this.#stopping === undefined) this.#join(this.#group);
+  }
+
+  #join(group: ShardGroup): void {
+    const { member, profile } = this.#deps;
+    member.joinGroup(profile.isDraining ? { ...group, isDraining: true } : group);
+    this.#group = group;
+  }
+
+  /** The shard stays blocked until its work has returned, even if its name is listed again, so that no two runs overlap. */
+  async #remove(shard: string, work: ElectionWork): Promise<void> {
+    const { member, works } = this.#deps;
+    const election = electionOf(this.#group.group, shard);
+    this.#removed.add(shard);
+    await work.close(`shard ${shard} was removed from the list`, undefined);
+    if (works.all.get(election) === work) works.all.delete(election);
+    await this.#ends.get(shard);
+    for (const each of [this.#shards, this.#ends, this.#removed]) each.delete(shard);
+    if (this.#stopping === undefined && this.#group.names?.includes(shard)) member.post({ kind: 'join', election });
+  }
+
   /** The work on a shard that this member has won; `undefined` if it is leaving the group. */
   workFor(election: ElectionName): ElectionWork | undefined {
-    const shard = shardOf(election)?.shard;
-    if (shard === undefined || this.#stopping !== undefined) {
+    const shard = election.slice(this.#group.group.length + 1);
+    if (this.#group.names?.includes(shard) === false || this.#removed.has(shard) || this.#stopping !== undefined) {
       this.#deps.member.post({ kind: 'leave', election });
       return undefined;
     }
@@ -70,11 +127,12 @@ export class ShardedWork {
     const work = this.#deps.works.getOrCreate(election);
     this.#shards.set(shard, work);
     // Parsed again, so that each shard has its own backoff.
-    const settings = { ...parseLead(this.#work, this.#options), signal: undefined };
-    work.run(this.#workOn(shard), settings).catch((failure: unknown) => {
+    const settings = { ...parseLead(this.#work as Work, this.#options), signal: undefined };
+    const end = work.run(this.#workOn(election, shard), settings).catch((failure: unknown) => {
       this.#failure ??= failure;
       void this.stop(`the work on shard ${shard} has failed`);
     });
+    if (this.#group.names !== undefined) this.#ends.set(shard, end);
     return work;
   }
 
@@ -95,12 +153,22 @@ export class ShardedWork {
     else this.#settle?.reject(this.#failure);
   }
 
-  #workOn(shard: number): Work {
-    return (leadership) => this.#work({ shard, ledShards: () => this.#ledShards(), ...leadership });
+  #workOn(election: ElectionName, name: string): Work {
+    const work: Work = (leadership) => {
+      if (this.#group.names !== undefined) {
+        const ledShards = () => this.#ledShards().sort(compareNames);
+        return (this.#work as NamedShardWork)({ shard: name, ledShards, ...leadership });
+      }
+      const ledShards = () =>
+        this.#ledShards()
+          .map(Number)
+          .sort((one, other) => one - other);
+      return (this.#work as ShardWork)({ shard: Number(name), ledShards, ...leadership });
+    };
+    return (leadership) => this.#deps.profile.observe(election, work, leadership);
   }
 
-  #ledShards(): readonly number[] {
-    const led = [...this.#shards].filter(([, work]) => work.term !== undefined);
-    return led.map(([shard]) => shard).sort((one, other) => one - other);
+  #ledShards(): string[] {
+    return [...this.#shards].filter(([, work]) => work.term !== undefined).map(([shard]) => shard);
   }
 }

@@ -1,35 +1,44 @@
 import { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import type { FrameNumber, PoolName } from '../../core/pool/ids.js';
 import { MemberRules } from '../../core/pool/member/member-rules.js';
 import type { VoterLink } from '../../core/pool/member/voter-links.js';
 import type { Broadcast, FromVoter } from '../../core/pool/member-io.js';
+import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
+import type { Timers } from '../../runtime/clock.js';
 import { drawIncarnation } from '../../runtime/host.js';
 import type { WarmUpSchedule } from '../../runtime/warm-up.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
+import type { PoolQuestion } from '../../wire/pool/codec.js';
 import { openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { startWarmUps } from '../warm-up.js';
+import { type VoterConnection, VoterLeaders } from './leaders/voter-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
 import type { PoolSettings } from './options.js';
+import { type OwnProfile, ProfileSchedule } from './own-profile.js';
 
 /** Connects {@link MemberRules} to the voters. */
-export class VoterBackend implements PoolBackend<FromVoter, Broadcast> {
+export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterConnection {
   readonly rules: MemberRules;
   readonly promiseOption = 'promiseMs of the voters';
   readonly #settings: PoolSettings;
   readonly #driver: ChannelDriver;
   readonly #silence: SilenceWatch;
+  readonly #profiles: ProfileSchedule;
+  #leaders: VoterLeaders | undefined;
   #listener: MemberListener | undefined;
   #channel: PoolChannel | undefined;
   #warmUps: WarmUpSchedule | undefined;
 
-  constructor(settings: PoolSettings, driver: ChannelDriver) {
+  constructor(settings: PoolSettings, driver: ChannelDriver, profile: OwnProfile) {
     const { pool, member, rng } = settings;
     this.rules = new MemberRules({ settings: member, session: drawIncarnation(rng), rng });
     this.#settings = settings;
     this.#driver = driver;
     this.#silence = new SilenceWatch(pool);
+    this.#profiles = new ProfileSchedule(profile);
   }
 
   /** The longest of any voter. */
@@ -51,6 +60,9 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast> {
         if (message.kind === 'answer') owner.post({ kind: 'answer', answer: message });
         else if (message.kind === 'invitation') owner.post({ kind: 'invitation', invitation: message });
         else if (message.kind === 'stepDown') listener.stepDownRequested(message.election);
+        else if (message.kind === 'drain') listener.drainRequested(message.isDraining);
+        else if (message.kind === 'leaders') this.#leaders?.receive(message);
+        else if (message.kind === 'report' && this.#leaders !== undefined) this.#leaders.receiveStatus(message.voter);
         else return false;
         return true;
       },
@@ -64,10 +76,25 @@ export class VoterBackend implements PoolBackend<FromVoter, Broadcast> {
   send({ frame }: Broadcast): void {
     const { pool, host } = this.#settings;
     const { links } = this.rules;
-    this.#channel?.send(toVoters(pool), frame);
+    // A heartbeat that is full of claims has no room for the profile.
+    const profile = frame.claims.length > MAX_CLAIMS / 2 ? undefined : this.#profiles.take(host.clock, frame.epochs);
+    this.#channel?.send(toVoters(pool), profile === undefined ? frame : { ...frame, profile });
     for (const { pace } of links) if (pace !== undefined) host.keepPaceWith(pace.heartbeatMs);
     const error = this.#silence.check(host.clock.nowMs(), frame.number, links);
     if (error !== undefined) this.#listener?.report(error);
+  }
+
+  createLeaderSource(timers: Timers): VoterLeaders {
+    this.#leaders = new VoterLeaders(this, timers);
+    return this.#leaders;
+  }
+
+  get voters(): readonly NodeId[] {
+    return this.rules.links.map(({ voter }) => voter);
+  }
+
+  ask(question: Pick<PoolQuestion, 'lookUp' | 'elections'>): void {
+    this.#channel?.send(toVoters(this.#settings.pool), { kind: 'question', asker: this.rules.session, ...question });
   }
 
   /** One voter's response is enough. It is read from the rules, which ignore foreign voters. */

@@ -90,6 +90,8 @@ export class Voter implements AsyncDisposable {
     this.#reports = new ReportBuilder({
       ...settings,
       status: () => this.status(),
+      directoryOf: (pool) => this.#rules.directoryOf(pool),
+      incarnation,
       nowMs: () => clock.nowMs(),
       conflicts: () => ({
         foreignVoters: this.#rules.foreignVoters(clock.nowMs()),
@@ -231,9 +233,13 @@ export class Voter implements AsyncDisposable {
     return true;
   }
 
-  #onQuestion({ asker, election }: PoolQuestion, subject: string): boolean {
+  #onQuestion(question: PoolQuestion, subject: string): boolean {
+    const { asker, election, member, lookUp, elections = [] } = question;
     const pool = poolOf(subject);
-    const report = this.#reports.answer(asker, pool, election);
+    const report =
+      lookUp === undefined || pool === undefined
+        ? this.#reports.answer(asker, pool, election, member)
+        : this.#reports.leaders(pool, lookUp, elections);
     if (report !== undefined) this.#send(pool === undefined ? AMONG_VOTERS : toMember(pool, asker), report);
     return true;
   }

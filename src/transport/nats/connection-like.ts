@@ -19,6 +19,7 @@ export interface NatsConnectionLike {
 export interface NatsServerInfoLike {
   /** In bytes. */
   readonly max_payload?: number;
+  readonly server_id?: string;
 }
 
 export interface NatsPublishOptions {

@@ -18,6 +18,13 @@ import type {
 } from '../../core/pool/jetstream/records.js';
 import { MAX_CLAIMS } from '../../core/pool/messages.js';
 import {
+  limitProfile,
+  MAX_FAILURES,
+  MAX_METADATA_LENGTH,
+  type MemberProfile,
+  type WorkFailure,
+} from '../../core/pool/profile.js';
+import {
   isShardName,
   MAX_GROUPS,
   MAX_REFUSED,
@@ -51,6 +58,8 @@ export interface MemberReport {
   readonly trouble?: string | undefined;
   /** Absent if the member has none, and in release 03c27d7. */
   readonly schedules?: readonly ScheduleStatus[] | undefined;
+  /** `undefined` in release 03c27d7. */
+  readonly profile?: MemberProfile | undefined;
 }
 
 export interface MemberElectionReport {
@@ -66,6 +75,13 @@ export interface StepDownWish {
   readonly kind: 'stepDown';
   readonly session: Session;
   readonly election: ElectionName;
+}
+
+/** An operator's request to a session to give up all leadership, or to take part again. */
+export interface DrainWish {
+  readonly kind: 'drain';
+  readonly session: Session;
+  readonly isDraining: boolean;
 }
 
 const MAX_TEXT_LENGTH = 1_000;
@@ -87,7 +103,7 @@ export function scheduleKey(name: string): string {
 }
 
 export function encodeRecord(
-  value: IdentityRecord | SessionRecord | ElectionRecord | Notice | StepDownWish | RollCall | MemberReport,
+  value: IdentityRecord | SessionRecord | ElectionRecord | Notice | StepDownWish | DrainWish | RollCall | MemberReport,
 ): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(value));
 }
@@ -98,9 +114,11 @@ export function decodeIdentity(value: Uint8Array | undefined, location: string):
 }
 
 export function decodeSessionRecord(value: Uint8Array | undefined): SessionRecord | undefined {
-  const { member, renewal, confirmed, promiseMs, isOver } = parse(value);
+  const { member, renewal, confirmed, promiseMs, isOver, metadata } = parse(value);
   if (!isNodeId(member) || !isCount(renewal) || !isCount(confirmed) || !isDuration(promiseMs)) return undefined;
-  return typeof isOver === 'boolean' ? { member, renewal, confirmed, promiseMs, isOver } : undefined;
+  if (typeof isOver !== 'boolean') return undefined;
+  const hasMetadata = typeof metadata === 'string' && metadata.length <= MAX_METADATA_LENGTH;
+  return { member, renewal, confirmed, promiseMs, isOver, ...(hasMetadata && { metadata }) };
 }
 
 export function decodeElectionRecord(value: Uint8Array | undefined): ElectionRecord | undefined {
@@ -120,7 +138,7 @@ export function decodeObservedWrite(key: string, value: Uint8Array): ObservedWri
 }
 
 /** Decodes a broadcast to all members. A kind that this version does not know is invalid. */
-export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollCall | undefined {
+export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | DrainWish | RollCall | undefined {
   const fields = parse(payload);
   const { kind, session, member, everyMs, renewal, groups, election, elections, asker } = fields;
   if (kind === 'rollCall') return isNodeId(asker) ? { kind, asker } : undefined;
@@ -128,6 +146,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
   if (!isCount(session)) return undefined;
   if (kind === 'absent') return { kind, session };
   if (kind === 'confirmed' && isCount(renewal)) return { kind, session, renewal };
+  if (kind === 'drain') return { kind, session, isDraining: fields['isDraining'] === true };
   if (kind === 'stepDown' && isElectionName(election)) return { kind, session, election };
   if (!isNodeId(member) || !isDuration(everyMs)) return undefined;
   if (kind === 'present')
@@ -138,7 +157,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | RollC
 }
 
 export function decodeMemberReport(payload: Uint8Array): MemberReport | undefined {
-  const { kind, session, member, elections, groups, bucket, trouble, schedules } = parse(payload);
+  const { kind, session, member, elections, groups, bucket, trouble, schedules, profile } = parse(payload);
   if (kind !== 'report' || !isCount(session) || !isNodeId(member) || !Array.isArray(elections)) return undefined;
   return {
     kind,
@@ -149,7 +168,21 @@ export function decodeMemberReport(payload: Uint8Array): MemberReport | undefine
     bucket: readBucket(bucket),
     trouble: readText(trouble),
     ...(schedules !== undefined && { schedules: readList(schedules, readSchedule) }),
+    profile: profile === undefined ? undefined : readProfile(fieldsOf(profile)),
   };
+}
+
+function readProfile({ metadata, isDraining, failures }: Fields): MemberProfile {
+  return limitProfile({
+    metadata: typeof metadata === 'string' ? metadata : '',
+    isDraining: isDraining === true,
+    failures: readList(failures, readFailure, MAX_FAILURES),
+  });
+}
+
+function readFailure({ election, error, agoMs, isFailing }: Fields): WorkFailure | undefined {
+  if (!isElectionName(election) || typeof error !== 'string' || !isCount(agoMs)) return undefined;
+  return { election, error, agoMs, isFailing: isFailing === true };
 }
 
 function readBucket(value: unknown): KnownBucket | undefined {
@@ -170,8 +203,9 @@ function readSchedule({ name, last, nextMs, problem, ...fields }: Fields): Sched
   return { name, pattern, timezone, last: readRunStatus(last), nextMs: next, problem: readText(problem) };
 }
 
-function readGroup({ group, shards }: Fields): ShardGroup | undefined {
-  return isElectionName(group) && isCount(shards) && shards <= MAX_SHARDS ? { group, shards } : undefined;
+function readGroup({ group, shards, names }: Fields): ShardGroup | undefined {
+  if (!isElectionName(group) || !isCount(shards) || shards > MAX_SHARDS) return undefined;
+  return { group, shards, ...(Array.isArray(names) && { names: names.slice(0, MAX_SHARD_NAMES).filter(isShardName) }) };
 }
 
 function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElectionReport | undefined {

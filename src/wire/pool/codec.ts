@@ -3,6 +3,7 @@ import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
 import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../../core/pool/messages.js';
+import type { LeadingMember, ReportedMember } from '../../core/pool/profile.js';
 import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../../core/pool/shards.js';
 import type { ShardSpread, VoterMembershipKind } from '../../core/pool/status.js';
 import { checkPayloadLength, refuse } from '../fields.js';
@@ -19,7 +20,26 @@ export interface PoolQuestion {
   readonly asker: Session;
   /** An election that the report should list, even if it has no room for all. */
   readonly election?: ElectionName | undefined;
+  /** The same for a member. */
+  readonly member?: NodeId | undefined;
+  /** Set by a member that wants a {@link LeadersReport} about {@link elections}, and no {@link Report}. */
+  readonly lookUp?: number | undefined;
+  /** At most {@link MAX_LOOKED_UP}. */
+  readonly elections?: readonly ElectionName[] | undefined;
 }
+
+/** A voter's response to a member's lookup. */
+export interface LeadersReport {
+  readonly kind: 'leaders';
+  readonly voter: NodeId;
+  readonly lookUp: number;
+  /** Differs from this voter's last one if any election of the pool may have gained or lost its leader. */
+  readonly changes: number;
+  readonly leaders: readonly LeadingMember[];
+}
+
+/** The maximum number of elections in a lookup. The response fits into one message, even with a leader for each. */
+export const MAX_LOOKED_UP = 125;
 
 /** A voter's response: its status, and what it knows about the queried pools. */
 export interface Report {
@@ -64,6 +84,8 @@ export interface PoolReport {
    * The distribution of each shard group, over at most {@link MAX_REPORTED} members. Empty for a query about all pools.
    */
   readonly spreads: readonly ShardSpread[];
+  /** As many as fit. `undefined` if there are none, for a query about all pools, and from release 03c27d7. */
+  readonly members?: readonly ReportedMember[] | undefined;
 }
 
 export interface ElectionReport {
@@ -88,8 +110,14 @@ export interface PoolStepDownRequest {
   readonly election: ElectionName;
 }
 
+/** An operator's request to a member to give up all leadership, or to take part again. */
+export interface PoolDrainRequest {
+  readonly kind: 'drain';
+  readonly isDraining: boolean;
+}
+
 /** Messages between operators and voters or members. They play no part in elections. */
-export type ControlMessage = PoolQuestion | Report | PoolStepDownRequest;
+export type ControlMessage = PoolQuestion | Report | LeadersReport | PoolStepDownRequest | PoolDrainRequest;
 
 /** The maximum number of pools in a report, and of elections per pool. A report must fit into one message. */
 export const MAX_REPORTED = 500;

@@ -18,7 +18,9 @@ export type PoolMessage =
   | ({ kind: 'report' } & Report)
   | ({ kind: 'stepDown' } & StepDown)
   | ({ kind: 'listRequest' } & ListRequest)
-  | ({ kind: 'listReply' } & ListReply);
+  | ({ kind: 'listReply' } & ListReply)
+  | ({ kind: 'leaders' } & Leaders)
+  | ({ kind: 'drain' } & Drain);
 export type RawPoolMessage =
   | { kind: 'frame'; fields: RawFrame }
   | { kind: 'answer'; fields: RawAnswer }
@@ -29,6 +31,8 @@ export type RawPoolMessage =
   | { kind: 'stepDown'; fields: RawStepDown }
   | { kind: 'listRequest'; fields: RawListRequest }
   | { kind: 'listReply'; fields: RawListReply }
+  | { kind: 'leaders'; fields: RawLeaders }
+  | { kind: 'drain'; fields: RawDrain }
   | { kind: undefined };
 export function writePoolMessage(w: WireWriter, m: PoolMessage): WireWriter {
   if (m.kind === 'frame') writeFrame(w.begin(10), m).ldelim();
@@ -40,6 +44,8 @@ export function writePoolMessage(w: WireWriter, m: PoolMessage): WireWriter {
   else if (m.kind === 'stepDown') writeStepDown(w.begin(58), m).ldelim();
   else if (m.kind === 'listRequest') writeListRequest(w.begin(66), m).ldelim();
   else if (m.kind === 'listReply') writeListReply(w.begin(74), m).ldelim();
+  else if (m.kind === 'leaders') writeLeaders(w.begin(82), m).ldelim();
+  else if (m.kind === 'drain') writeDrain(w.begin(90), m).ldelim();
   return w;
 }
 export function readPoolMessage(r: WireReader, m?: RawPoolMessage): RawPoolMessage {
@@ -55,6 +61,8 @@ export function readPoolMessage(r: WireReader, m?: RawPoolMessage): RawPoolMessa
     else if (tag === 58) m = { kind: 'stepDown', fields: r.nested(readStepDown, m.kind === 'stepDown' ? m.fields : undefined) };
     else if (tag === 66) m = { kind: 'listRequest', fields: r.nested(readListRequest, m.kind === 'listRequest' ? m.fields : undefined) };
     else if (tag === 74) m = { kind: 'listReply', fields: r.nested(readListReply, m.kind === 'listReply' ? m.fields : undefined) };
+    else if (tag === 82) m = { kind: 'leaders', fields: r.nested(readLeaders, m.kind === 'leaders' ? m.fields : undefined) };
+    else if (tag === 90) m = { kind: 'drain', fields: r.nested(readDrain, m.kind === 'drain' ? m.fields : undefined) };
     else r.skipField(tag);
   }
   return m;
@@ -69,16 +77,19 @@ export function checkPoolMessage(what: string, m: RawPoolMessage) {
   if (m.kind === 'stepDown') return checkStepDown(m.kind, m.fields);
   if (m.kind === 'listRequest') return checkListRequest(m.kind, m.fields);
   if (m.kind === 'listReply') return checkListReply(m.kind, m.fields);
+  if (m.kind === 'leaders') return checkLeaders(m.kind, m.fields);
+  if (m.kind === 'drain') return checkDrain(m.kind, m.fields);
   return refuse(what, 'Message', undefined, 'a message of a kind that this version knows');
 }
 
 export interface Frame {
   session: number; member: string; number: number; epochs: readonly VoterEpoch[]; claims: readonly Claim[];
   groups?: readonly ShardGroup[] | undefined; namedGroups?: readonly ShardGroup[] | undefined;
+  profile?: Profile | undefined;
 }
 export interface RawFrame {
   session: WireInteger; member: string; number: WireInteger; epochs: RawVoterEpoch[]; claims: RawClaim[];
-  groups: RawShardGroup[]; namedGroups: RawShardGroup[];
+  groups: RawShardGroup[]; namedGroups: RawShardGroup[]; profile: RawProfile | undefined;
 }
 export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   if (m.session) w.tag(8).integer(m.session);
@@ -88,10 +99,11 @@ export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   for (const each of m.claims) writeClaim(w.begin(42), each).ldelim();
   if (m.groups) for (const each of m.groups) writeShardGroup(w.begin(50), each).ldelim();
   if (m.namedGroups) for (const each of m.namedGroups) writeShardGroup(w.begin(58), each).ldelim();
+  if (m.profile) writeProfile(w.begin(122), m.profile).ldelim();
   return w;
 }
 export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
-  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [] };
+  m ??= { session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [], profile: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.session = r.integer();
@@ -101,6 +113,7 @@ export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
     else if (tag === 42) m.claims.push(r.nested(readClaim, undefined));
     else if (tag === 50) m.groups.push(r.nested(readShardGroup, undefined));
     else if (tag === 58) m.namedGroups.push(r.nested(readShardGroup, undefined));
+    else if (tag === 122) m.profile = r.nested(readProfile, m.profile);
     else r.skipField(tag);
   }
   return m;
@@ -112,6 +125,60 @@ export function checkFrame(what: string, m: RawFrame) {
     claims: m.claims.map((each) => checkClaim(what, each)),
     groups: m.groups.length > 0 ? m.groups.map((each) => checkShardGroup(what, each)) : undefined,
     ...(m.namedGroups.length > 0 ? { namedGroups: m.namedGroups.map((each) => checkShardGroup(what, each)) } : undefined),
+    ...(m.profile ? { profile: checkProfile(what, m.profile) } : undefined),
+  };
+}
+
+export interface Profile { metadata: string; isDraining: boolean; failures: readonly WorkFailure[] }
+export interface RawProfile { metadata: string; isDraining: boolean; failures: RawWorkFailure[] }
+export function writeProfile(w: WireWriter, m: Profile): WireWriter {
+  if (m.metadata) w.tag(10).string(m.metadata);
+  if (m.isDraining) w.tag(16).bool(m.isDraining);
+  for (const each of m.failures) writeWorkFailure(w.begin(26), each).ldelim();
+  return w;
+}
+export function readProfile(r: WireReader, m?: RawProfile): RawProfile {
+  m ??= { metadata: '', isDraining: false, failures: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.metadata = r.text();
+    else if (tag === 16) m.isDraining = r.bool();
+    else if (tag === 26) m.failures.push(r.nested(readWorkFailure, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkProfile(what: string, m: RawProfile) {
+  return {
+    metadata: m.metadata, isDraining: m.isDraining, failures: m.failures.map((each) => checkWorkFailure(what, each)),
+  };
+}
+
+export interface WorkFailure { election: string; error: string; agoMs: number; isFailing: boolean }
+export interface RawWorkFailure { election: string; error: string; agoMs: WireInteger; isFailing: boolean }
+export function writeWorkFailure(w: WireWriter, m: WorkFailure): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.error) w.tag(18).string(m.error);
+  if (m.agoMs) w.tag(24).integer(m.agoMs);
+  if (m.isFailing) w.tag(32).bool(m.isFailing);
+  return w;
+}
+export function readWorkFailure(r: WireReader, m?: RawWorkFailure): RawWorkFailure {
+  m ??= { election: '', error: '', agoMs: 0, isFailing: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 18) m.error = r.text();
+    else if (tag === 24) m.agoMs = r.integer();
+    else if (tag === 32) m.isFailing = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkWorkFailure(what: string, m: RawWorkFailure) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    error: m.error, agoMs: readInteger(what, 'AgoMs', m.agoMs), isFailing: m.isFailing,
   };
 }
 
@@ -614,19 +681,30 @@ export function checkAcceptedList(what: string, m: RawAcceptedList) {
   };
 }
 
-export interface Question { asker: number; election?: string | undefined }
-export interface RawQuestion { asker: WireInteger; election: string }
+export interface Question {
+  asker: number; election?: string | undefined; lookUp?: number | undefined; elections?: readonly string[] | undefined;
+  member?: string | undefined;
+}
+export interface RawQuestion {
+  asker: WireInteger; election: string; lookUp: WireInteger; elections: string[]; member: string;
+}
 export function writeQuestion(w: WireWriter, m: Question): WireWriter {
   if (m.asker) w.tag(8).integer(m.asker);
   if (m.election) w.tag(18).string(m.election);
+  if (m.lookUp) w.tag(24).integer(m.lookUp);
+  if (m.elections) for (const each of m.elections) w.tag(34).string(each);
+  if (m.member) w.tag(42).string(m.member);
   return w;
 }
 export function readQuestion(r: WireReader, m?: RawQuestion): RawQuestion {
-  m ??= { asker: 0, election: '' };
+  m ??= { asker: 0, election: '', lookUp: 0, elections: [], member: '' };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.asker = r.integer();
     else if (tag === 18) m.election = r.text();
+    else if (tag === 24) m.lookUp = r.integer();
+    else if (tag === 34) m.elections.push(r.text());
+    else if (tag === 42) m.member = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -635,6 +713,93 @@ export function checkQuestion(what: string, m: RawQuestion) {
   return {
     kind: 'question' as const, asker: readPositive(what, 'Asker', m.asker),
     ...(m.election ? { election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')) } : undefined),
+    ...(m.lookUp ? { lookUp: readInteger(what, 'LookUp', m.lookUp) } : undefined),
+    ...(m.elections.length > 0 ? { elections: m.elections.map((each) => (isElectionName(each) ? each : refuse(what, 'Elections', each, 'the name of an election'))) } : undefined),
+    ...(m.member ? { member: readId(what, 'Member', m.member) } : undefined),
+  };
+}
+
+export interface Leaders { voter: string; lookUp: number; changes: number; leaders: readonly LeadingMember[] }
+export interface RawLeaders { voter: string; lookUp: WireInteger; changes: WireInteger; leaders: RawLeadingMember[] }
+export function writeLeaders(w: WireWriter, m: Leaders): WireWriter {
+  if (m.voter) w.tag(10).string(m.voter);
+  if (m.lookUp) w.tag(16).integer(m.lookUp);
+  if (m.changes) w.tag(24).integer(m.changes);
+  for (const each of m.leaders) writeLeadingMember(w.begin(34), each).ldelim();
+  return w;
+}
+export function readLeaders(r: WireReader, m?: RawLeaders): RawLeaders {
+  m ??= { voter: '', lookUp: 0, changes: 0, leaders: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.voter = r.text();
+    else if (tag === 16) m.lookUp = r.integer();
+    else if (tag === 24) m.changes = r.integer();
+    else if (tag === 34) m.leaders.push(r.nested(readLeadingMember, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkLeaders(what: string, m: RawLeaders) {
+  return {
+    kind: 'leaders' as const, voter: readId(what, 'Voter', m.voter), lookUp: readPositive(what, 'LookUp', m.lookUp),
+    changes: readInteger(what, 'Changes', m.changes), leaders: m.leaders.map((each) => checkLeadingMember(what, each)),
+  };
+}
+
+export interface LeadingMember { member: string; session: number; metadata: string; elections: readonly LedElection[] }
+export interface RawLeadingMember {
+  member: string; session: WireInteger; metadata: string; elections: RawLedElection[];
+}
+export function writeLeadingMember(w: WireWriter, m: LeadingMember): WireWriter {
+  if (m.member) w.tag(10).string(m.member);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.metadata) w.tag(26).string(m.metadata);
+  for (const each of m.elections) writeLedElection(w.begin(34), each).ldelim();
+  return w;
+}
+export function readLeadingMember(r: WireReader, m?: RawLeadingMember): RawLeadingMember {
+  m ??= { member: '', session: 0, metadata: '', elections: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.member = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 26) m.metadata = r.text();
+    else if (tag === 34) m.elections.push(r.nested(readLedElection, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkLeadingMember(what: string, m: RawLeadingMember) {
+  return {
+    member: readId(what, 'Member', m.member), session: readPositive(what, 'Session', m.session), metadata: m.metadata,
+    elections: m.elections.map((each) => checkLedElection(what, each)),
+  };
+}
+
+export interface LedElection { election: string; term: number; isCandidate?: boolean | undefined }
+export interface RawLedElection { election: string; term: WireInteger; isCandidate: boolean }
+export function writeLedElection(w: WireWriter, m: LedElection): WireWriter {
+  if (m.election) w.tag(10).string(m.election);
+  if (m.term) w.tag(16).integer(m.term);
+  if (m.isCandidate) w.tag(24).bool(m.isCandidate);
+  return w;
+}
+export function readLedElection(r: WireReader, m?: RawLedElection): RawLedElection {
+  m ??= { election: '', term: 0, isCandidate: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.election = r.text();
+    else if (tag === 16) m.term = r.integer();
+    else if (tag === 24) m.isCandidate = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkLedElection(what: string, m: RawLedElection) {
+  return {
+    election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
+    term: readInteger(what, 'Term', m.term), ...(m.isCandidate ? { isCandidate: m.isCandidate } : undefined),
   };
 }
 
@@ -709,11 +874,11 @@ export function checkReport(what: string, m: RawReport) {
 
 export interface PoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: readonly ElectionReport[];
-  spreads: readonly SpreadReport[];
+  spreads: readonly SpreadReport[]; members?: readonly ReportedMember[] | undefined;
 }
 export interface RawPoolReport {
   pool: string; memberCount: number; electionCount: number; ledCount: number; elections: RawElectionReport[];
-  spreads: RawSpreadReport[];
+  spreads: RawSpreadReport[]; members: RawReportedMember[];
 }
 export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   if (m.pool) w.tag(10).string(m.pool);
@@ -722,10 +887,11 @@ export function writePoolReport(w: WireWriter, m: PoolReport): WireWriter {
   if (m.ledCount) w.tag(32).uint32(m.ledCount);
   for (const each of m.elections) writeElectionReport(w.begin(42), each).ldelim();
   for (const each of m.spreads) writeSpreadReport(w.begin(50), each).ldelim();
+  if (m.members) for (const each of m.members) writeReportedMember(w.begin(58), each).ldelim();
   return w;
 }
 export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport {
-  m ??= { pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [] };
+  m ??= { pool: '', memberCount: 0, electionCount: 0, ledCount: 0, elections: [], spreads: [], members: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.pool = r.text();
@@ -734,6 +900,7 @@ export function readPoolReport(r: WireReader, m?: RawPoolReport): RawPoolReport 
     else if (tag === 32) m.ledCount = r.uint32();
     else if (tag === 42) m.elections.push(r.nested(readElectionReport, undefined));
     else if (tag === 50) m.spreads.push(r.nested(readSpreadReport, undefined));
+    else if (tag === 58) m.members.push(r.nested(readReportedMember, undefined));
     else r.skipField(tag);
   }
   return m;
@@ -744,24 +911,59 @@ export function checkPoolReport(what: string, m: RawPoolReport) {
     memberCount: m.memberCount, electionCount: m.electionCount, ledCount: m.ledCount,
     elections: m.elections.map((each) => checkElectionReport(what, each)),
     spreads: m.spreads.map((each) => checkSpreadReport(what, each)),
+    ...(m.members.length > 0 ? { members: m.members.map((each) => checkReportedMember(what, each)) } : undefined),
   };
 }
 
-export interface SpreadReport { group: string; shards: number; holders: readonly ShardHolderReport[] }
-export interface RawSpreadReport { group: string; shards: number; holders: RawShardHolderReport[] }
+export interface ReportedMember { member: string; session: number; led: number; profile?: Profile | undefined }
+export interface RawReportedMember {
+  member: string; session: WireInteger; led: number; profile: RawProfile | undefined;
+}
+export function writeReportedMember(w: WireWriter, m: ReportedMember): WireWriter {
+  if (m.member) w.tag(10).string(m.member);
+  if (m.session) w.tag(16).integer(m.session);
+  if (m.led) w.tag(24).uint32(m.led);
+  if (m.profile) writeProfile(w.begin(34), m.profile).ldelim();
+  return w;
+}
+export function readReportedMember(r: WireReader, m?: RawReportedMember): RawReportedMember {
+  m ??= { member: '', session: 0, led: 0, profile: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.member = r.text();
+    else if (tag === 16) m.session = r.integer();
+    else if (tag === 24) m.led = r.uint32();
+    else if (tag === 34) m.profile = r.nested(readProfile, m.profile);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkReportedMember(what: string, m: RawReportedMember) {
+  return {
+    member: readId(what, 'Member', m.member), session: readPositive(what, 'Session', m.session), led: m.led,
+    ...(m.profile ? { profile: checkProfile(what, m.profile) } : undefined),
+  };
+}
+
+export interface SpreadReport {
+  group: string; shards: number; holders: readonly ShardHolderReport[]; isNamed?: boolean | undefined;
+}
+export interface RawSpreadReport { group: string; shards: number; holders: RawShardHolderReport[]; isNamed: boolean }
 export function writeSpreadReport(w: WireWriter, m: SpreadReport): WireWriter {
   if (m.group) w.tag(10).string(m.group);
   if (m.shards) w.tag(16).uint32(m.shards);
   for (const each of m.holders) writeShardHolderReport(w.begin(26), each).ldelim();
+  if (m.isNamed) w.tag(32).bool(m.isNamed);
   return w;
 }
 export function readSpreadReport(r: WireReader, m?: RawSpreadReport): RawSpreadReport {
-  m ??= { group: '', shards: 0, holders: [] };
+  m ??= { group: '', shards: 0, holders: [], isNamed: false };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.group = r.text();
     else if (tag === 16) m.shards = r.uint32();
     else if (tag === 26) m.holders.push(r.nested(readShardHolderReport, undefined));
+    else if (tag === 32) m.isNamed = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -770,6 +972,7 @@ export function checkSpreadReport(what: string, m: RawSpreadReport) {
   return {
     group: (isElectionName(m.group) ? m.group : refuse(what, 'Group', m.group, 'the name of an election')),
     shards: m.shards, holders: m.holders.map((each) => checkShardHolderReport(what, each)),
+    ...(m.isNamed ? { isNamed: m.isNamed } : undefined),
   };
 }
 
@@ -870,6 +1073,25 @@ export function checkStepDown(what: string, m: RawStepDown) {
     kind: 'stepDown' as const,
     election: (isElectionName(m.election) ? m.election : refuse(what, 'Election', m.election, 'the name of an election')),
   };
+}
+
+export interface Drain { isDraining: boolean }
+export interface RawDrain { isDraining: boolean }
+export function writeDrain(w: WireWriter, m: Drain): WireWriter {
+  if (m.isDraining) w.tag(8).bool(m.isDraining);
+  return w;
+}
+export function readDrain(r: WireReader, m?: RawDrain): RawDrain {
+  m ??= { isDraining: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.isDraining = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkDrain(_what: string, m: RawDrain) {
+  return { kind: 'drain' as const, isDraining: m.isDraining };
 }
 
 export interface JournalBatch { records: readonly JournalRecord[] }

@@ -59,6 +59,13 @@ function lookAt(before, now, isConnected = true) {
   return { code, tone };
 }
 
+/** What a member with this status tells about itself. */
+function reportOf(status) {
+  const failed = status.elections.filter(({ work }) => work === 'failed');
+  const failures = failed.map(({ election }) => ({ election, error: 'no database', agoMs: 0, isFailing: true }));
+  return { ...status, member: status.name, profile: { metadata: '', isDraining: false, failures } };
+}
+
 function onVoters(
   voterStatuses,
   memberStatuses,
@@ -72,6 +79,7 @@ function onVoters(
           promiseMs: 500,
           status: () => status,
           nowMs: () => 0,
+          directoryOf: () => ({ members: () => memberStatuses.map((each) => ({ ...reportOf(each), led: 0 })) }),
           conflicts: () => status.conflicts,
         }),
     );
@@ -92,7 +100,7 @@ const copies = (more = {}) => members({ voters: [], ...more });
 
 function onJetstream(memberStatuses, { answer = ALL_SERVERS, asked = 'orders', isNatsDown = false } = {}): HealthState {
   const ask = (statuses, info) => {
-    const reports = statuses.filter(({ pool }) => pool === asked).map((each) => ({ ...each, member: each.name }));
+    const reports = statuses.filter(({ pool }) => pool === asked).map(reportOf);
     return overviewOfMembers(asked, reports, readBucketServers('graft', info ?? undefined, '$JS.API'));
   };
   const now = () => (isNatsDown ? ask([], undefined) : ask(memberStatuses, answer));

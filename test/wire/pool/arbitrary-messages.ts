@@ -103,7 +103,10 @@ export const arbitraryPoolMessages: AnyMessages = {
     greatestTerm: number,
     promiseMs: uint32,
   }),
-  question: fc.record({ kind: fc.constant('question'), asker: count, election }, { requiredKeys: ['kind', 'asker'] }),
+  question: fc.record(
+    { kind: fc.constant('question'), asker: count, election, member: id, lookUp: count },
+    { requiredKeys: ['kind', 'asker'] },
+  ),
   report: fc.record({
     kind: fc.constant('report'),
     asker: count,
@@ -146,7 +149,22 @@ export const arbitraryPoolMessages: AnyMessages = {
       }),
     ),
   }),
+  leaders: fc.record({
+    kind: fc.constant('leaders'),
+    voter: id,
+    lookUp: count,
+    changes: number,
+    leaders: several(
+      fc.record({
+        member: id,
+        session: count,
+        metadata: fc.string(),
+        elections: several(fc.record({ election, term: number })),
+      }),
+    ),
+  }),
   stepDown: fc.record({ kind: fc.constant('stepDown'), election }),
+  drain: fc.record({ kind: fc.constant('drain'), isDraining: fc.boolean() }),
 };
 
 /** All records in a voter's journal. */

@@ -20,6 +20,8 @@ export interface SessionRecord {
   readonly promiseMs: number;
   /** Marks the final value. An ended session is never renewed. */
   readonly isOver: boolean;
+  /** The member's metadata as JSON, if it has any. The runtime adds it. */
+  readonly metadata?: string | undefined;
 }
 
 /** The value of an election's key: the session that was elected last (rule J4, takeover). */

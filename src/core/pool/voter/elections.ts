@@ -217,7 +217,8 @@ export class Elections {
       const holders = [...ledger.sharers()].map(({ member, session }) => {
         return { member, session, led: counts.get(session) ?? 0 };
       });
-      return { group: ledger.group, shards: ledger.shards, holders };
+      const isNamed = [...ledger.sharers()].some(({ offer }) => offer.digest !== undefined);
+      return { group: ledger.group, shards: ledger.shards, holders, ...(isNamed && { isNamed }) };
     });
   }
 

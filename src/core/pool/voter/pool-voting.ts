@@ -2,6 +2,13 @@ import type { Term } from '../../../base/messages.js';
 import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../ids.js';
 import type { Answer, Claim, Frame, GroupShare, InvitedElection, Stance, StanceKind } from '../messages.js';
 import type { VoterSettings } from '../options.js';
+import {
+  type LeadingMember,
+  type LedElection,
+  limitProfile,
+  type MemberProfile,
+  type ReportedMember,
+} from '../profile.js';
 import type { PoolStatus } from '../status.js';
 import { Elections, type UnmetGroups } from './elections.js';
 import type { KnownElection } from './free-elections.js';
@@ -39,6 +46,7 @@ export class PoolVoting {
   readonly #sessions: Sessions;
   readonly #elections: Elections;
   #reportedFull = false;
+  #changes = 0;
 
   constructor(pool: PoolName, context: VoterContext) {
     this.pool = pool;
@@ -58,6 +66,8 @@ export class PoolVoting {
     }
     if (!this.isNewer(frame, session)) return;
     this.#sessions.receive(session, frame.number, nowMs);
+    if (frame.claims.length > 0) this.#changes += 1;
+    if (frame.profile !== undefined) this.#onProfile(frame.profile, session);
     const isCurrent = this.isCurrent(frame, session);
     const { epoch } = session;
     const unmet = isCurrent ? this.#onGroups(frame, session, nowMs) : undefined;
@@ -118,6 +128,38 @@ export class PoolVoting {
       };
     });
     return { pool: this.pool, sessions: this.#sessions.size, elections, spreads: this.#elections.spreads() };
+  }
+
+  members(): readonly ReportedMember[] {
+    return [...this.#sessions.all()].map(({ member, session, granted, profile }) => {
+      return { member, session, led: granted.size, profile };
+    });
+  }
+
+  /** Rises whenever the result of {@link leaders} may have changed. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** The members to which this voter grants a lease in these elections. */
+  leaders(elections: readonly ElectionName[]): readonly LeadingMember[] {
+    const leaders = new Map<KnownSession, LedElection[]>();
+    for (const election of elections) {
+      const known = this.#elections.get(election);
+      const session = known && this.#sessions.get(known.standsBy);
+      if (known === undefined || session === undefined) continue;
+      const led = leaders.get(session) ?? [];
+      led.push({ election, term: known.token, isCandidate: !known.isLed });
+      leaders.set(session, led);
+    }
+    return [...leaders].map(([{ member, session, profile }, led]) => {
+      return { member, session, metadata: profile?.metadata ?? '', elections: led };
+    });
+  }
+
+  #onProfile(profile: MemberProfile, session: KnownSession): void {
+    if (profile.metadata !== (session.profile?.metadata ?? '')) this.#changes += 1;
+    session.profile = limitProfile(profile);
   }
 
   nextDeadlineMs(): number {
@@ -325,6 +367,7 @@ export class PoolVoting {
     for (const election of session.elections) this.#elections.leave(session, election);
     this.#elections.setGroups(session, [], nowMs);
     this.#sessions.forget(session);
+    this.#changes += 1;
     this.#reportedFull = false;
   }
 

@@ -2,6 +2,7 @@ import type { NodeId } from '../../../base/names.js';
 import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.js';
 import type { Frame } from '../messages.js';
 import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
+import type { MemberProfile } from '../profile.js';
 
 /** A voter's in-memory state of a session (rule P2, memory). A forgotten session returns with a new epoch. */
 export interface KnownSession {
@@ -18,6 +19,7 @@ export interface KnownSession {
   readonly granted: Set<ElectionName>;
   /** The shard groups in which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
+  profile?: MemberProfile;
 }
 
 export class Sessions {
@@ -44,6 +46,10 @@ export class Sessions {
    */
   get idleMs(): number {
     return Math.max(this.#intervals.idleMs, this.#known.size * 10);
+  }
+
+  all(): Iterable<KnownSession> {
+    return this.#known.values();
   }
 
   get(session: Session): KnownSession | undefined {

@@ -132,6 +132,11 @@ export class VoterRules {
     };
   }
 
+  /** What this voter knows about the members of a pool, for queries. */
+  directoryOf(pool: PoolName): Pick<PoolVoting, 'members' | 'leaders' | 'changes'> | undefined {
+    return this.#pools.get(pool);
+  }
+
   foreignVoters(nowMs: number): readonly NodeId[] {
     return this.#setGuard.foreignVoters(nowMs);
   }

@@ -155,10 +155,10 @@ export class BucketSetup implements ChannelSetup {
   #check(info: JsonObject): BucketFindings {
     const { config, domain } = info;
     const settings = isRecord(config) ? config : {};
-    const { bucket, scope, id: member } = this.#context;
+    const { bucket, scope, id: member, metadataBytes = 0 } = this.#context;
     const replicas = Number(settings['num_replicas'] ?? 1);
     const flags = apiPrefixFlag(this.#bucket.apiPrefix);
-    const use = { isClustered: replicas > 1, keys: this.#bucket.subjects.keys + scope, member, flags };
+    const use = { isClustered: replicas > 1, keys: this.#bucket.subjects.keys + scope, member, metadataBytes, flags };
     const [misfit, growth] = [findMisfit(settings, use), findGrowth(settings, use)];
     this.#creation = undefined;
     if (this.#isOpen) this.#obstacle = '';

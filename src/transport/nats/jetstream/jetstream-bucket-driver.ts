@@ -47,8 +47,12 @@ export class JetstreamBucketDriver implements BucketDriver {
     await bucket.channel.open(signal);
     return {
       tell: (ear, payload) => bucket.tell(ear, payload),
-      describe: async () =>
-        readBucketServers(context.bucket, await bucket.request(bucket.subjects.info, {}), this.#apiPrefix),
+      describe: async () => {
+        const response = await bucket.request(bucket.subjects.info, {});
+        const connection = bucket.channel.linked?.connection;
+        const connected = connection && { id: connection.info?.server_id, address: connection.getServer() };
+        return readBucketServers(context.bucket, response, this.#apiPrefix, connected);
+      },
       close: () => bucket.close(),
     };
   }

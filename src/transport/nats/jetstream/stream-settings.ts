@@ -1,5 +1,11 @@
 import { isRecord, type JsonObject } from '../../json.js';
-import { describeNoJetstream, isWithoutJetstream, JETSTREAM_ERROR, type JetstreamResponse } from './jetstream-api.js';
+import {
+  DEFAULT_API_PREFIX,
+  describeNoJetstream,
+  isWithoutJetstream,
+  JETSTREAM_ERROR,
+  type JetstreamResponse,
+} from './jetstream-api.js';
 
 /** The settings of a stream, by their names in JetStream's API. */
 type StreamSettings = JsonObject;
@@ -57,6 +63,8 @@ interface BucketUse {
   readonly keys?: string;
   /** The name of the member, which is part of every write. */
   readonly member?: string;
+  /** What the member's metadata adds to a write. */
+  readonly metadataBytes?: number;
   /** The flags with which the `nats` command line reaches the bucket, each with a space before it. */
   readonly flags?: string;
 }
@@ -118,8 +126,9 @@ function findRejectedWrites(settings: StreamSettings, use: BucketUse): string | 
   if (settings['discard_new_per_subject'] === true) {
     return `refuses to overwrite a key, so no lease can be renewed: ${run('--no-discard-per-subject')}`;
   }
-  if (isSet(maxSize) && Number(maxSize) < MAX_WRITE_BYTES + (use.member?.length ?? 0)) {
-    return `takes messages of ${maxSize} bytes at most, which is too small: ${run('--max-msg-size=1024')}`;
+  const writeBytes = MAX_WRITE_BYTES + (use.member?.length ?? 0) + (use.metadataBytes ?? 0);
+  if (isSet(maxSize) && Number(maxSize) < writeBytes) {
+    return `takes messages of ${maxSize} bytes at most, which is too small: ${run(`--max-msg-size=${Math.max(1_024, writeBytes)}`)}`;
   }
   if (Array.isArray(subjects) && !subjects.some((subject) => matchKeys(String(subject), use.keys) === 'all')) {
     return `does not store the subjects ${use.keys}.>: add them to the stream, or name another one`;
@@ -157,10 +166,26 @@ export interface BucketServers {
 }
 
 export interface BucketServer {
+  /** Its name or, if it has none, its address. */
   readonly server: string;
   /** Whether it is the stream's leader, which accepts the writes. */
   readonly leads: boolean;
   readonly answers: boolean;
+}
+
+/** The server that this client is connected to. */
+export interface ConnectedServer {
+  readonly id: string | undefined;
+  readonly address: string;
+}
+
+/** A server without a `server_name` goes by its id, which is random and changes at every start. */
+function nameOf(name: string, connected: ConnectedServer | undefined): string {
+  if (name === connected?.id) return connected.address;
+  if (/^N[A-Z2-7]{55}$/.test(name)) return `unnamed server ${name.slice(0, 8)}`;
+  // The stream's leader has not met this peer since its own start.
+  const peer = /^Server name unknown at this time \(peerID: (\w+)\)$/.exec(name)?.[1];
+  return peer === undefined ? name : `peer ${peer}`;
 }
 
 /** Reads the response to a stream info request. */
@@ -168,6 +193,7 @@ export function readBucketServers(
   bucket: string,
   response: JetstreamResponse | undefined,
   apiPrefix: string,
+  connected?: ConnectedServer,
 ): BucketServers {
   if (response === undefined) {
     return { servers: [], trouble: `bucket ${bucket} does not answer: nobody can be elected`, isSilent: true };
@@ -175,13 +201,16 @@ export function readBucketServers(
   if (response.kind !== 'ok') return { servers: [], trouble: `bucket ${bucket} ${describeError(response, apiPrefix)}` };
   const { cluster } = response.body;
   // Standalone servers before 2.10 do not report their name.
-  if (!isRecord(cluster)) return { servers: [], trouble: undefined };
+  if (!isRecord(cluster)) {
+    const isLocal = connected !== undefined && apiPrefix === DEFAULT_API_PREFIX;
+    return { servers: isLocal ? [{ server: connected.address, leads: true, answers: true }] : [], trouble: undefined };
+  }
   const { leader, replicas } = cluster;
   const followers = (Array.isArray(replicas) ? replicas : []).filter(isRecord);
   const servers = followers.map((each) => {
-    return { server: String(each['name']), leads: false, answers: each['offline'] !== true };
+    return { server: nameOf(String(each['name']), connected), leads: false, answers: each['offline'] !== true };
   });
-  if (typeof leader === 'string') servers.push({ server: leader, leads: true, answers: true });
+  if (typeof leader === 'string') servers.push({ server: nameOf(leader, connected), leads: true, answers: true });
   servers.sort((one, other) => (one.server < other.server ? -1 : 1));
   return { servers, trouble: findAvailabilityProblem(bucket, servers, { isClustered: isInCluster(response.body) }) };
 }

@@ -57,7 +57,7 @@ class Stack {
   }
 
   show(
-    { member, led, share, gained }: HolderView,
+    { member, led, share, gained, isDraining }: HolderView,
     { perSquare, rows }: { readonly perSquare: number; readonly rows: number },
   ): void {
     const [has, should] = [Math.ceil(led / perSquare), Math.ceil(share / perSquare)];
@@ -65,7 +65,7 @@ class Stack {
     this.#within.setAttribute('d', squaresPath(0, Math.min(has, should)));
     this.#surplus.setAttribute('d', squaresPath(should, has));
     this.#lacking.setAttribute('d', squaresPath(has, should));
-    setText(this.#name, member);
+    setText(this.#name, isDraining === true ? `${member} (draining)` : member);
     setText(this.#count, number(led));
     setText(this.#gain, gained === 0 ? '' : `${gained > 0 ? '+' : '−'}${number(Math.abs(gained))}`);
   }

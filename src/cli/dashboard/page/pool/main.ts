@@ -12,6 +12,7 @@ class PoolPage {
   readonly #connection = new Connection();
   readonly #troubles = new KeyedRows(byId('troubles'));
   readonly #spreads = new KeyedRows<SpreadCard>(byId('spreads'));
+  readonly #problems = new StateList('problems');
   readonly #keepers = new StateList('keepers');
   readonly #elections = new StateList('elections');
   readonly #changes = new ChangeList();
@@ -34,6 +35,7 @@ class PoolPage {
     const cards = this.#spreads.show(groups, () => new SpreadCard());
     for (const [index, spread] of spreads.entries()) cards[index]?.show(spread);
     setText(byId('keepers-title'), isOnJetstream ? 'Servers that keep the bucket' : 'Voters');
+    this.#problems.show(snapshot.problems);
     this.#keepers.show(keepers);
     this.#elections.show(elections);
     this.#changes.show(snapshot);

@@ -1,0 +1,102 @@
+import { GraftError } from '../../base/errors.js';
+import { type NodeId, parseNodeId } from '../../base/names.js';
+import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
+import type { MemberOverview } from '../../pool/client/election-problems.js';
+import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { pause } from '../../runtime/timeouts.js';
+import type { Command } from '../command.js';
+import { EXIT } from '../exit.js';
+import { JETSTREAM_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
+import { durationText } from '../text/time-text.js';
+
+const DEFAULT_TIMEOUT_MS = 60_000;
+const QUERY_TIMEOUT_MS = 1_000;
+const POLL_MS = 200;
+/** How long a member may take to confirm the request. In a large pool, a member that leads nothing reports rarely. */
+const CONFIRM_WITHIN_MS = 5_000;
+const MAX_NAMED = 10;
+
+export const drainCommand: Command = {
+  summary: 'makes a member of a pool give up all leadership until it resumes',
+  usage: '--pool NAME --member NAME [--resume] [options]',
+  details: [
+    'The member lets its work finish, hands over its shards and elections, and takes none until --resume or a restart,',
+    'even if no other member can. The command waits until it leads nothing. This needs the same permissions as',
+    'graft step-down --pool (see docs/guide/pools.md).',
+  ],
+  examples: ['graft drain --pool orders --member web-7', 'graft drain --pool orders --member web-7 --resume'],
+  flags: [
+    {
+      title: 'The drain',
+      flags: {
+        ...POOL_FLAGS,
+        ...JETSTREAM_FLAGS,
+        member: { value: 'NAME', help: 'the member; all of them, if several have this name' },
+        resume: { help: 'end the drain' },
+        timeout: {
+          value: 'TIME',
+          help: 'how long to wait for the work to end',
+          default: durationText(DEFAULT_TIMEOUT_MS),
+        },
+      },
+    },
+    ...POOL_TRANSPORT_FLAGS,
+  ],
+  exits: ['refused', 'unreachable', 'unanswered'],
+  async run(call) {
+    const { flags, terminal, signal } = call;
+    const pool = parsePoolName(flags.required('pool'));
+    const member = parseNodeId(flags.required('member'), 'member');
+    const isDraining = !flags.switch('resume');
+    const limitMs = flags.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
+    await using client = await openPoolClient(call, pool);
+    const poll = () => client.overview(pool, { timeoutMs: Math.min(limitMs, QUERY_TIMEOUT_MS), signal, member });
+    let overview = await poll();
+    checkMember(overview, pool, member);
+    const begunMs = performance.now();
+    for (;;) {
+      const selected = overview.members.filter((each) => each.member === member);
+      const unconfirmed = selected.filter((each) => each.isDraining !== isDraining);
+      const tookMs = Math.round(performance.now() - begunMs);
+      const isDone = selected.length > 0 && unconfirmed.length === 0 && (!isDraining || ledBy(selected) === 0);
+      if (isDone) {
+        const text = isDraining ? `${member} is drained, and leads nothing until --resume` : `${member} has resumed`;
+        terminal.result({ member, isDraining, tookMs }, [`${text} (${tookMs} ms)`]);
+        if (overview.members.every((each) => each.isDraining))
+          terminal.note('graft: all members are drained: nobody leads');
+        return EXIT.done;
+      }
+      if (client.refusal !== undefined) throw client.refusal;
+      const isUnconfirmed = unconfirmed.length > 0 || selected.length === 0;
+      if (isUnconfirmed && tookMs > Math.min(limitMs, CONFIRM_WITHIN_MS)) {
+        const text = `${member} has not confirmed the request: it has exited, is blocked, or runs a release that cannot drain`;
+        throw new GraftError('NO_ANSWER', text);
+      }
+      if (tookMs > limitMs) {
+        const text = `${member} is draining, but still leads ${ledBy(selected)} after ${durationText(limitMs)}: wait, or raise --timeout`;
+        throw new GraftError('NO_ANSWER', text);
+      }
+      for (const { session } of unconfirmed) client.requestDrain(pool, session, isDraining);
+      await pause(POLL_MS, signal);
+      overview = await poll();
+    }
+  },
+};
+
+function ledBy(members: readonly MemberOverview[]): number {
+  return members.reduce((sum, { led }) => sum + led, 0);
+}
+
+function checkMember({ members, memberCount, outdated }: PoolOverview, pool: PoolName, member: NodeId): void {
+  if (memberCount > 0 && members.length === 0) {
+    throw new GraftError('PEER_TOO_OLD', 'the voters run a release that cannot drain members: upgrade the voters');
+  }
+  if (outdated.includes(member)) {
+    throw new GraftError('PEER_TOO_OLD', `${member} runs a release that cannot drain: stop it instead, or upgrade it`);
+  }
+  if (members.some((each) => each.member === member)) return;
+  const names = members.slice(0, MAX_NAMED).map((each) => each.member);
+  const known =
+    names.length === 0 ? 'it has none' : `it has ${names.join(', ')}${memberCount > MAX_NAMED ? ' and more' : ''}`;
+  throw new GraftError('INVALID_OPTION', `pool ${pool} has no member ${member}: ${known}`);
+}

@@ -1,0 +1,119 @@
+import { GraftError } from '../../base/errors.js';
+import type { Term } from '../../base/messages.js';
+import { describe, type NodeId, printable } from '../../base/names.js';
+import type { ElectionName, Session } from './ids.js';
+
+/** What a member tells others about itself, such as `{ address: 'http://10.0.0.7:8080' }`. */
+export type MemberMetadata = Readonly<Record<string, string>>;
+
+/** What operators and other members can learn about a member. It plays no part in elections, and is untrusted. */
+export interface MemberProfile {
+  /** {@link MemberMetadata} as JSON; empty if there is none. */
+  readonly metadata: string;
+  readonly isDraining: boolean;
+  /** At most {@link MAX_FAILURES}, the newest first. */
+  readonly failures: readonly WorkFailure[];
+}
+
+/** The last failure of a member's work on one election. */
+export interface WorkFailure {
+  readonly election: ElectionName;
+  /** The message of the error; empty if the work has only called `setFailing(true)`. */
+  readonly error: string;
+  readonly agoMs: number;
+  /** Whether the work is still backing off or making no progress. */
+  readonly isFailing: boolean;
+}
+
+/** A member, as a voter knows it. */
+export interface ReportedMember {
+  readonly member: NodeId;
+  readonly session: Session;
+  /** The number of elections that it leads or campaigns for. */
+  readonly led: number;
+  /** `undefined` if it has had nothing to tell. */
+  readonly profile?: MemberProfile | undefined;
+}
+
+export interface LedElection {
+  readonly election: ElectionName;
+  readonly term: Term;
+  /** The voter has voted for the member, and has not been told yet whether it won. */
+  readonly isCandidate?: boolean | undefined;
+}
+
+/** A member, with those of the requested elections that it leads. */
+export interface LeadingMember {
+  readonly member: NodeId;
+  readonly session: Session;
+  readonly metadata: string;
+  readonly elections: readonly LedElection[];
+}
+
+/** The maximum length of metadata as JSON, in characters. */
+export const MAX_METADATA_LENGTH = 512;
+export const MAX_FAILURES = 20;
+export const MAX_ERROR_LENGTH = 200;
+
+/**
+ * @returns the metadata as JSON; empty for `undefined`.
+ * @throws GraftError `INVALID_OPTION`. The message has no values, which may be confidential.
+ */
+export function encodeMetadata(metadata: MemberMetadata | undefined): string {
+  if (metadata === undefined) return '';
+  const advice = "give an object of strings, such as { address: 'http://10.0.0.7:8080' }";
+  if (Object.prototype.toString.call(metadata) !== '[object Object]') {
+    const given = typeof metadata === 'string' ? 'a string' : describe(metadata);
+    throw new GraftError('INVALID_OPTION', `metadata is ${given}: ${advice}`);
+  }
+  const entries = Object.entries(metadata);
+  const [key, value] = entries.find(([, each]) => typeof each !== 'string') ?? [];
+  if (key !== undefined) {
+    throw new GraftError('INVALID_OPTION', `metadata[${describe(key)}] is of type ${typeof value}: ${advice}`);
+  }
+  const json = JSON.stringify(Object.fromEntries(entries));
+  if (json.length <= MAX_METADATA_LENGTH) return json;
+  throw new GraftError(
+    'INVALID_OPTION',
+    `metadata has ${json.length} characters as JSON, and the limit is ${MAX_METADATA_LENGTH}: keep only what others ` +
+      'need to reach this instance',
+  );
+}
+
+/** Reads another member's metadata, and ignores whatever is invalid. */
+export function decodeMetadata(json: string | undefined): MemberMetadata {
+  try {
+    const value: unknown = json && json.length <= MAX_METADATA_LENGTH ? JSON.parse(json) : undefined;
+    const entries = typeof value === 'object' && value !== null && !Array.isArray(value) ? Object.entries(value) : [];
+    return Object.freeze(Object.fromEntries(entries.filter(([, each]) => typeof each === 'string')));
+  } catch {
+    return Object.freeze({});
+  }
+}
+
+/** Applies the limits to a received profile. */
+export function limitProfile({ metadata, isDraining, failures }: MemberProfile): MemberProfile {
+  return {
+    metadata: metadata.length <= MAX_METADATA_LENGTH ? metadata : '',
+    isDraining,
+    failures: failures.slice(0, MAX_FAILURES).map((each) => ({ ...each, error: shortLine(each.error) })),
+  };
+}
+
+/** Text beyond this is dropped before redaction, which bounds the cost of the regular expressions. */
+const MAX_SCANNED = 2_000;
+
+/**
+ * Makes untrusted text safe for a terminal or a log: one line of limited length, without control characters or the
+ * credentials of URLs, which database clients often put into their errors.
+ */
+export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
+  const line = printable(
+    text
+      .slice(0, MAX_SCANNED)
+      .replace(/:\/\/[^\s/"]*@/g, '://***@')
+      .replace(/\s+/g, ' '),
+  );
+  // Also replaces half of a surrogate pair, which the cut may leave and UTF-8 cannot encode.
+  return (line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line).replace(/\p{Cs}/gu, '?');
+}

@@ -1,0 +1,114 @@
+import { GraftError } from '../../../base/errors.js';
+import type { NodeId } from '../../../base/names.js';
+import { quorumSize } from '../../../base/quorum.js';
+import type { ElectionName } from '../../../core/pool/ids.js';
+import { decodeMetadata } from '../../../core/pool/profile.js';
+import type { Timers } from '../../../runtime/clock.js';
+import { type LeadersReport, MAX_LOOKED_UP, type PoolQuestion } from '../../../wire/pool/codec.js';
+import { type FoundLeader, type LeaderSource, sendUntilAnswered } from './leader-source.js';
+
+const MIN_TIMEOUT_MS = 1_000;
+
+/** The backend, as the lookups see it. */
+export interface VoterConnection {
+  readonly promiseMs: number;
+  /** The voters on the latest list. */
+  readonly voters: readonly NodeId[];
+  ask(question: Pick<PoolQuestion, 'lookUp' | 'elections'>): void;
+}
+
+interface PendingLookUp {
+  /** `undefined` for a voter that does not support lookups. */
+  readonly reports: Map<NodeId, LeadersReport | undefined>;
+  readonly resolve: () => void;
+}
+
+/**
+ * Asks the voters who leads. Any quorum includes a voter that grants the leader's lease. Each voter counts the changes
+ * of leader in the pool, so that a poll without a change is a few bytes, however many elections are followed.
+ */
+export class VoterLeaders implements LeaderSource {
+  readonly #connection: VoterConnection;
+  readonly #timers: Timers;
+  readonly #pending = new Map<number, PendingLookUp>();
+  /** Each voter's counter at the last poll. */
+  readonly #changes = new Map<NodeId, number>();
+  #lookUps = 0;
+
+  constructor(connection: VoterConnection, timers: Timers) {
+    this.#connection = connection;
+    this.#timers = timers;
+  }
+
+  get pollMs(): number {
+    return Math.min(this.#connection.promiseMs / 2, 1_000);
+  }
+
+  async lookUp(elections: readonly ElectionName[]): Promise<ReadonlyMap<ElectionName, FoundLeader>> {
+    const found = new Map<ElectionName, FoundLeader>();
+    for (let from = 0; from < elections.length; from += MAX_LOOKED_UP) {
+      const reports = await this.#ask(elections.slice(from, from + MAX_LOOKED_UP));
+      // A winner tells the voters only with its next heartbeat. Until then, a quorum of votes shows that it has won.
+      const votes = new Map<string, number>();
+      for (const { member, session, metadata: json, elections: led } of reports.flatMap(({ leaders }) => leaders)) {
+        const metadata = decodeMetadata(json);
+        for (const { election, term, isCandidate } of led) {
+          const ballot = `${election} ${session} ${term}`;
+          const count = (votes.get(ballot) ?? 0) + 1;
+          votes.set(ballot, count);
+          if (isCandidate === true && count < quorumSize(this.#connection.voters.length)) continue;
+          const known = found.get(election)?.term ?? 0;
+          // A voter that has just restarted may lack the metadata.
+          if (term > known || (term === known && json !== '')) found.set(election, { member, session, term, metadata });
+        }
+      }
+    }
+    return found;
+  }
+
+  async outdated(followed: readonly ElectionName[]): Promise<readonly ElectionName[]> {
+    if (followed.length === 0) return [];
+    const changed = (await this.#ask([])).filter(({ voter, changes }) => this.#changes.get(voter) !== changes);
+    for (const { voter, changes } of changed) this.#changes.set(voter, changes);
+    return changed.length > 0 ? followed : [];
+  }
+
+  receive(report: LeadersReport): void {
+    const pending = this.#pending.get(report.lookUp);
+    if (pending !== undefined) this.#add(pending, report.voter, report);
+  }
+
+  /** A voter of release 03c27d7 takes a lookup for an operator's query, and responds with its status. */
+  receiveStatus(voter: NodeId): void {
+    for (const pending of this.#pending.values()) this.#add(pending, voter, undefined);
+  }
+
+  #add({ reports, resolve }: PendingLookUp, voter: NodeId, report: LeadersReport | undefined): void {
+    const { voters } = this.#connection;
+    if (!voters.includes(voter)) return;
+    reports.set(voter, report);
+    const answers = [...reports.values()].filter((each) => each !== undefined).length;
+    const quorum = quorumSize(voters.length);
+    if (answers >= quorum || voters.length - (reports.size - answers) < quorum) resolve();
+  }
+
+  async #ask(elections: readonly ElectionName[]): Promise<readonly LeadersReport[]> {
+    this.#lookUps += 1;
+    const lookUp = this.#lookUps;
+    const reports: PendingLookUp['reports'] = new Map();
+    const answered = new Promise<void>((resolve) => this.#pending.set(lookUp, { reports, resolve }));
+    const timeoutMs = Math.max(MIN_TIMEOUT_MS, this.#connection.promiseMs);
+    const send = () => this.#connection.ask({ lookUp, elections });
+    const isAnswered = await sendUntilAnswered(this.#timers, timeoutMs, { send, answered });
+    this.#pending.delete(lookUp);
+    const answers = [...reports.values()].filter((each) => each !== undefined);
+    if (isAnswered && answers.length >= quorumSize(this.#connection.voters.length)) return answers;
+    const old = [...reports].flatMap(([voter, report]) => (report === undefined ? [voter] : []));
+    if (isAnswered && old.length > 0) {
+      const text = `voters ${old.sort().join(', ')} run a release that cannot tell members who leads: upgrade the voters`;
+      throw new GraftError('PEER_TOO_OLD', text);
+    }
+    const text = `no majority of the voters has said who leads within ${timeoutMs} ms: check graft voters status`;
+    throw new GraftError('NO_ANSWER', text);
+  }
+}
