@@ -37,6 +37,13 @@ export type GraftErrorCode =
   | 'COMMAND_UNREADABLE'
   | 'ENTRIES_LOST'
   | 'CHANGES_MISSED'
+  // The members of a cluster of replicas.
+  | 'UNSAFE_CHANGE'
+  | 'INVALID_CHANGE'
+  | 'UNKNOWN_MEMBER'
+  | 'UPGRADE_NEEDED'
+  | 'MEMBER_REMOVED'
+  | 'CLUSTER_MISMATCH'
   // The transport.
   | 'DRIVER_IN_USE'
   | 'DRIVER_FAILED'

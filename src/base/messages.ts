@@ -9,8 +9,14 @@ export type Term = number;
  */
 export type Incarnation = number;
 
+/** Tells apart clusters of replicas that have the same name (docs/internals/replication.md, rule 40, founding). */
+export interface FromCluster {
+  /** Absent from nodes that are not replicas, and in a cluster whose id is 0. */
+  readonly clusterId?: number | undefined;
+}
+
 /** Asks every voter for its vote in `term` (diss. 3.4). */
-export interface VoteRequest {
+export interface VoteRequest extends FromCluster {
   readonly kind: 'voteRequest';
   readonly term: Term;
   readonly candidate: NodeId;
@@ -29,7 +35,7 @@ export interface VoteRequest {
 }
 
 /** Asks whether a vote in `term` would be given; changes nothing durable on either side (rule 6, diss. 9.6). */
-export interface PreVoteRequest {
+export interface PreVoteRequest extends FromCluster {
   readonly kind: 'preVoteRequest';
   /** The proposed term: the sender's own plus one. */
   readonly term: Term;
@@ -44,7 +50,7 @@ export interface PreVoteRequest {
 }
 
 /** The response to a vote or pre-vote request. */
-export interface VoteResponse {
+export interface VoteResponse extends FromCluster {
   readonly kind: 'voteResponse';
   /** True in a response to a pre-vote request. */
   readonly preVote: boolean;
@@ -74,7 +80,7 @@ export interface ProcessLocation {
  * Announces a live process to all others with the same id (rule 4, identity). A process sends it to its own id. On the
  * wire it is a marked vote rejection, so it needs no channel of its own.
  */
-export interface Presence extends ProcessLocation {
+export interface Presence extends ProcessLocation, FromCluster {
   readonly kind: 'presence';
   /** The sender's term. */
   readonly term: Term;
@@ -89,7 +95,7 @@ export interface Presence extends ProcessLocation {
 }
 
 /** Announces that the leader is alive, and requests the responses that renew its lease (rule 8). */
-export interface Heartbeat {
+export interface Heartbeat extends FromCluster {
   readonly kind: 'heartbeat';
   readonly term: Term;
   readonly leader: NodeId;
@@ -98,10 +104,12 @@ export interface Heartbeat {
   /** The designated successor, which campaigns first if the leader goes silent (rule 10, heir). */
   readonly heir: NodeId | undefined;
   readonly incarnation: Incarnation;
+  /** The format of a replica's configuration, 1 or 2. Absent unless the leader could change its members (rule 45). */
+  readonly format?: number | undefined;
 }
 
 /** Grants the leader of `term` a lease, or notifies a stale leader of the newer term. */
-export interface HeartbeatResponse {
+export interface HeartbeatResponse extends FromCluster {
   readonly kind: 'heartbeatResponse';
   readonly term: Term;
   readonly voter: NodeId;
@@ -120,7 +128,7 @@ export interface HeartbeatResponse {
 }
 
 /** The leader of `term` has released its lease and asks the receiver to campaign immediately (rule 9, diss. 3.10). */
-export interface TimeoutNow {
+export interface TimeoutNow extends FromCluster {
   readonly kind: 'timeoutNow';
   readonly term: Term;
   readonly leader: NodeId;

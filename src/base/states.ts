@@ -1,3 +1,5 @@
+import type { NodeId } from './names.js';
+
 /** The role of a node in its term (diss. 3.4, 9.6). A `leader` may still wait for its first lease. */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
@@ -55,7 +57,28 @@ export function shownAs(role: Role, leading: boolean): State {
   }
 }
 
-/** The state of a replica's log. Indexes start at 1. */
+/**
+ * A `voter` counts toward the quorum and may lead. A `learner` does neither, but serves reads and forwards writes. A
+ * `staging` member is a learner that the leader promotes as soon as it has caught up.
+ */
+export type ReplicaRole = 'voter' | 'staging' | 'learner';
+
+/** A member of a cluster of replicas. Only the leader knows the last three properties; elsewhere they are undefined. */
+export interface ReplicaMember {
+  readonly id: NodeId;
+  readonly role: ReplicaRole;
+  /** Undefined on transports without addresses, such as NATS. */
+  readonly address: string | undefined;
+  readonly isLeader: boolean;
+  /** Whether it has answered a heartbeat within the longest election timeout. */
+  readonly isActive: boolean | undefined;
+  /** The age of the last heartbeat that it has answered, in milliseconds. Undefined if it has not answered this leader. */
+  readonly lastHeardMs: number | undefined;
+  /** How many committed entries it lacks. Undefined if it has not answered this leader. */
+  readonly entriesBehind: number | undefined;
+}
+
+/** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 03c27d7. */
 export interface ReplicaStatus {
   /**
    * Whether this replica is a voter and counts toward a quorum. False until all replicas have met at the first start,
@@ -68,6 +91,14 @@ export interface ReplicaStatus {
   readonly commitIndex: number;
   /** The last entry applied to its state machine. */
   readonly appliedIndex: number;
+  /** `joining` while its directory is not listed, and `removed` once the leader has said that it is no member. */
+  readonly role?: ReplicaRole | 'joining' | 'removed' | undefined;
+  /** The members in its newest configuration; none until it has one. */
+  readonly members?: readonly ReplicaMember[] | undefined;
+  /** Tells apart clusters of the same name. 0 until it is known, and in a cluster that began in format 1. */
+  readonly clusterId?: number | undefined;
+  /** The stored format. A cluster of format 1 can be rolled back to release 03c27d7, until its members change. */
+  readonly format?: 1 | 2 | undefined;
 }
 
 /** The states of the work under `lead()`. With several `lead()` calls, the earliest state in this list is reported. */

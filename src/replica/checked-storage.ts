@@ -11,6 +11,7 @@ import { describeRefused, isThenable, isUint8Array } from './state-machine.js';
  */
 export function checkedStorage(storage: LogStorage): LogStorage {
   return {
+    format: storage.format,
     async open(ports) {
       let hasFailed = false;
       const failed = (cause: unknown): void => {

@@ -11,9 +11,9 @@
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
 export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
-export type { ReplicaStatus } from '../base/states.js';
+export type { ReplicaMember, ReplicaRole, ReplicaStatus } from '../base/states.js';
 export type { Timings, TimingsName } from '../base/timings.js';
-export type { ReplicaSeat, SeatList, StorageId } from '../core/membership/seats.js';
+export type { ReplicaSeat, Roster, RosterMember, SeatList, StorageId } from '../core/membership/seats.js';
 export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode } from '../node/election-node.js';
 export type { Handler } from '../node/handler.js';

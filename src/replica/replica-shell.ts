@@ -158,6 +158,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'snapshotProgress':
         this.#snapshotSender.onProgress(message);
         return;
+      case 'changeRequest':
+      case 'changeAnswer':
+        return;
       default:
         this.loop.post({ kind: 'logMessage', message });
     }

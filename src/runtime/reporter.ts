@@ -10,6 +10,7 @@ import { warn } from './warnings.js';
 const THROTTLED: ReadonlySet<GraftErrorCode> = new Set([
   'MALFORMED_MESSAGE',
   'UNLISTED_VOTER',
+  'CLUSTER_MISMATCH',
   'PLAIN_GRAFT_PEER',
   'TERM_EXHAUSTED',
   'SECOND_LEADER',

@@ -74,6 +74,11 @@ export interface DriverPeer {
  */
 export interface RpcDriver {
   /**
+   * Declares that it carries the properties `clusterId` and `format` of messages, and reaches nodes that join later.
+   * Without that, the members of a cluster of replicas cannot change (docs/internals/replication.md, rule 45, formats).
+   */
+  readonly format?: 2 | undefined;
+  /**
    * Starts listening, and resolves when messages sent from now on will arrive. If that fails, or if `signal` aborts, it
    * rejects and leaves nothing open.
    */

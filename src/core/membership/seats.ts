@@ -1,4 +1,5 @@
 import type { NodeId } from '../../base/names.js';
+import type { ReplicaRole } from '../../base/states.js';
 
 /** A random number that identifies a directory. A new directory gets a new one. */
 export type StorageId = number;
@@ -9,6 +10,28 @@ export interface ReplicaSeat {
   readonly storageId: StorageId;
 }
 
+/** A member is an id and a directory (rule 33, members). */
+export interface RosterMember {
+  readonly id: NodeId;
+  /** 0 for a member that was added by name, until its directory has said hello. */
+  readonly storageId: StorageId;
+  readonly role: ReplicaRole;
+  readonly address: string | undefined;
+}
+
+/** What a configuration of format 2 has beyond its voters (rule 45, formats). */
+export interface Roster {
+  /** Random, and the same in all configurations of a cluster. 0 if the cluster began in format 1 (rule 40, founding). */
+  readonly clusterId: number;
+  /** The wall time of the recovery that has made this cluster, in milliseconds since 1970; 0 if there was none. */
+  readonly recoveredAtMs: number;
+  readonly members: readonly RosterMember[];
+  /** The ids that were removed most recently, the oldest first (rule 39, removal). */
+  readonly removed: readonly NodeId[];
+  /** Whether an id has been added or removed since the cluster was founded. */
+  readonly isChanged: boolean;
+}
+
 /** A configuration of the cluster: all voters with their storage ids. */
 export interface SeatList {
   /** Increases with each configuration, from 1. */
@@ -16,6 +39,8 @@ export interface SeatList {
   readonly seats: readonly ReplicaSeat[];
   /** False while the voters are still agreeing on it, when a cluster starts for the first time. */
   readonly isInForce: boolean;
+  /** Present in format 2. `seats` then repeats the voters among its members. */
+  readonly roster?: Roster | undefined;
 }
 
 /**

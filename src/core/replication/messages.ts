@@ -1,5 +1,6 @@
-import type { Incarnation, Term } from '../../base/messages.js';
+import type { FromCluster, Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { ChangeAnswer, ChangeRequest, Hello, HelloAnswer } from '../membership/messages.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogEntry, LogIndex, LogPosition } from './log.js';
 
@@ -28,6 +29,8 @@ export interface Acknowledgement {
   readonly storageId: StorageId;
   /** Whether the follower is a voter, and has recorded that durably (rule 22, lost disk). */
   readonly isSeated: boolean;
+  /** 2 if the follower knows format 2 (rule 45, formats). */
+  readonly format?: number | undefined;
 }
 
 /** Rejects a request: the follower lacks the entry `previous`, or has a different one at that index. */
@@ -48,10 +51,15 @@ export interface SeatNotice {
   readonly voter: NodeId;
   readonly storageId: StorageId;
   readonly voters: SeatList | undefined;
+  /** 2 if the sender knows format 2 (rule 45, formats). Only then does it send the following properties. */
+  readonly format?: number | undefined;
+  readonly address?: string | undefined;
+  readonly hello?: Hello | undefined;
+  readonly answer?: HelloAnswer | undefined;
 }
 
 /** The messages of a `Replicator`. */
-export type LogMessage = AppendRequest | Acknowledgement | Mismatch | SeatNotice;
+export type LogMessage = FromCluster & (AppendRequest | Acknowledgement | Mismatch | SeatNotice);
 
 /**
  * Identifies a request by the incarnation of the process that made it, and a serial number. The incarnation tells apart
@@ -101,6 +109,8 @@ export interface ReadRound {
   readonly leader: NodeId;
   /** The number of the round, from 1 in each term. */
   readonly round: number;
+  /** 2 if the leader's configuration has format 2. Then every member answers (rule 36). */
+  readonly format?: number | undefined;
 }
 
 /** Confirms that a voter knew no newer term when a {@link ReadRound} arrived. */
@@ -144,13 +154,17 @@ export interface SnapshotProgress {
 }
 
 /** All messages between replicas, except those of the election. */
-export type ReplicaMessage =
-  | LogMessage
-  | Proposal
-  | ProposalRefusal
-  | ReadRequest
-  | ReadAnswer
-  | ReadRound
-  | ReadRoundAnswer
-  | SnapshotPart
-  | SnapshotProgress;
+export type ReplicaMessage = FromCluster &
+  (
+    | LogMessage
+    | Proposal
+    | ProposalRefusal
+    | ReadRequest
+    | ReadAnswer
+    | ReadRound
+    | ReadRoundAnswer
+    | SnapshotPart
+    | SnapshotProgress
+    | ChangeRequest
+    | ChangeAnswer
+  );

@@ -39,6 +39,7 @@ export interface DirectoryLogStorageOptions {
  * system. The directory is locked while the log is open (see {@link FileLock}).
  */
 export class DirectoryLogStorage implements LogStorage {
+  readonly format = 2;
   readonly #options: DirectoryLogStorageOptions;
   readonly #directory: string;
 

@@ -56,8 +56,8 @@ export class EntryPlaces {
     for (const record of records) {
       if (record.kind === 'hardState') this.#hardState = { term: record.term, votedFor: record.votedFor };
       if (record.kind === 'voters') {
-        const { version, seats, isInForce } = record;
-        this.#voters = { version, seats, isInForce };
+        const { version, seats, isInForce, roster } = record;
+        this.#voters = { version, seats, isInForce, ...(roster && { roster }) };
       }
       if (record.kind === 'entry') this.#append(record.index, place);
       if (record.kind === 'truncate') this.#truncate(record.from);

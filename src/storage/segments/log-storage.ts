@@ -33,6 +33,11 @@ export interface LogPorts {
  */
 export interface LogStorage {
   /**
+   * Declares that it stores the `roster` of a configuration, in `voters` records and in entries. Without that, the members
+   * of the cluster cannot change (docs/internals/replication.md, rule 45, formats).
+   */
+  readonly format?: 2 | undefined;
+  /**
    * Takes ownership and reads the log. Everything it then contains is durable. A missing log is created: term 0, no
    * vote, no voters, no entries, next index 1.
    * @throws GraftError `LOG_CORRUPT`, `LOG_LOCKED`, `LOG_OWNED_BY_OTHER_ID`, `LOG_READ_FAILED`. Nothing was removed.

@@ -2,13 +2,13 @@ import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
 import { refuse } from '../../wire/fields.js';
 import { readPayload, WireWriter } from '../../wire/protobuf.js';
-import { fromWireEntry, roomFor, toWireEntry } from '../../wire/replica/codec.js';
+import { formatOf, fromWireEntry, fromWireList, roomFor, toWireEntry, toWireList } from '../../wire/replica/codec.js';
 import * as wire from '../../wire/replica/replica.pb.js';
 import type { ReusedMemory } from '../wal/batch-file.js';
 import type { LogOwner } from './log-storage.js';
 
-/** The newest version of the format, and the only one so far. */
-const VERSION = 1;
+/** The newest version of the format. A segment has it once its configuration has format 2 (rule 45, formats). */
+const VERSION = 2;
 const WHAT = 'log record';
 
 /** A segment's owner, and the state of the log before the segment's first write. */
@@ -33,10 +33,11 @@ export interface LogWrite {
 export function encodeWrite({ storageId, header, records }: LogWrite, memory: ReusedMemory): Uint8Array {
   const writer = new WireWriter();
   writer.buf = memory.take(roomFor(records.filter((record) => record.kind === 'entry')));
-  const all: wire.LogRecord[] = records.map((record) => (record.kind === 'entry' ? toWireEntry(record) : record));
+  const all: wire.LogRecord[] = records.map(toWire);
   if (header !== undefined) {
-    const { owner, ...state } = header;
-    all.unshift({ kind: 'header', version: VERSION, cluster: owner.cluster, nodeId: owner.id, ...state });
+    const { owner, voters, ...state } = header;
+    const list = { version: formatOf(voters), voters: voters && toWireList(voters) };
+    all.unshift({ kind: 'header', cluster: owner.cluster, nodeId: owner.id, ...list, ...state });
   }
   return wire.writeLogWrite(writer, { storageId, records: all }).payload();
 }
@@ -51,19 +52,26 @@ export function decodeWrite(payload: Uint8Array): LogWrite {
   const raw = readPayload(WHAT, bytes, wire.readLogWrite);
   const [head] = raw.records;
   // The version comes first: in a newer format, the other fields may mean something else.
-  if (head?.kind === 'header' && head.fields.version !== VERSION) {
+  if (head?.kind === 'header' && (head.fields.version < 1 || head.fields.version > VERSION)) {
     refuse(WHAT, 'Version', head.fields.version, `${VERSION}, the newest that this release knows`);
   }
   const { storageId, records } = wire.checkLogWrite(WHAT, raw);
   const [first] = records;
   if (first?.kind !== 'header') return { storageId, header: undefined, records: records.map(fromWire) };
-  const { cluster, nodeId, firstWrite, nextIndex, hardState = { term: 0, votedFor: undefined }, voters } = first;
+  const { cluster, nodeId, firstWrite, nextIndex, hardState = { term: 0, votedFor: undefined } } = first;
+  const voters = first.voters && fromWireList(WHAT, first.voters);
   const header = { owner: { cluster, id: nodeId }, firstWrite, nextIndex, hardState, voters };
   return { storageId, header, records: records.slice(1).map(fromWire) };
 }
 
+function toWire(record: LogRecord): wire.LogRecord {
+  if (record.kind === 'entry') return toWireEntry(record);
+  return record.kind === 'voters' ? { kind: 'voters', ...toWireList(record) } : record;
+}
+
 function fromWire(record: ReturnType<typeof wire.checkLogRecord>): LogRecord {
   if (record.kind === 'header') return refuse(WHAT, 'Record', 'Header', 'a header only as the first record');
+  if (record.kind === 'voters') return { kind: 'voters', ...fromWireList(WHAT, record) };
   if (record.kind !== 'entry') return record;
   const { index, term, payload, voters } = fromWireEntry(WHAT, record, record.index);
   return { kind: 'entry', index, term, payload, ...(voters && { voters }) };

@@ -20,6 +20,7 @@ export interface SimulatedLogStorageOptions {
  * code as `DirectoryLogStorage`.
  */
 export class SimulatedLogStorage implements LogStorage {
+  readonly format: 2 | undefined = 2;
   readonly disk: SimulatedDisk;
   readonly #options: SimulatedLogStorageOptions;
   /** The number of processes that have ended. */

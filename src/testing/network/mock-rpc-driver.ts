@@ -36,6 +36,7 @@ const GROUP: OptionGroup = {
  * what plain graft knows.
  */
 export class MockRpcDriver implements RpcDriver, ChannelDriver {
+  readonly format: 2 | undefined = 2;
   readonly #network: MemoryNetwork;
   readonly #clock: NodeClock | undefined;
   readonly #onEncoded: MockRpcDriverOptions['onEncoded'];

@@ -110,7 +110,7 @@ const spread = objectWith<Spread>({
   longestMs: finite,
 });
 const readMeasured = objectWith<Measured>({ roundTrip: spread, eventLoopDelay: spread, persist: spread });
-const readReplica = objectWith<ReplicaStatus>({
+const readReplica = objectWith<Pick<ReplicaStatus, 'counts' | 'lastIndex' | 'commitIndex' | 'appliedIndex'>>({
   counts: flag,
   lastIndex: count,
   commitIndex: count,

@@ -57,6 +57,7 @@ interface Settings extends ChannelTimeouts {
  * A process with many nodes gives the driver of each the same {@link NatsLink}.
  */
 export class NatsRpcDriver implements RpcDriver, ChannelDriver {
+  readonly format = 2;
   readonly #link: NatsLink;
   readonly #settings: Settings;
   #session: NodeSession | undefined;

@@ -1,6 +1,14 @@
 // Encodes and decodes election messages, for drivers (docs/internals/election.md, section 4).
 import { GraftError } from '../../base/errors.js';
-import type { Message, MessageKind, Presence, PreVoteRequest, VoteRequest, VoteResponse } from '../../base/messages.js';
+import type {
+  FromCluster,
+  Message,
+  MessageKind,
+  Presence,
+  PreVoteRequest,
+  VoteRequest,
+  VoteResponse,
+} from '../../base/messages.js';
 import { checkPayloadLength, readId, readInteger, readTerm, refuse } from '../fields.js';
 import { WireReader, WireWriter } from '../protobuf.js';
 import * as wire from './graft.pb.js';
@@ -90,15 +98,16 @@ function malformed(kind: string, payload: Uint8Array, cause: unknown): GraftErro
 /** Pre-vote requests and presences have no wire message of their own. */
 function toFrame(message: Message): wire.Frame {
   if (message.kind === 'preVoteRequest') {
-    const { term, candidate, position, incarnation, round } = message;
+    const { term, candidate, position, incarnation, round, clusterId } = message;
     const kind = 'voteRequest';
-    return { kind, term, candidate, position, transferTerm: 0, standBy: false, incarnation, round, preVote: true };
+    const preVote = { transferTerm: 0, standBy: false, preVote: true };
+    return { kind, term, candidate, position, incarnation, round, clusterId, ...preVote };
   }
   if (message.kind !== 'presence') return message;
   // A presence is an unsolicited rejection. The incarnation that was seen takes the place of the round.
-  const { term, voter, incarnation, heard: round, host, pid } = message;
+  const { term, voter, incarnation, heard: round, host, pid, clusterId } = message;
   const rejection = { preVote: false, granted: false, standsBy: false, retryAfterMs: 0, leastTerm: 0 };
-  return { kind: 'voteResponse', term, voter, incarnation, round, host, pid, presence: true, ...rejection };
+  return { kind: 'voteResponse', term, voter, incarnation, round, host, pid, clusterId, presence: true, ...rejection };
 }
 
 function fromFrame(frame: wire.RawFrame): Message {
@@ -132,6 +141,7 @@ function fromVoteRequest(fields: wire.RawVoteRequest): VoteRequest {
     standBy: fields.standBy,
     incarnation: readInteger(kind, 'Incarnation', fields.incarnation),
     round: readInteger(kind, 'Round', fields.round),
+    ...readCluster(kind, fields),
   };
 }
 
@@ -145,6 +155,7 @@ function fromPreVoteRequest(fields: wire.RawVoteRequest): PreVoteRequest {
     position: readPosition(fields.position),
     incarnation: readInteger(kind, 'Incarnation', fields.incarnation),
     round: readInteger(kind, 'Round', fields.round),
+    ...readCluster(kind, fields),
   };
 }
 
@@ -167,6 +178,7 @@ function fromVoteResponse(fields: wire.RawVoteResponse): VoteResponse | Presence
     round,
     retryAfterMs: fields.retryAfterMs,
     leastTerm: readInteger(kind, 'LeastTerm', fields.leastTerm),
+    ...readCluster(kind, fields),
   };
 }
 
@@ -180,7 +192,12 @@ function fromPresence(fields: wire.RawVoteResponse): Presence {
     heard: readInteger(kind, 'Round', fields.round),
     host: fields.host === '' ? undefined : fields.host,
     pid: fields.pid === 0 ? undefined : fields.pid,
+    ...readCluster(kind, fields),
   };
+}
+
+function readCluster(kind: string, { clusterId }: Pick<wire.RawVoteRequest, 'clusterId'>): FromCluster | undefined {
+  return clusterId === 0 ? undefined : { clusterId: readInteger(kind, 'ClusterId', clusterId) };
 }
 
 /** Copies the bytes, because the transport may reuse the payload's memory. */

@@ -4,11 +4,11 @@ import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
 
 export interface VoteRequest {
   term: number; candidate: string; position?: Uint8Array | undefined; preVote?: boolean | undefined;
-  incarnation: number; round: number; standBy: boolean; transferTerm: number;
+  incarnation: number; round: number; standBy: boolean; transferTerm: number; clusterId?: number | undefined;
 }
 export interface RawVoteRequest {
   term: WireInteger; candidate: string; position: Uint8Array | undefined; preVote: boolean; incarnation: WireInteger;
-  round: WireInteger; standBy: boolean; transferTerm: WireInteger;
+  round: WireInteger; standBy: boolean; transferTerm: WireInteger; clusterId: WireInteger;
 }
 export function writeVoteRequest(w: WireWriter, m: VoteRequest): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -19,12 +19,13 @@ export function writeVoteRequest(w: WireWriter, m: VoteRequest): WireWriter {
   if (m.round) w.tag(88).integer(m.round);
   if (m.standBy) w.tag(96).bool(m.standBy);
   if (m.transferTerm) w.tag(104).integer(m.transferTerm);
+  if (m.clusterId) w.tag(112).integer(m.clusterId);
   return w;
 }
 export function readVoteRequest(r: WireReader, m?: RawVoteRequest): RawVoteRequest {
   m ??= {
     term: 0, candidate: '', position: undefined, preVote: false, incarnation: 0, round: 0, standBy: false,
-    transferTerm: 0,
+    transferTerm: 0, clusterId: 0,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -36,6 +37,7 @@ export function readVoteRequest(r: WireReader, m?: RawVoteRequest): RawVoteReque
     else if (tag === 88) m.round = r.integer();
     else if (tag === 96) m.standBy = r.bool();
     else if (tag === 104) m.transferTerm = r.integer();
+    else if (tag === 112) m.clusterId = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -44,11 +46,12 @@ export function readVoteRequest(r: WireReader, m?: RawVoteRequest): RawVoteReque
 export interface VoteResponse {
   term: number; granted: boolean; voter?: string | undefined; preVote: boolean; incarnation: number; round: number;
   retryAfterMs: number; standsBy: boolean; host?: string | undefined; pid?: number | undefined; leastTerm: number;
-  presence?: boolean | undefined;
+  presence?: boolean | undefined; clusterId?: number | undefined;
 }
 export interface RawVoteResponse {
   term: WireInteger; granted: boolean; voter: string; preVote: boolean; incarnation: WireInteger; round: WireInteger;
   retryAfterMs: number; standsBy: boolean; host: string; pid: number; leastTerm: WireInteger; presence: boolean;
+  clusterId: WireInteger;
 }
 export function writeVoteResponse(w: WireWriter, m: VoteResponse): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -63,12 +66,13 @@ export function writeVoteResponse(w: WireWriter, m: VoteResponse): WireWriter {
   if (m.pid) w.tag(120).uint32(m.pid);
   if (m.leastTerm) w.tag(128).integer(m.leastTerm);
   if (m.presence) w.tag(136).bool(m.presence);
+  if (m.clusterId) w.tag(144).integer(m.clusterId);
   return w;
 }
 export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteResponse {
   m ??= {
     term: 0, granted: false, voter: '', preVote: false, incarnation: 0, round: 0, retryAfterMs: 0, standsBy: false,
-    host: '', pid: 0, leastTerm: 0, presence: false,
+    host: '', pid: 0, leastTerm: 0, presence: false, clusterId: 0,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -84,6 +88,7 @@ export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteRes
     else if (tag === 120) m.pid = r.uint32();
     else if (tag === 128) m.leastTerm = r.integer();
     else if (tag === 136) m.presence = r.bool();
+    else if (tag === 144) m.clusterId = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -91,9 +96,11 @@ export function readVoteResponse(r: WireReader, m?: RawVoteResponse): RawVoteRes
 
 export interface Heartbeat {
   term: number; leader: string; round: number; heir?: string | undefined; incarnation: number;
+  clusterId?: number | undefined; format?: number | undefined;
 }
 export interface RawHeartbeat {
-  term: WireInteger; leader: string; round: WireInteger; heir: string; incarnation: WireInteger;
+  term: WireInteger; leader: string; round: WireInteger; heir: string; incarnation: WireInteger; clusterId: WireInteger;
+  format: number;
 }
 export function writeHeartbeat(w: WireWriter, m: Heartbeat): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -101,10 +108,12 @@ export function writeHeartbeat(w: WireWriter, m: Heartbeat): WireWriter {
   if (m.round) w.tag(64).integer(m.round);
   if (m.heir) w.tag(74).string(m.heir);
   if (m.incarnation) w.tag(80).integer(m.incarnation);
+  if (m.clusterId) w.tag(88).integer(m.clusterId);
+  if (m.format) w.tag(96).uint32(m.format);
   return w;
 }
 export function readHeartbeat(r: WireReader, m?: RawHeartbeat): RawHeartbeat {
-  m ??= { term: 0, leader: '', round: 0, heir: '', incarnation: 0 };
+  m ??= { term: 0, leader: '', round: 0, heir: '', incarnation: 0, clusterId: 0, format: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -112,6 +121,8 @@ export function readHeartbeat(r: WireReader, m?: RawHeartbeat): RawHeartbeat {
     else if (tag === 64) m.round = r.integer();
     else if (tag === 74) m.heir = r.text();
     else if (tag === 80) m.incarnation = r.integer();
+    else if (tag === 88) m.clusterId = r.integer();
+    else if (tag === 96) m.format = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -121,16 +132,18 @@ export function checkHeartbeat(what: string, m: RawHeartbeat) {
     kind: 'heartbeat' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
     round: readInteger(what, 'Round', m.round), heir: m.heir ? readId(what, 'Heir', m.heir) : undefined,
     incarnation: readInteger(what, 'Incarnation', m.incarnation),
+    ...(m.clusterId ? { clusterId: readInteger(what, 'ClusterId', m.clusterId) } : undefined),
+    ...(m.format ? { format: m.format } : undefined),
   };
 }
 
 export interface HeartbeatResponse {
   term: number; voter: string; round: number; incarnation: number; priority: number; newLog: boolean;
-  storageId?: number | undefined;
+  storageId?: number | undefined; clusterId?: number | undefined;
 }
 export interface RawHeartbeatResponse {
   term: WireInteger; voter: string; round: WireInteger; incarnation: WireInteger; priority: number; newLog: boolean;
-  storageId: WireInteger;
+  storageId: WireInteger; clusterId: WireInteger;
 }
 export function writeHeartbeatResponse(w: WireWriter, m: HeartbeatResponse): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -140,10 +153,11 @@ export function writeHeartbeatResponse(w: WireWriter, m: HeartbeatResponse): Wir
   if (m.priority) w.tag(40).uint32(m.priority);
   if (m.newLog) w.tag(48).bool(m.newLog);
   if (m.storageId) w.tag(56).integer(m.storageId);
+  if (m.clusterId) w.tag(64).integer(m.clusterId);
   return w;
 }
 export function readHeartbeatResponse(r: WireReader, m?: RawHeartbeatResponse): RawHeartbeatResponse {
-  m ??= { term: 0, voter: '', round: 0, incarnation: 0, priority: 0, newLog: false, storageId: 0 };
+  m ??= { term: 0, voter: '', round: 0, incarnation: 0, priority: 0, newLog: false, storageId: 0, clusterId: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -153,6 +167,7 @@ export function readHeartbeatResponse(r: WireReader, m?: RawHeartbeatResponse): 
     else if (tag === 40) m.priority = r.uint32();
     else if (tag === 48) m.newLog = r.bool();
     else if (tag === 56) m.storageId = r.integer();
+    else if (tag === 64) m.clusterId = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -163,22 +178,25 @@ export function checkHeartbeatResponse(what: string, m: RawHeartbeatResponse) {
     round: readInteger(what, 'Round', m.round), incarnation: readInteger(what, 'Incarnation', m.incarnation),
     priority: readPriority(what, m.priority), newLog: m.newLog,
     ...(m.storageId ? { storageId: readInteger(what, 'StorageId', m.storageId) } : undefined),
+    ...(m.clusterId ? { clusterId: readInteger(what, 'ClusterId', m.clusterId) } : undefined),
   };
 }
 
-export interface TimeoutNow { term: number; leader: string }
-export interface RawTimeoutNow { term: WireInteger; leader: string }
+export interface TimeoutNow { term: number; leader: string; clusterId?: number | undefined }
+export interface RawTimeoutNow { term: WireInteger; leader: string; clusterId: WireInteger }
 export function writeTimeoutNow(w: WireWriter, m: TimeoutNow): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
   if (m.leader) w.tag(18).string(m.leader);
+  if (m.clusterId) w.tag(24).integer(m.clusterId);
   return w;
 }
 export function readTimeoutNow(r: WireReader, m?: RawTimeoutNow): RawTimeoutNow {
-  m ??= { term: 0, leader: '' };
+  m ??= { term: 0, leader: '', clusterId: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
     else if (tag === 18) m.leader = r.text();
+    else if (tag === 24) m.clusterId = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -186,6 +204,7 @@ export function readTimeoutNow(r: WireReader, m?: RawTimeoutNow): RawTimeoutNow 
 export function checkTimeoutNow(what: string, m: RawTimeoutNow) {
   return {
     kind: 'timeoutNow' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
+    ...(m.clusterId ? { clusterId: readInteger(what, 'ClusterId', m.clusterId) } : undefined),
   };
 }
 

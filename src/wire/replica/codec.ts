@@ -1,19 +1,22 @@
 // Encodes and decodes replica messages, the payloads of entries, and the state in a snapshot.
 import { GraftError } from '../../base/errors.js';
+import type { ReplicaMember } from '../../base/states.js';
+import { listOf } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { LogEntry } from '../../core/replication/log.js';
 import type { CommandBatch, ReplicaMessage } from '../../core/replication/messages.js';
 import type { RememberedProposal } from '../../core/replication/recent-proposals.js';
-import { refuse } from '../fields.js';
+import { readId, refuse } from '../fields.js';
 import { readPayload, WireReader, WireWriter } from '../protobuf.js';
 import * as wire from './replica.pb.js';
 
 // ---------------------------------------------------------------- messages
 
-export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
+/** @param clusterId the id of the sender's cluster (rule 40, founding). */
+export function encodeReplicaMessage(message: ReplicaMessage, clusterId = message.clusterId ?? 0): Uint8Array {
   const writer = new WireWriter();
   if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
-  return wire.writeReplicaMessage(writer, toWire(message)).payload();
+  return wire.writeEnvelope(wire.writeReplicaMessage(writer, toWire(message)), { clusterId }).payload();
 }
 
 /**
@@ -22,7 +25,12 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
  */
 export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
   const what = 'replica message';
-  const message = wire.checkReplicaMessage(what, readPayload(what, payload, wire.readReplicaMessage));
+  const message = fromWire(wire.checkReplicaMessage(what, readPayload(what, payload, wire.readReplicaMessage)));
+  const { clusterId } = wire.checkEnvelope(what, readPayload(what, payload, wire.readEnvelope));
+  return clusterId === 0 ? message : Object.assign(message, { clusterId });
+}
+
+function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): ReplicaMessage {
   switch (message.kind) {
     case 'appendRequest': {
       const { kind, term, leader, previousTerm, previousIndex, commitIndex, acknowledgedBy } = message;
@@ -34,6 +42,14 @@ export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
       const { lastTerm, lastIndex, ...part } = message;
       return { ...part, last: { term: lastTerm, index: lastIndex } };
     }
+    case 'seatNotice':
+      return { ...message, voters: message.voters && fromWireList(message.kind, message.voters) };
+    case 'changeAnswer': {
+      const members = message.members.map(({ lastHeardMs, entriesBehind, ...member }) => {
+        return { ...member, lastHeardMs: lastHeardMs?.value, entriesBehind: entriesBehind?.value };
+      });
+      return { ...message, members };
+    }
     case 'proposal':
       fillEmptyBatch(message.batch);
       return message;
@@ -42,11 +58,13 @@ export function decodeReplicaMessage(payload: Uint8Array): ReplicaMessage {
   }
 }
 
-/** Flattens log positions. All other messages have the shape of their schema. */
+/** Most messages have the shape of their schema. */
 function toWire(message: ReplicaMessage): wire.ReplicaMessage {
   if (message.kind === 'snapshotPart') {
     return { ...message, lastTerm: message.last.term, lastIndex: message.last.index };
   }
+  if (message.kind === 'seatNotice') return { ...message, voters: message.voters && toWireList(message.voters) };
+  if (message.kind === 'changeAnswer') return { ...message, members: message.members.map(toWireMember) };
   if (message.kind !== 'appendRequest') return message;
   const { kind, term, leader, previous, commitIndex, acknowledgedBy } = message;
   const { term: previousTerm, index: previousIndex } = previous;
@@ -54,10 +72,40 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
   return { kind, term, leader, previousTerm, previousIndex, commitIndex, entries, acknowledgedBy };
 }
 
+function toWireMember({ isActive = false, lastHeardMs, entriesBehind, ...member }: ReplicaMember): wire.MemberReport {
+  const measure = (value: number | undefined) => (value === undefined ? undefined : { value: Math.round(value) });
+  return { ...member, isActive, lastHeardMs: measure(lastHeardMs), entriesBehind: measure(entriesBehind) };
+}
+
+// ---------------------------------------------------------------- configurations
+
+/** The version of an entry, a segment or a snapshot file that has this configuration (rule 45, formats). */
+export function formatOf(list: SeatList | undefined): 1 | 2 {
+  return list?.roster === undefined ? 1 : 2;
+}
+
+/** Release 03c27d7 would skip the roster, and take any seats for the whole cluster. It refuses a seat without an id. */
+export function toWireList(list: SeatList): wire.SeatList {
+  return list.roster === undefined ? list : { ...list, seats: [{ storageId: 0 }] };
+}
+
+/** @throws GraftError `MALFORMED_MESSAGE`. */
+export function fromWireList(what: string, list: ReturnType<typeof wire.checkSeatList>): SeatList {
+  const { version, isInForce, roster } = list;
+  if (roster === undefined) {
+    const seats = list.seats.map(({ voter = '', storageId }) => ({ voter: readId(what, 'Voter', voter), storageId }));
+    return { version, seats, isInForce };
+  }
+  const ids = roster.members.map(({ id }) => id);
+  if (new Set(ids).size < ids.length) refuse(what, 'Members', ids.join(), 'each id once');
+  if (!roster.members.some(({ role }) => role === 'voter')) refuse(what, 'Members', ids.join(), 'a voter among them');
+  return { ...listOf(version, roster), isInForce };
+}
+
 // ---------------------------------------------------------------- entries
 
 /** The latest entry version that this release can read. Version 0 had one command per entry. */
-const ENTRY_VERSION = 1;
+const ENTRY_VERSION = 2;
 
 /** The overhead of an entry or a command batch in bytes, in nearly all cases. */
 const FIELDS_BYTES = 32;
@@ -72,7 +120,7 @@ export function roomFor(entries: readonly LogEntry[]): number {
 
 /** Converts an entry for the disk or for a message. Messages omit the index. */
 export function toWireEntry({ index, term, payload, voters }: LogEntry): wire.Entry & { readonly kind: 'entry' } {
-  return { kind: 'entry', index, term, payload, voters, version: ENTRY_VERSION };
+  return { kind: 'entry', index, term, payload, voters: voters && toWireList(voters), version: formatOf(voters) };
 }
 
 /** @throws GraftError `MALFORMED_MESSAGE` for an entry of a newer version, which must not be skipped (rule 31, versions). */
@@ -84,7 +132,7 @@ export function fromWireEntry(
   if (version > ENTRY_VERSION) {
     refuse(what, 'the version of an entry', version, `${ENTRY_VERSION}, the newest that this release knows`);
   }
-  return voters === undefined ? { index, term, payload } : { index, term, payload, voters };
+  return voters === undefined ? { index, term, payload } : { index, term, payload, voters: fromWireList(what, voters) };
 }
 
 /** The size of these commands in a message, beyond the envelope of a single command. */
@@ -135,11 +183,13 @@ export interface StateHeader {
 
 /** Encodes the first chunk of a snapshot's state. */
 export function encodeStateHeader(header: StateHeader): Uint8Array {
-  return wire.writeStateHeader(new WireWriter(), header).payload();
+  const voters = header.voters && toWireList(header.voters);
+  return wire.writeStateHeader(new WireWriter(), { ...header, voters }).payload();
 }
 
 export function decodeStateHeader(chunk: Uint8Array): StateHeader {
-  return wire.checkStateHeader('state', wire.readStateHeader(new WireReader(chunk)));
+  const header = wire.checkStateHeader('state', wire.readStateHeader(new WireReader(chunk)));
+  return { ...header, voters: header.voters && fromWireList('state', header.voters) };
 }
 
 /** Returns the latest configuration in the entries that a snapshot covers, if there is one. */

@@ -1,7 +1,15 @@
 // Generated from proto/replica.proto by `npm run generate`. Do not edit.
 import { isClusterName } from '../../base/names.js';
-import { readId, readInteger, readPositive, refuse } from '../fields.js';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../fields.js';
 import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
+
+export const ROLES = ['voter', 'staging', 'learner'] as const;
+
+export const VERDICTS = ['unknown', 'pending', 'listed', 'removed', 'full', 'upgradeNeeded'] as const;
+
+export const ACTIONS = ['list', 'add', 'update', 'promote', 'demote', 'remove'] as const;
+
+export const OUTCOMES = ['waiting', 'done', 'stale', 'unsafe', 'formatUnknown', 'unknownMember', 'lastVoter', 'tooManyMembers', 'otherRole', 'oldRelease'] as const;
 
 export interface LogWrite { storageId: number; records: readonly LogRecord[] }
 export interface RawLogWrite { storageId: WireInteger; records: RawLogRecord[] }
@@ -142,21 +150,25 @@ export function checkHardState(what: string, m: RawHardState) {
   };
 }
 
-export interface SeatList { version: number; seats: readonly Seat[]; isInForce: boolean }
-export interface RawSeatList { version: WireInteger; seats: RawSeat[]; isInForce: boolean }
+export interface SeatList { version: number; seats: readonly Seat[]; isInForce: boolean; roster?: Roster | undefined }
+export interface RawSeatList {
+  version: WireInteger; seats: RawSeat[]; isInForce: boolean; roster: RawRoster | undefined;
+}
 export function writeSeatList(w: WireWriter, m: SeatList): WireWriter {
   if (m.version) w.tag(8).integer(m.version);
   for (const each of m.seats) writeSeat(w.begin(18), each).ldelim();
   if (m.isInForce) w.tag(24).bool(m.isInForce);
+  if (m.roster) writeRoster(w.begin(34), m.roster).ldelim();
   return w;
 }
 export function readSeatList(r: WireReader, m?: RawSeatList): RawSeatList {
-  m ??= { version: 0, seats: [], isInForce: false };
+  m ??= { version: 0, seats: [], isInForce: false, roster: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.version = r.integer();
     else if (tag === 18) m.seats.push(r.nested(readSeat, undefined));
     else if (tag === 24) m.isInForce = r.bool();
+    else if (tag === 34) m.roster = r.nested(readRoster, m.roster);
     else r.skipField(tag);
   }
   return m;
@@ -164,11 +176,75 @@ export function readSeatList(r: WireReader, m?: RawSeatList): RawSeatList {
 export function checkSeatList(what: string, m: RawSeatList) {
   return {
     version: readInteger(what, 'Version', m.version), seats: m.seats.map((each) => checkSeat(what, each)),
-    isInForce: m.isInForce,
+    isInForce: m.isInForce, ...(m.roster ? { roster: checkRoster(what, m.roster) } : undefined),
   };
 }
 
-export interface Seat { voter: string; storageId: number }
+export interface Roster {
+  clusterId: number; recoveredAtMs: number; members: readonly Member[]; removed: readonly string[]; isChanged: boolean;
+}
+export interface RawRoster {
+  clusterId: WireInteger; recoveredAtMs: WireInteger; members: RawMember[]; removed: string[]; isChanged: boolean;
+}
+export function writeRoster(w: WireWriter, m: Roster): WireWriter {
+  if (m.clusterId) w.tag(8).integer(m.clusterId);
+  if (m.recoveredAtMs) w.tag(16).integer(m.recoveredAtMs);
+  for (const each of m.members) writeMember(w.begin(26), each).ldelim();
+  for (const each of m.removed) w.tag(34).string(each);
+  if (m.isChanged) w.tag(40).bool(m.isChanged);
+  return w;
+}
+export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
+  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.clusterId = r.integer();
+    else if (tag === 16) m.recoveredAtMs = r.integer();
+    else if (tag === 26) m.members.push(r.nested(readMember, undefined));
+    else if (tag === 34) m.removed.push(r.text());
+    else if (tag === 40) m.isChanged = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkRoster(what: string, m: RawRoster) {
+  return {
+    clusterId: readInteger(what, 'ClusterId', m.clusterId),
+    recoveredAtMs: readInteger(what, 'RecoveredAtMs', m.recoveredAtMs),
+    members: m.members.map((each) => checkMember(what, each)),
+    removed: m.removed.map((each) => readId(what, 'Removed', each)), isChanged: m.isChanged,
+  };
+}
+
+export interface Member { id: string; storageId: number; role: (typeof ROLES)[number]; address?: string | undefined }
+export interface RawMember { id: string; storageId: WireInteger; role: number; address: string }
+export function writeMember(w: WireWriter, m: Member): WireWriter {
+  if (m.id) w.tag(10).string(m.id);
+  if (m.storageId) w.tag(16).integer(m.storageId);
+  if (m.role !== 'voter') w.tag(24).int32(ROLES.indexOf(m.role));
+  if (m.address) w.tag(34).string(m.address);
+  return w;
+}
+export function readMember(r: WireReader, m?: RawMember): RawMember {
+  m ??= { id: '', storageId: 0, role: 0, address: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.id = r.text();
+    else if (tag === 16) m.storageId = r.integer();
+    else if (tag === 24) m.role = r.int32();
+    else if (tag === 34) m.address = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkMember(what: string, m: RawMember) {
+  return {
+    id: readId(what, 'Id', m.id), storageId: readInteger(what, 'StorageId', m.storageId),
+    role: readEnum(what, 'Role', m.role, ROLES), address: m.address ? m.address : undefined,
+  };
+}
+
+export interface Seat { voter?: string | undefined; storageId: number }
 export interface RawSeat { voter: string; storageId: WireInteger }
 export function writeSeat(w: WireWriter, m: Seat): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
@@ -186,7 +262,9 @@ export function readSeat(r: WireReader, m?: RawSeat): RawSeat {
   return m;
 }
 export function checkSeat(what: string, m: RawSeat) {
-  return { voter: readId(what, 'Voter', m.voter), storageId: readInteger(what, 'StorageId', m.storageId) };
+  return {
+    voter: m.voter ? readId(what, 'Voter', m.voter) : undefined, storageId: readInteger(what, 'StorageId', m.storageId),
+  };
 }
 
 export interface Entry {
@@ -310,7 +388,9 @@ export type ReplicaMessage =
   | ({ kind: 'snapshotProgress' } & SnapshotProgress)
   | ({ kind: 'seatNotice' } & SeatNotice)
   | ({ kind: 'readRound' } & ReadRound)
-  | ({ kind: 'readRoundAnswer' } & ReadRoundAnswer);
+  | ({ kind: 'readRoundAnswer' } & ReadRoundAnswer)
+  | ({ kind: 'changeRequest' } & ChangeRequest)
+  | ({ kind: 'changeAnswer' } & ChangeAnswer);
 export type RawReplicaMessage =
   | { kind: 'appendRequest'; fields: RawAppendRequest }
   | { kind: 'acknowledgement'; fields: RawAcknowledgement }
@@ -324,6 +404,8 @@ export type RawReplicaMessage =
   | { kind: 'seatNotice'; fields: RawSeatNotice }
   | { kind: 'readRound'; fields: RawReadRound }
   | { kind: 'readRoundAnswer'; fields: RawReadRoundAnswer }
+  | { kind: 'changeRequest'; fields: RawChangeRequest }
+  | { kind: 'changeAnswer'; fields: RawChangeAnswer }
   | { kind: undefined };
 export function writeReplicaMessage(w: WireWriter, m: ReplicaMessage): WireWriter {
   if (m.kind === 'appendRequest') writeAppendRequest(w.begin(10), m).ldelim();
@@ -338,6 +420,8 @@ export function writeReplicaMessage(w: WireWriter, m: ReplicaMessage): WireWrite
   else if (m.kind === 'seatNotice') writeSeatNotice(w.begin(82), m).ldelim();
   else if (m.kind === 'readRound') writeReadRound(w.begin(114), m).ldelim();
   else if (m.kind === 'readRoundAnswer') writeReadRoundAnswer(w.begin(122), m).ldelim();
+  else if (m.kind === 'changeRequest') writeChangeRequest(w.begin(130), m).ldelim();
+  else if (m.kind === 'changeAnswer') writeChangeAnswer(w.begin(138), m).ldelim();
   return w;
 }
 export function readReplicaMessage(r: WireReader, m?: RawReplicaMessage): RawReplicaMessage {
@@ -356,6 +440,8 @@ export function readReplicaMessage(r: WireReader, m?: RawReplicaMessage): RawRep
     else if (tag === 82) m = { kind: 'seatNotice', fields: r.nested(readSeatNotice, m.kind === 'seatNotice' ? m.fields : undefined) };
     else if (tag === 114) m = { kind: 'readRound', fields: r.nested(readReadRound, m.kind === 'readRound' ? m.fields : undefined) };
     else if (tag === 122) m = { kind: 'readRoundAnswer', fields: r.nested(readReadRoundAnswer, m.kind === 'readRoundAnswer' ? m.fields : undefined) };
+    else if (tag === 130) m = { kind: 'changeRequest', fields: r.nested(readChangeRequest, m.kind === 'changeRequest' ? m.fields : undefined) };
+    else if (tag === 138) m = { kind: 'changeAnswer', fields: r.nested(readChangeAnswer, m.kind === 'changeAnswer' ? m.fields : undefined) };
     else r.skipField(tag);
   }
   return m;
@@ -373,7 +459,28 @@ export function checkReplicaMessage(what: string, m: RawReplicaMessage) {
   if (m.kind === 'seatNotice') return checkSeatNotice(m.kind, m.fields);
   if (m.kind === 'readRound') return checkReadRound(m.kind, m.fields);
   if (m.kind === 'readRoundAnswer') return checkReadRoundAnswer(m.kind, m.fields);
+  if (m.kind === 'changeRequest') return checkChangeRequest(m.kind, m.fields);
+  if (m.kind === 'changeAnswer') return checkChangeAnswer(m.kind, m.fields);
   return refuse(what, 'Message', undefined, 'a message of a kind that this version knows');
+}
+
+export interface Envelope { clusterId: number }
+export interface RawEnvelope { clusterId: WireInteger }
+export function writeEnvelope(w: WireWriter, m: Envelope): WireWriter {
+  if (m.clusterId) w.tag(248).integer(m.clusterId);
+  return w;
+}
+export function readEnvelope(r: WireReader, m?: RawEnvelope): RawEnvelope {
+  m ??= { clusterId: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 248) m.clusterId = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkEnvelope(what: string, m: RawEnvelope) {
+  return { clusterId: readInteger(what, 'ClusterId', m.clusterId) };
 }
 
 export interface AppendRequest {
@@ -452,10 +559,11 @@ export function checkAppendedEntry(what: string, m: RawAppendedEntry) {
 
 export interface Acknowledgement {
   term: number; voter: string; matchIndex: number; commitIndex: number; storageId: number; isSeated: boolean;
+  format?: number | undefined;
 }
 export interface RawAcknowledgement {
   term: WireInteger; voter: string; matchIndex: WireInteger; commitIndex: WireInteger; storageId: WireInteger;
-  isSeated: boolean;
+  isSeated: boolean; format: number;
 }
 export function writeAcknowledgement(w: WireWriter, m: Acknowledgement): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -464,10 +572,11 @@ export function writeAcknowledgement(w: WireWriter, m: Acknowledgement): WireWri
   if (m.commitIndex) w.tag(32).integer(m.commitIndex);
   if (m.storageId) w.tag(40).integer(m.storageId);
   if (m.isSeated) w.tag(48).bool(m.isSeated);
+  if (m.format) w.tag(56).uint32(m.format);
   return w;
 }
 export function readAcknowledgement(r: WireReader, m?: RawAcknowledgement): RawAcknowledgement {
-  m ??= { term: 0, voter: '', matchIndex: 0, commitIndex: 0, storageId: 0, isSeated: false };
+  m ??= { term: 0, voter: '', matchIndex: 0, commitIndex: 0, storageId: 0, isSeated: false, format: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -476,6 +585,7 @@ export function readAcknowledgement(r: WireReader, m?: RawAcknowledgement): RawA
     else if (tag === 32) m.commitIndex = r.integer();
     else if (tag === 40) m.storageId = r.integer();
     else if (tag === 48) m.isSeated = r.bool();
+    else if (tag === 56) m.format = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -486,6 +596,7 @@ export function checkAcknowledgement(what: string, m: RawAcknowledgement) {
     matchIndex: readInteger(what, 'MatchIndex', m.matchIndex),
     commitIndex: readInteger(what, 'CommitIndex', m.commitIndex),
     storageId: readInteger(what, 'StorageId', m.storageId), isSeated: m.isSeated,
+    format: m.format ? m.format : undefined,
   };
 }
 
@@ -522,21 +633,35 @@ export function checkMismatch(what: string, m: RawMismatch) {
   };
 }
 
-export interface SeatNotice { voter: string; storageId: number; voters?: SeatList | undefined }
-export interface RawSeatNotice { voter: string; storageId: WireInteger; voters: RawSeatList | undefined }
+export interface SeatNotice {
+  voter: string; storageId: number; voters?: SeatList | undefined; format?: number | undefined;
+  address?: string | undefined; hello?: Hello | undefined; answer?: HelloAnswer | undefined;
+}
+export interface RawSeatNotice {
+  voter: string; storageId: WireInteger; voters: RawSeatList | undefined; format: number; address: string;
+  hello: RawHello | undefined; answer: RawHelloAnswer | undefined;
+}
 export function writeSeatNotice(w: WireWriter, m: SeatNotice): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
   if (m.storageId) w.tag(16).integer(m.storageId);
   if (m.voters) writeSeatList(w.begin(26), m.voters).ldelim();
+  if (m.format) w.tag(32).uint32(m.format);
+  if (m.address) w.tag(42).string(m.address);
+  if (m.hello) writeHello(w.begin(50), m.hello).ldelim();
+  if (m.answer) writeHelloAnswer(w.begin(58), m.answer).ldelim();
   return w;
 }
 export function readSeatNotice(r: WireReader, m?: RawSeatNotice): RawSeatNotice {
-  m ??= { voter: '', storageId: 0, voters: undefined };
+  m ??= { voter: '', storageId: 0, voters: undefined, format: 0, address: '', hello: undefined, answer: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.voter = r.text();
     else if (tag === 16) m.storageId = r.integer();
     else if (tag === 26) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 32) m.format = r.uint32();
+    else if (tag === 42) m.address = r.text();
+    else if (tag === 50) m.hello = r.nested(readHello, m.hello);
+    else if (tag === 58) m.answer = r.nested(readHelloAnswer, m.answer);
     else r.skipField(tag);
   }
   return m;
@@ -545,8 +670,246 @@ export function checkSeatNotice(what: string, m: RawSeatNotice) {
   return {
     kind: 'seatNotice' as const, voter: readId(what, 'Voter', m.voter),
     storageId: readInteger(what, 'StorageId', m.storageId),
-    voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined, ...(m.format ? { format: m.format } : undefined),
+    ...(m.address ? { address: m.address } : undefined),
+    ...(m.hello ? { hello: checkHello(what, m.hello) } : undefined),
+    ...(m.answer ? { answer: checkHelloAnswer(what, m.answer) } : undefined),
   };
+}
+
+export interface Hello {
+  incarnation: number; toldVersion: number; role: (typeof ROLES)[number]; join: boolean; rejoin: boolean;
+  wasMember: boolean;
+}
+export interface RawHello {
+  incarnation: WireInteger; toldVersion: WireInteger; role: number; join: boolean; rejoin: boolean; wasMember: boolean;
+}
+export function writeHello(w: WireWriter, m: Hello): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.toldVersion) w.tag(16).integer(m.toldVersion);
+  if (m.role !== 'voter') w.tag(24).int32(ROLES.indexOf(m.role));
+  if (m.join) w.tag(32).bool(m.join);
+  if (m.rejoin) w.tag(40).bool(m.rejoin);
+  if (m.wasMember) w.tag(48).bool(m.wasMember);
+  return w;
+}
+export function readHello(r: WireReader, m?: RawHello): RawHello {
+  m ??= { incarnation: 0, toldVersion: 0, role: 0, join: false, rejoin: false, wasMember: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.toldVersion = r.integer();
+    else if (tag === 24) m.role = r.int32();
+    else if (tag === 32) m.join = r.bool();
+    else if (tag === 40) m.rejoin = r.bool();
+    else if (tag === 48) m.wasMember = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkHello(what: string, m: RawHello) {
+  return {
+    incarnation: readInteger(what, 'Incarnation', m.incarnation),
+    toldVersion: readInteger(what, 'ToldVersion', m.toldVersion), role: readEnum(what, 'Role', m.role, ROLES),
+    join: m.join, rejoin: m.rejoin, wasMember: m.wasMember,
+  };
+}
+
+export interface HelloAnswer {
+  incarnation: number; verdict: (typeof VERDICTS)[number]; addresses: readonly PeerAddress[];
+}
+export interface RawHelloAnswer { incarnation: WireInteger; verdict: number; addresses: RawPeerAddress[] }
+export function writeHelloAnswer(w: WireWriter, m: HelloAnswer): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.verdict !== 'unknown') w.tag(16).int32(VERDICTS.indexOf(m.verdict));
+  for (const each of m.addresses) writePeerAddress(w.begin(26), each).ldelim();
+  return w;
+}
+export function readHelloAnswer(r: WireReader, m?: RawHelloAnswer): RawHelloAnswer {
+  m ??= { incarnation: 0, verdict: 0, addresses: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.verdict = r.int32();
+    else if (tag === 26) m.addresses.push(r.nested(readPeerAddress, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkHelloAnswer(what: string, m: RawHelloAnswer) {
+  return {
+    incarnation: readInteger(what, 'Incarnation', m.incarnation),
+    verdict: readEnum(what, 'Verdict', m.verdict, VERDICTS),
+    addresses: m.addresses.map((each) => checkPeerAddress(what, each)),
+  };
+}
+
+export interface PeerAddress { id: string; address: string }
+export interface RawPeerAddress { id: string; address: string }
+export function writePeerAddress(w: WireWriter, m: PeerAddress): WireWriter {
+  if (m.id) w.tag(10).string(m.id);
+  if (m.address) w.tag(18).string(m.address);
+  return w;
+}
+export function readPeerAddress(r: WireReader, m?: RawPeerAddress): RawPeerAddress {
+  m ??= { id: '', address: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.id = r.text();
+    else if (tag === 18) m.address = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkPeerAddress(what: string, m: RawPeerAddress) {
+  return { id: readId(what, 'Id', m.id), address: m.address };
+}
+
+export interface ChangeRequest {
+  from: string; origin: number; serial: number; version: number; action: (typeof ACTIONS)[number];
+  ids: readonly string[]; role: (typeof ROLES)[number]; address?: string | undefined;
+}
+export interface RawChangeRequest {
+  from: string; origin: WireInteger; serial: WireInteger; version: WireInteger; action: number; ids: string[];
+  role: number; address: string;
+}
+export function writeChangeRequest(w: WireWriter, m: ChangeRequest): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.origin) w.tag(16).integer(m.origin);
+  if (m.serial) w.tag(24).integer(m.serial);
+  if (m.version) w.tag(32).integer(m.version);
+  if (m.action !== 'list') w.tag(40).int32(ACTIONS.indexOf(m.action));
+  for (const each of m.ids) w.tag(50).string(each);
+  if (m.role !== 'voter') w.tag(56).int32(ROLES.indexOf(m.role));
+  if (m.address) w.tag(66).string(m.address);
+  return w;
+}
+export function readChangeRequest(r: WireReader, m?: RawChangeRequest): RawChangeRequest {
+  m ??= { from: '', origin: 0, serial: 0, version: 0, action: 0, ids: [], role: 0, address: '' };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 16) m.origin = r.integer();
+    else if (tag === 24) m.serial = r.integer();
+    else if (tag === 32) m.version = r.integer();
+    else if (tag === 40) m.action = r.int32();
+    else if (tag === 50) m.ids.push(r.text());
+    else if (tag === 56) m.role = r.int32();
+    else if (tag === 66) m.address = r.text();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkChangeRequest(what: string, m: RawChangeRequest) {
+  return {
+    kind: 'changeRequest' as const, from: readId(what, 'From', m.from), origin: readInteger(what, 'Origin', m.origin),
+    serial: readInteger(what, 'Serial', m.serial), version: readInteger(what, 'Version', m.version),
+    action: readEnum(what, 'Action', m.action, ACTIONS), ids: m.ids.map((each) => readId(what, 'Ids', each)),
+    role: readEnum(what, 'Role', m.role, ROLES), address: m.address ? m.address : undefined,
+  };
+}
+
+export interface ChangeAnswer {
+  origin: number; serial: number; outcome: (typeof OUTCOMES)[number]; version: number; ids: readonly string[];
+  members: readonly MemberReport[];
+}
+export interface RawChangeAnswer {
+  origin: WireInteger; serial: WireInteger; outcome: number; version: WireInteger; ids: string[];
+  members: RawMemberReport[];
+}
+export function writeChangeAnswer(w: WireWriter, m: ChangeAnswer): WireWriter {
+  if (m.origin) w.tag(8).integer(m.origin);
+  if (m.serial) w.tag(16).integer(m.serial);
+  if (m.outcome !== 'waiting') w.tag(24).int32(OUTCOMES.indexOf(m.outcome));
+  if (m.version) w.tag(32).integer(m.version);
+  for (const each of m.ids) w.tag(42).string(each);
+  for (const each of m.members) writeMemberReport(w.begin(50), each).ldelim();
+  return w;
+}
+export function readChangeAnswer(r: WireReader, m?: RawChangeAnswer): RawChangeAnswer {
+  m ??= { origin: 0, serial: 0, outcome: 0, version: 0, ids: [], members: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.origin = r.integer();
+    else if (tag === 16) m.serial = r.integer();
+    else if (tag === 24) m.outcome = r.int32();
+    else if (tag === 32) m.version = r.integer();
+    else if (tag === 42) m.ids.push(r.text());
+    else if (tag === 50) m.members.push(r.nested(readMemberReport, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkChangeAnswer(what: string, m: RawChangeAnswer) {
+  return {
+    kind: 'changeAnswer' as const, origin: readInteger(what, 'Origin', m.origin),
+    serial: readInteger(what, 'Serial', m.serial), outcome: readEnum(what, 'Outcome', m.outcome, OUTCOMES),
+    version: readInteger(what, 'Version', m.version), ids: m.ids.map((each) => readId(what, 'Ids', each)),
+    members: m.members.map((each) => checkMemberReport(what, each)),
+  };
+}
+
+export interface MemberReport {
+  id: string; role: (typeof ROLES)[number]; address?: string | undefined; isLeader: boolean; isActive: boolean;
+  lastHeardMs?: Measure | undefined; entriesBehind?: Measure | undefined;
+}
+export interface RawMemberReport {
+  id: string; role: number; address: string; isLeader: boolean; isActive: boolean; lastHeardMs: RawMeasure | undefined;
+  entriesBehind: RawMeasure | undefined;
+}
+export function writeMemberReport(w: WireWriter, m: MemberReport): WireWriter {
+  if (m.id) w.tag(10).string(m.id);
+  if (m.role !== 'voter') w.tag(16).int32(ROLES.indexOf(m.role));
+  if (m.address) w.tag(26).string(m.address);
+  if (m.isLeader) w.tag(32).bool(m.isLeader);
+  if (m.isActive) w.tag(40).bool(m.isActive);
+  if (m.lastHeardMs) writeMeasure(w.begin(50), m.lastHeardMs).ldelim();
+  if (m.entriesBehind) writeMeasure(w.begin(58), m.entriesBehind).ldelim();
+  return w;
+}
+export function readMemberReport(r: WireReader, m?: RawMemberReport): RawMemberReport {
+  m ??= {
+    id: '', role: 0, address: '', isLeader: false, isActive: false, lastHeardMs: undefined, entriesBehind: undefined,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.id = r.text();
+    else if (tag === 16) m.role = r.int32();
+    else if (tag === 26) m.address = r.text();
+    else if (tag === 32) m.isLeader = r.bool();
+    else if (tag === 40) m.isActive = r.bool();
+    else if (tag === 50) m.lastHeardMs = r.nested(readMeasure, m.lastHeardMs);
+    else if (tag === 58) m.entriesBehind = r.nested(readMeasure, m.entriesBehind);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkMemberReport(what: string, m: RawMemberReport) {
+  return {
+    id: readId(what, 'Id', m.id), role: readEnum(what, 'Role', m.role, ROLES),
+    address: m.address ? m.address : undefined, isLeader: m.isLeader, isActive: m.isActive,
+    lastHeardMs: m.lastHeardMs ? checkMeasure(what, m.lastHeardMs) : undefined,
+    entriesBehind: m.entriesBehind ? checkMeasure(what, m.entriesBehind) : undefined,
+  };
+}
+
+export interface Measure { value: number }
+export interface RawMeasure { value: WireInteger }
+export function writeMeasure(w: WireWriter, m: Measure): WireWriter {
+  if (m.value) w.tag(8).integer(m.value);
+  return w;
+}
+export function readMeasure(r: WireReader, m?: RawMeasure): RawMeasure {
+  m ??= { value: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.value = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkMeasure(what: string, m: RawMeasure) {
+  return { value: readInteger(what, 'Value', m.value) };
 }
 
 export interface Proposal { from: string; batch: CommandBatch }
@@ -628,21 +991,23 @@ export function checkReadRequest(what: string, m: RawReadRequest) {
   };
 }
 
-export interface ReadRound { term: number; leader: string; round: number }
-export interface RawReadRound { term: WireInteger; leader: string; round: WireInteger }
+export interface ReadRound { term: number; leader: string; round: number; format?: number | undefined }
+export interface RawReadRound { term: WireInteger; leader: string; round: WireInteger; format: number }
 export function writeReadRound(w: WireWriter, m: ReadRound): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
   if (m.leader) w.tag(18).string(m.leader);
   if (m.round) w.tag(24).integer(m.round);
+  if (m.format) w.tag(32).uint32(m.format);
   return w;
 }
 export function readReadRound(r: WireReader, m?: RawReadRound): RawReadRound {
-  m ??= { term: 0, leader: '', round: 0 };
+  m ??= { term: 0, leader: '', round: 0, format: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
     else if (tag === 18) m.leader = r.text();
     else if (tag === 24) m.round = r.integer();
+    else if (tag === 32) m.format = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -650,7 +1015,7 @@ export function readReadRound(r: WireReader, m?: RawReadRound): RawReadRound {
 export function checkReadRound(what: string, m: RawReadRound) {
   return {
     kind: 'readRound' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
-    round: readInteger(what, 'Round', m.round),
+    round: readInteger(what, 'Round', m.round), ...(m.format ? { format: m.format } : undefined),
   };
 }
 

@@ -175,13 +175,13 @@ test.each([
 
 test('an entry of a version that this release does not know is refused, and not skipped', () => {
   const writer = new WireWriter();
-  const entry = { term: 1, payload: Uint8Array.of(1), version: 2 };
+  const entry = { term: 1, payload: Uint8Array.of(1), version: 3 };
   const request = { term: 1, leader: 'a', previousTerm: 0, previousIndex: 0, commitIndex: 0, entries: [entry] };
   writeReplicaMessage(writer, { kind: 'appendRequest', ...request });
-  expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
+  expect(() => decodeReplicaMessage(writer.payload())).toThrow(/version of an entry is 3; expected 2, the newest/);
   const write = new WireWriter();
   writeLogWrite(write, { storageId: 1, records: [{ kind: 'entry', index: 1, ...entry }] });
-  expect(() => decodeWrite(write.payload())).toThrow(/version of an entry is 2; expected 1, the newest/);
+  expect(() => decodeWrite(write.payload())).toThrow(/version of an entry is 3; expected 2, the newest/);
 });
 
 test('a message of a kind that this version does not know is malformed', () => {
