@@ -41,7 +41,7 @@ export async function ensureNginx({ log = (line) => console.error(line) } = {}) 
 }
 
 /** Unpacks Debian's package into .cache. That needs no root, and starts no service on port 80. */
-export async function unpackNginx(log) {
+async function unpackNginx(log) {
   const name = 'apt-get download nginx';
   log(`Installing nginx: ${name} ...`);
   await mkdir(CACHE, { recursive: true });

@@ -39,7 +39,7 @@ export class KvRoutes {
    */
   async answer(request: KvRequest, response: ServerResponse, signal: AbortSignal): Promise<void> {
     if (request.kind === 'change') return await this.#change(request, response, signal);
-    if (request.isStale) this.#checkLocalState(response);
+    if (request.isStale) await this.#checkLocalState(response, signal);
     if (request.kind !== 'get') return await this.#stream(request, response, signal);
     const found = await this.#read(request, signal, ({ values }) => values.get(request.key));
     if (found === undefined) throw noSuchKey(request.key);
@@ -59,8 +59,12 @@ export class KvRoutes {
    * A node applies its log only once a leader says what is committed. Without one, a restarted node has just its last
    * snapshot, or nothing, and that must not pass for an empty map.
    */
-  #checkLocalState(response: ServerResponse): void {
+  async #checkLocalState(response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { replica, machine } = this.#options;
+    // A new node has no local state to serve, so it waits for a leader as any request does. At a first start, clients
+    // of release 03c27d7 expect an empty map, not an error.
+    if (replica.election.status().replica?.lastIndex === 0)
+      await replica.read(() => true, { signal }).catch(() => false);
     const { leader, replica: log } = replica.election.status();
     const { appliedIndex = 0, lastIndex = 0 } = log ?? {};
     const unapplied = Math.max(0, lastIndex - appliedIndex);

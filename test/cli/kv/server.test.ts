@@ -50,6 +50,14 @@ describe('keys', () => {
     expect((await open('HEAD /kv/k?stale')).headers).toMatchObject({ etag: '"8"', 'graft-unapplied-entries': '3' });
   });
 
+  test('are read from a new node once it has a leader, and never reported as absent before', async () => {
+    const { ask, state } = await serve();
+    state.gate = () => Promise.reject(new GraftError('NO_LEADER', 'nobody'));
+    expect(await ask('GET /kv?stale')).toBe('503 NO_LEADER');
+    state.gate = async () => (state.index = 1);
+    expect(await ask('GET /kv?stale')).toBe('200');
+  });
+
   test('take the versions of a recovered cluster, which have 16 digits, as a condition', async () => {
     const { ask, state } = await serve();
     state.index = 1_800_000_000_000_000;

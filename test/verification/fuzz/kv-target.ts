@@ -6,8 +6,8 @@ import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';
 import type { OpenTarget, Target } from './target.js';
 
-/** The statuses that a client can cause. Node.js itself answers with 417 and 431. */
-const STATUSES = new Set([200, 400, 403, 404, 405, 408, 412, 413, 417, 429, 431]);
+/** The statuses that a client can cause. Node.js itself answers with 417. */
+const STATUSES = new Set([200, 304, 400, 403, 404, 405, 408, 412, 413, 417, 429, 431]);
 const METHODS = ['GET', 'GET', 'GET', 'PUT', 'PUT', 'PUT', 'DELETE', 'HEAD', 'POST', 'CONNECT'];
 const KEYS = ['__proto__', 'a/../b', '%00%0d%0a', '%E2%80%A8', '%', '%ff', '%ED%A0%80', 'ä', ''];
 const PATHS = ['/kv', '/kv', '/changes', '/changes', '//', '*', 'http://[/kv/k', `/kv/${'x'.repeat(1_025)}`];
