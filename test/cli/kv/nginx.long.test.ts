@@ -87,7 +87,13 @@ test('behind nginx, changes arrive, weakened ETags work, and a cut listing fails
 
   // JSON makes six bytes of each of these, so the listing exceeds the buffers of both connections.
   const large = '\u0001'.repeat(128 * 1_024);
-  for (let key = 0; key < 64; key++) expect((await ask('PUT', `/kv/large/${key}`, { body: large })).status).toBe(200);
+  for (let key = 0; key < 64; key++) {
+    // On a busy machine the node may lose its lease, and tell the client to send the write again.
+    await vi.waitFor(async () => {
+      const response = await ask('PUT', `/kv/large/${key}`, { body: large });
+      expect(response.status, (await response.text()) + kv.stderr).toBe(200);
+    }, LIMIT);
+  }
   const list = () => ask('GET', '/kv?prefix=large/', { 'accept-encoding': 'identity' });
   expect((await (await list()).text()).split('\n')).toHaveLength(65);
 
