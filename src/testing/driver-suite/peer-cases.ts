@@ -1,6 +1,7 @@
+import assert from 'node:assert';
 import type { DriverPeer } from '../../transport/rpc-driver.js';
 import type { Bench, DriverCase, RecordingPeer } from './bench.js';
-import { heartbeat, voteResponse } from './samples.js';
+import { heartbeat, SAMPLES, voteResponse } from './samples.js';
 
 /** Starts a peer as a replica does: it sets its peers first, even if it knows none. */
 async function member(bench: Bench, id: string, peers: readonly DriverPeer[] = []): Promise<RecordingPeer> {
@@ -15,6 +16,18 @@ function listed({ id, driver }: RecordingPeer): DriverPeer {
 }
 
 const CASES: readonly DriverCase[] = [
+  {
+    title: 'it declares format 2, and carries the cluster id of every kind of message and the format of a heartbeat',
+    async run(bench) {
+      const to = await member(bench, 'receiver');
+      const from = await member(bench, 'sender', [listed(to)]);
+      assert.equal(from.driver.format, 2, 'the driver has no format: 2');
+      for (const [sample] of Object.values(SAMPLES)) {
+        if (sample !== undefined) await bench.deliver({ ...sample, clusterId: 2 ** 48 - 1 }, { from, to: [to] });
+      }
+      await bench.deliver({ ...heartbeat(2), format: 2 }, { from, to: [to] });
+    },
+  },
   {
     title: 'a member that is added while the driver runs gets its broadcasts',
     async run(bench) {

@@ -45,6 +45,8 @@ interface Opened {
  * It opens its own server, unless you mount {@link HttpRpcDriver.handler} into yours.
  */
 export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
+  /** {@inheritDoc RpcDriver.format} */
+  readonly format = 2;
   readonly #settings: HttpSettings;
   readonly #credentials: Credentials;
   readonly #rejections = new RejectionCounts();

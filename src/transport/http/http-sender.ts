@@ -67,10 +67,15 @@ export class HttpSender implements PeerObserver, PeerLinks {
   }
 
   sendToAddress(address: URL, payload: Uint8Array): void {
-    if (!this.#targets.has(address.href) && this.#targets.size < MAX_GUESTS) {
-      this.#targets.set(address.href, new JoinTarget(address, this.#deps, this));
+    const target = this.#targets.get(address.href) ?? new JoinTarget(address, this.#deps, this);
+    // The least recently used one comes first.
+    this.#targets.delete(address.href);
+    this.#targets.set(address.href, target);
+    for (const [href, oldest] of [...this.#targets].slice(0, -MAX_GUESTS)) {
+      this.#targets.delete(href);
+      void oldest.close();
     }
-    void this.#targets.get(address.href)?.send(channelFrame(payload));
+    void target.send(channelFrame(payload));
   }
 
   forget(id: NodeId): void {

@@ -13,7 +13,7 @@ export const MAX_JSON_BYTES = 98_304;
  * too, so that the traffic shows everything.
  */
 export function encodeJson(message: Message): string {
-  return JSON.stringify(toFields(message));
+  return JSON.stringify({ ...toFields(message), cluster_id: message.clusterId });
 }
 
 function toFields(message: Message): JsonObject {
@@ -45,7 +45,7 @@ function toFields(message: Message): JsonObject {
         least_term: message.leastTerm,
       };
     case 'heartbeat':
-      return { term, leader_id: message.leader, heir_id: message.heir, round, incarnation };
+      return { term, leader_id: message.leader, heir_id: message.heir, round, incarnation, format: message.format };
     case 'heartbeatResponse': {
       const { voter, priority, newLog, storageId } = message;
       return { term, node_id: voter, round, incarnation, priority, new_log: newLog, storage_id: storageId };
@@ -60,6 +60,12 @@ function toFields(message: Message): JsonObject {
  */
 export function decodeJson(kind: MessageKind, text: string): Message {
   const fields = new Fields(kind, text);
+  const message = fromFields(kind, fields);
+  const clusterId = fields.integer('cluster_id');
+  return clusterId === 0 ? message : { ...message, clusterId };
+}
+
+function fromFields(kind: MessageKind, fields: Fields): Message {
   if (kind === 'timeoutNow') return { kind, term: fields.term(), leader: fields.id('leader_id') };
   const incarnation = fields.integer('incarnation');
   if (kind === 'presence' || (kind === 'voteResponse' && fields.flag('presence'))) {
@@ -100,7 +106,16 @@ export function decodeJson(kind: MessageKind, text: string): Message {
     }
     case 'heartbeat': {
       const [term, leader] = [fields.term(), fields.id('leader_id')];
-      return { kind, term, leader, round, heir: fields.optionalId('heir_id'), incarnation };
+      const format = fields.integer('format');
+      return {
+        kind,
+        term,
+        leader,
+        round,
+        heir: fields.optionalId('heir_id'),
+        incarnation,
+        ...(format !== 0 && { format }),
+      };
     }
     case 'heartbeatResponse':
       return {
