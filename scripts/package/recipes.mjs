@@ -44,6 +44,7 @@ export async function checkRecipes(user, server) {
   const programs = {
     schedule: 'the next leader continues, and each second has one run: true\n',
     'in-order': 'by several: true, at most 1 at a time, in order: true\n',
+    'per-tenant': 'the last by b, once and in order: true\n',
   };
   for (const [name, output] of Object.entries(programs)) {
     await check(`recipe ${name}`, async () => {

@@ -20,7 +20,7 @@ function shardCountOf({ output }: RunningService): number {
   return (output.match(/^took /gm)?.length ?? 0) - (output.match(/^released /gm)?.length ?? 0);
 }
 
-test('shards: two workers own six each, and one owns all twelve after the other has stopped', async () => {
+test('shards: two workers own six each, one owns all twelve after the other has stopped, and a new tenant gets its jobs', async () => {
   await using server = await JetstreamCluster.start(1);
   await using project = await UserProject.create();
   const program = await install('shards/worker.mjs', project);
@@ -30,6 +30,12 @@ test('shards: two workers own six each, and one owns all twelve after the other 
   await vi.waitFor(() => expect([a, b].map(shardCountOf)).toEqual([6, 6]), WAIT);
   expect(await a.end('SIGINT'), a.output).toBe(0);
   await vi.waitFor(() => expect([a, b].map(shardCountOf)).toEqual([0, 12]), WAIT);
+  const send = await install('shards/send.mjs', project);
+  await using known = new RunningService(send, ['7', 'hello'], project.folder, { NATS_URL: server.urls.join() });
+  await using _new = new RunningService(send, ['acme', 'welcome'], project.folder, { NATS_URL: server.urls.join() });
+  await vi.waitFor(() => expect(known.output).toMatch(/^queued for the worker with pid \d+\n/), WAIT);
+  await vi.waitFor(() => expect(b.output).toContain('tenant 7: hello\n'), WAIT);
+  await vi.waitFor(() => expect(b.output).toContain('tenant acme: welcome\n'), WAIT);
 });
 
 test('shared-state: the stock never goes below zero, and a replica recovers it after a lost disk', async () => {
