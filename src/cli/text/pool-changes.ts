@@ -39,9 +39,16 @@ export class PoolChanges {
       ...changed.filter(({ election }) => !isShardOf(summarised, election)).map(leaderFact),
       ...summarised.flatMap((spread) => this.#summaryOf(spread)),
       ...resumed.map(({ member }) => `${member} has resumed`),
+      ...failuresOf(overview)
+        .filter(({ key }) => isNew(key))
+        .map(({ text }) => text),
       ...facts.filter(isNew),
     ];
-    this.#facts = new Set([...facts, ...overview.elections.map(leaderFact)]);
+    this.#facts = new Set([
+      ...facts,
+      ...failuresOf(overview).map(({ key }) => key),
+      ...overview.elections.map(leaderFact),
+    ]);
     this.#previous = overview;
     return changes;
   }
@@ -89,14 +96,20 @@ function leaderFact({ election, leader, term }: ElectionOverview): string {
   return `${leader ?? 'nobody'} leads ${election}, term ${term}`;
 }
 
+/** The key leaves out the member, so that a shard that fails in the same way on each one is reported once. */
+function failuresOf({ problems }: PoolOverview): readonly { readonly key: string; readonly text: string }[] {
+  return problems.flatMap(({ election, lastFailure }) => {
+    if (lastFailure === undefined) return [];
+    const error = workErrorText(lastFailure);
+    return { key: `${election} failed: ${error}`, text: `! ${election} failed on ${lastFailure.member}: ${error}` };
+  });
+}
+
 /** The state of the pool apart from its leaders. A sentence that was not in the previous poll is a change. */
-function factsOf({ voters, servers, members, problems, missing, troubles }: PoolOverview): readonly string[] {
+function factsOf({ voters, servers, members, missing, troubles }: PoolOverview): readonly string[] {
   if (voters.length === 0 && servers === undefined) return ['no voter answers'];
   return [
     ...members.filter(({ isDraining }) => isDraining).map(({ member }) => `${member} is draining`),
-    ...problems.flatMap(({ election, lastFailure }) =>
-      lastFailure === undefined ? [] : [`! ${election} failed on ${lastFailure.member}: ${workErrorText(lastFailure)}`],
-    ),
     ...missing.map((name) => `${servers === undefined ? 'voter' : 'server'} ${name} does not answer`),
     ...troubles.map((text) => `! ${text}`),
   ];

@@ -70,8 +70,8 @@ export class ReportBuilder {
   }
 
   #report(asker: Session, pool: PoolName | undefined, wanted: Wanted): Report {
-    const { voters, promiseMs, status, conflicts, directoryOf } = this.#deps;
-    const members = pool === undefined ? [] : (directoryOf(pool)?.members() ?? []);
+    const { voters, promiseMs, status, conflicts, directoryOf, nowMs } = this.#deps;
+    const members = pool === undefined ? [] : (directoryOf(pool)?.members(nowMs()) ?? []);
     const { id, list, membership, waitsFor, votes, inStepMs = 0, pools } = status();
     const asked = pool === undefined ? pools.slice(0, MAX_REPORTED) : pools.filter((each) => each.pool === pool);
     return {

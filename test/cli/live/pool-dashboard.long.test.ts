@@ -145,3 +145,19 @@ test('on JetStream it shows the same picture; it only watches, and is not there 
   expect((await fetch(new URL('step-down', url), { method: 'POST' })).status).toBe(403);
   expect((await visit.page.goto(url.replace('127.0.0.1', REBOUND)))?.status()).toBe(421);
 });
+
+test('the page names a failing shard and a draining member, and shows the error as text', async () => {
+  const jetstream = { servers: server.urls };
+  const pool = await Pool.join({ name: 'failing', member: 'web-1', jetstream, promiseMs: PROMISE_MS });
+  onTestFinished(() => pool.close());
+  pool.on('asyncError', () => undefined);
+  void pool.lead({ name: 'tenant', shards: ['17'] }, () => Promise.reject(new Error('<i>no database</i>')), {
+    retry: true,
+  });
+  await using dashboard = await startDashboard('--pool', 'failing', '--jetstream');
+  await using visit = await browser.visit(dashboard.stdout.trim());
+  await shows(visit, '#problems', /tenant\.17 failing, no leader .* ago on web-1: <i>no database<\/i>/);
+  await shows(visit, '#headline', /^Work is failing$/);
+  await pool.drain();
+  await shows(visit, '#problems', /member web-1 is draining/);
+});

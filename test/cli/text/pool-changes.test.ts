@@ -40,16 +40,16 @@ test('a group that is too large to list is followed by its counts', () => {
   expect(polls).toEqual([1, 0, 1]);
 });
 
-test('a failure is one change while it ages, and its text is limited whatever the voters send', () => {
+test('a failure is one change while it ages and moves, and its text is limited whatever the voters send', () => {
   const changes = new PoolChanges({ summarises: true });
-  const failed = (agoMs: number) => {
+  const failed = (agoMs: number, member = 'm1') => {
     const failures = [
       { election: parseElectionName('shard.17'), error: `\u001b${'x'.repeat(999)}`, agoMs, isFailing: true },
     ];
     const profile = { metadata: '', isDraining: false, failures };
-    return overview(45, { members: [{ member: parseNodeId('m1'), session: 1, led: 45, profile }] });
+    return overview(45, { members: [{ member: parseNodeId(member), session: 1, led: 45, profile }] });
   };
   changes.take(overview(45));
   expect(changes.take(failed(0))).toEqual([`! shard.17 failed on m1: \\u001b${'x'.repeat(MAX_ERROR_LENGTH - 7)}…`]);
-  expect(changes.take(failed(5_000))).toEqual([]);
+  expect(changes.take(failed(5_000, 'm2'))).toEqual([]);
 });

@@ -66,8 +66,7 @@ export class PoolVoting {
     }
     if (!this.isNewer(frame, session)) return;
     this.#sessions.receive(session, frame.number, nowMs);
-    if (frame.claims.length > 0) this.#changes += 1;
-    if (frame.profile !== undefined) this.#onProfile(frame.profile, session);
+    if (frame.profile !== undefined) this.#onProfile(frame.profile, session, nowMs);
     const isCurrent = this.isCurrent(frame, session);
     const { epoch } = session;
     const unmet = isCurrent ? this.#onGroups(frame, session, nowMs) : undefined;
@@ -76,7 +75,9 @@ export class PoolVoting {
     let after: WriteNumber = 0;
     for (const claim of isCurrent ? frame.claims : []) {
       const { newestWrite } = this.context.outbox;
+      const grant = this.#grantOf(claim.election);
       const stance = this.#onClaim(claim, session, nowMs);
+      if (this.#grantOf(claim.election) !== grant) this.#changes += 1;
       const isVote = claim.kind === 'stands' && stance.kind === 'standsBy';
       (isVote ? votes : others).push(stance);
       if (isVote) after = Math.max(after, this.writeBehindVote(this.context.outbox.newestWrite > newestWrite));
@@ -130,9 +131,14 @@ export class PoolVoting {
     return { pool: this.pool, sessions: this.#sessions.size, elections, spreads: this.#elections.spreads() };
   }
 
-  members(): readonly ReportedMember[] {
+  members(nowMs: number): readonly ReportedMember[] {
     return [...this.#sessions.all()].map(({ member, session, granted, profile }) => {
-      return { member, session, led: granted.size, profile };
+      if (profile === undefined) return { member, session, led: granted.size };
+      const { receivedMs, ...told } = profile;
+      const failures = told.failures.map((each) => {
+        return { ...each, agoMs: Math.min(each.agoMs + Math.floor(nowMs - receivedMs), Number.MAX_SAFE_INTEGER) };
+      });
+      return { member, session, led: granted.size, profile: { ...told, failures } };
     });
   }
 
@@ -157,9 +163,15 @@ export class PoolVoting {
     });
   }
 
-  #onProfile(profile: MemberProfile, session: KnownSession): void {
+  /** The session that holds this voter's grant, negated while it is a candidate; 0 for none. */
+  #grantOf(election: ElectionName): number {
+    const { standsBy = 0, isLed = false } = this.#elections.get(election) ?? {};
+    return isLed ? standsBy : -standsBy;
+  }
+
+  #onProfile(profile: MemberProfile, session: KnownSession, nowMs: number): void {
     if (profile.metadata !== (session.profile?.metadata ?? '')) this.#changes += 1;
-    session.profile = limitProfile(profile);
+    session.profile = { ...limitProfile(profile), receivedMs: nowMs };
   }
 
   nextDeadlineMs(): number {

@@ -19,7 +19,8 @@ export interface KnownSession {
   readonly granted: Set<ElectionName>;
   /** The shard groups in which it wants a share (rule P12, fair share). */
   readonly groups: Set<ElectionName>;
-  profile?: MemberProfile;
+  /** The latest profile, and when it arrived. */
+  profile?: MemberProfile & { readonly receivedMs: number };
 }
 
 export class Sessions {
