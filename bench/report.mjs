@@ -16,9 +16,7 @@ export function table(rows, kept = []) {
     row.samples === undefined ? '' : String(row.samples),
     `${format(row.value)} ${row.unit}`.trim(),
     aimText(row),
-    row.beside === undefined
-      ? ''
-      : `${row.beside.name} ${format(row.beside.value)}, ratio ${(row.value / row.beside.value).toFixed(2)}`,
+    besideText(row),
     againstKept(row, kept),
   ]);
   const head = ['figure', 'n', 'value', 'aim', 'beside', 'kept run'];
@@ -42,6 +40,12 @@ function aimText(row) {
   if (aim === undefined) return '';
   const text = 'atMost' in aim ? `<= ${format(aim.atMost)}` : `>= ${format(aim.atLeast)}`;
   return `${text} ${meetsAim(row) ? 'met' : 'MISSED'}`;
+}
+
+function besideText({ value, beside }) {
+  if (beside === undefined) return '';
+  const ratio = beside.value === 0 ? '' : `, ratio ${(value / beside.value).toFixed(2)}`;
+  return `${beside.name} ${format(beside.value)}${ratio}`;
 }
 
 function againstKept({ figure, value }, kept) {

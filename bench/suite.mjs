@@ -1,3 +1,4 @@
+import { balance } from './balance.mjs';
 import { blocks } from './blocks.mjs';
 import { codec } from './codec.mjs';
 import { core } from './core.mjs';
@@ -33,6 +34,7 @@ export const BENCHMARKS = [
   poolCrowd,
   jetstream,
   shards,
+  balance,
   replicas,
   replicaPairs,
   replicaRestart,

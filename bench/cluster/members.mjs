@@ -51,6 +51,7 @@ export class Members {
 
   async killAll() {
     for (const child of this.#children.values()) {
+      if (child.exitCode !== null || child.signalCode !== null) continue;
       child.kill('SIGKILL');
       await once(child, 'exit');
     }
