@@ -18,6 +18,7 @@ const PARTS = [
   'test/verification/simulation/replicas',
   'test/verification/simulation/pools',
   'test/verification/simulation/cores',
+  'test/verification/simulation/balance',
   'test/core/election/world',
   'test/core/pool/world',
   'test/core/pool/jetstream/world',

@@ -149,8 +149,11 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
   if (kind === 'drain') return { kind, session, isDraining: fields['isDraining'] === true };
   if (kind === 'stepDown' && isElectionName(election)) return { kind, session, election };
   if (!isNodeId(member) || !isDuration(everyMs)) return undefined;
-  if (kind === 'present')
-    return { kind, session, member, everyMs, groups: readList(groups, readShardCount, MAX_GROUPS) };
+  if (kind === 'present') {
+    const pausedGroups = readList(fields['pausedGroups'], readShardCount, MAX_GROUPS);
+    const present = { kind, session, member, everyMs, groups: readList(groups, readShardCount, MAX_GROUPS) } as const;
+    return pausedGroups.length === 0 ? present : { ...present, pausedGroups };
+  }
   const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
   if (kind !== 'bucket' || bucket === undefined || typeof isLeading !== 'boolean') return undefined;
   return isDuration(promiseMs) ? { kind, session, member, bucket, isLeading, promiseMs, everyMs } : undefined;
@@ -213,12 +216,15 @@ function readElectionReport({ election, term, leaseLeftMs }: Fields): MemberElec
   return { election, term: isCount(term) ? term : undefined, leaseLeftMs };
 }
 
-function readShardCount({ group, led, shards, limit, refused, digest, names }: Fields): ShardCount | undefined {
+function readShardCount(fields: Fields): ShardCount | undefined {
+  const { group, led, shards, isPaused, isDraining, limit, refused, digest, names } = fields;
   if (!isElectionName(group) || !isCount(led)) return undefined;
   return {
     group,
     led,
     ...(isCount(shards) && shards <= MAX_CLAIMS && { shards }),
+    ...(isPaused === true && { isPaused }),
+    ...(isDraining === true && { isDraining }),
     ...(isCount(limit) && { limit }),
     ...(isCount(digest) && { digest }),
     ...(Array.isArray(refused) && { refused: refused.slice(0, MAX_REFUSED).filter(isShardName) }),

@@ -5,7 +5,16 @@ import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { type StaticType, staticProtobufjs } from '../../../scripts/static-protobufjs.mjs';
 import { GraftError } from '../../../src/base/errors.js';
-import { MAX_CLAIMS } from '../../../src/core/pool/messages.js';
+import { parseNodeId } from '../../../src/base/names.js';
+import { parseElectionName } from '../../../src/core/pool/ids.js';
+import { type Frame, MAX_CLAIMS } from '../../../src/core/pool/messages.js';
+import {
+  MAX_GROUPS,
+  MAX_REFUSED,
+  MAX_SHARD_NAME_LENGTH,
+  MAX_SHARD_NAMES,
+  MAX_SHARDS,
+} from '../../../src/core/pool/shards.js';
 import { decodePoolMessage, encodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/wire/pool/codec.js';
 import { CLAIM_KINDS, STANCE_KINDS } from '../../../src/wire/pool/pool.pb.js';
 import { arbitraryPoolMessages } from './arbitrary-messages.js';
@@ -50,6 +59,28 @@ test('a promise is sent in whole milliseconds, and never longer than it is kept'
   );
 });
 
+test('the largest heartbeat that the limits allow fits into one message, and is decoded as it was sent', () => {
+  const namesOf = (length: number, size: number) => Array.from({ length }, (_, index) => `${index}`.padEnd(size, 'x'));
+  const large = Number.MAX_SAFE_INTEGER;
+  const offer = { shards: MAX_SHARDS, isPaused: true, isDraining: true, limit: MAX_SHARDS, digest: 2 ** 48 };
+  const lists = {
+    names: namesOf(MAX_SHARD_NAMES, MAX_SHARD_NAME_LENGTH),
+    refused: namesOf(MAX_REFUSED, MAX_SHARD_NAME_LENGTH),
+  };
+  const frame: Frame = {
+    kind: 'frame',
+    session: large,
+    member: parseNodeId('m'.repeat(128)),
+    number: large,
+    epochs: namesOf(9, 128).map((name) => ({ voter: parseNodeId(name), epoch: large })),
+    claims: namesOf(MAX_CLAIMS, 128).map((name) => ({ election: parseElectionName(name), kind: 'leads', term: large })),
+    namedGroups: namesOf(MAX_GROUPS, 126).map((name, index) => {
+      return { group: parseElectionName(name), ...offer, ...(index === 0 && lists) };
+    }),
+  };
+  expect(decodePoolMessage(encodePoolMessage(frame))).toEqual(frame);
+});
+
 describe('is refused with the reason:', () => {
   const frame = { Session: 1, Member: 'm', Number: 1 };
   const claims = (length: number) => Array.from({ length }, () => ({ Election: 'e' }));
@@ -70,6 +101,11 @@ describe('is refused with the reason:', () => {
         Answer: { Voter: 'v', Session: 1, Frame: 1, List: { Number: 1 }, Stances: [{ Election: 'e', Kind: 9 }] },
       }),
       'StanceKind is 9',
+    ],
+    [
+      'too many names',
+      payloadOf({ Frame: { ...frame, NamedGroups: [{ Group: 'g', Shards: 1, Names: Array(1_001).fill('a') }] } }),
+      'number of names is 1001',
     ],
     ['no journal', payloadOf({ Introduction: { Voter: 'v' } }), 'malformed introduction: Journal is 0'],
     [

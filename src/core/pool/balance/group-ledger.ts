@@ -58,7 +58,7 @@ interface Band {
   readonly held: Map<Session, Set<Shard>>;
 }
 
-/** A member's part in one band, without the shards that anybody refuses. */
+/** A member's part in one band, without the failing shards. */
 interface Stake {
   readonly sharer: Sharer;
   held: number;
@@ -95,6 +95,11 @@ export class GroupLedger {
   #bands: readonly Band[] = [];
   /** How many members refuse each shard. */
   readonly #refusals = new Map<ShardKey, number>();
+  /**
+   * The shards that are left out of the division, and until when. That lasts beyond the last refusal, which ends just
+   * before the next attempt fails.
+   */
+  readonly #failingUntilMs = new Map<ShardKey, number>();
   #firstJoinMs = Number.POSITIVE_INFINITY;
   #gatherUntilMs = Number.POSITIVE_INFINITY;
   /** Each member's surplus by band, and until when that holds if nothing changes. */
@@ -144,6 +149,11 @@ export class GroupLedger {
     return Math.max(0, list.size - Math.max(0, ...counts));
   }
 
+  /** Whether a member refuses the shard, or did so a moment ago. */
+  isFailing(key: ShardKey): boolean {
+    return this.#failingUntilMs.has(key);
+  }
+
   /** Whether a member other than `session` refuses the shard. */
   isRefusedElsewhere(key: ShardKey, session: Session): boolean {
     return (this.#refusals.get(key) ?? 0) > (this.#sharers.get(session)?.refused.has(key) === true ? 1 : 0);
@@ -166,8 +176,8 @@ export class GroupLedger {
     if (known?.list.id === list.id && isSameOffer(known.offer, offer)) return UNCHANGED;
     this.#countedUntilMs = Number.NEGATIVE_INFINITY;
     const refused = new Set(offer.refused?.map(shardKeyOf));
-    this.#countRefusals(known?.refused ?? [], -1);
-    this.#countRefusals(refused, 1);
+    this.#countRefusals(known?.refused ?? [], -1, nowMs);
+    this.#countRefusals(refused, 1, nowMs);
     const formerList = known?.list;
     if (known === undefined) {
       this.#sharers.set(session, { ...given, refused, place: placeInOrder(this.group, member) });
@@ -181,12 +191,12 @@ export class GroupLedger {
   }
 
   /** The shards that the member still holds count as free from now on. */
-  leave(session: Session): ListChanges {
+  leave(session: Session, nowMs: number): ListChanges {
     const known = this.#sharers.get(session);
     if (known === undefined) return UNCHANGED;
     this.#countedUntilMs = Number.NEGATIVE_INFINITY;
     this.#sharers.delete(session);
-    this.#countRefusals(known.refused, -1);
+    this.#countRefusals(known.refused, -1, nowMs);
     return this.#countUsers(known.list, -1) ? this.#rebuildBands() : UNCHANGED;
   }
 
@@ -210,12 +220,23 @@ export class GroupLedger {
     this.#gatherUntilMs = this.heldBy(session) > 0 ? nowMs : Math.min(nowMs + this.#gatherMs, lastMs);
   }
 
-  #countRefusals(keys: Iterable<ShardKey>, change: 1 | -1): void {
+  #countRefusals(keys: Iterable<ShardKey>, change: 1 | -1, nowMs: number): void {
     for (const key of keys) {
       const count = (this.#refusals.get(key) ?? 0) + change;
       if (count === 0) this.#refusals.delete(key);
       else this.#refusals.set(key, count);
+      this.#failingUntilMs.set(key, count === 0 ? nowMs + this.#settleMs : Number.POSITIVE_INFINITY);
     }
+  }
+
+  /** Returns when the next one expires. */
+  #expireFailures(nowMs: number): number {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const [key, untilMs] of this.#failingUntilMs) {
+      if (nowMs >= untilMs) this.#failingUntilMs.delete(key);
+      else nextMs = Math.min(nextMs, untilMs);
+    }
+    return nextMs;
   }
 
   /** Returns whether the list has got its first user or lost its last. */
@@ -269,7 +290,8 @@ export class GroupLedger {
   }
 
   /** Starts a round in which free shards are assigned. Nothing else may change the ledger during it. */
-  startRound(): AssignmentRound {
+  startRound(nowMs: number): AssignmentRound {
+    this.#expireFailures(nowMs);
     const divisions = new Map<Band, Division>();
     return new AssignmentRound(this, (key) => {
       const band = this.#shards.get(key)?.band;
@@ -290,7 +312,7 @@ export class GroupLedger {
     if (this.#bands.length === 1) return { share, movable: undefined };
     // Sorted, so that all voters name the same shards.
     const movable = surpluses.flatMap(([{ held }, count]) => {
-      const keys = [...(held.get(session) ?? [])].map(({ key }) => key).filter((key) => !this.#refusals.has(key));
+      const keys = [...(held.get(session) ?? [])].map(({ key }) => key).filter((key) => !this.isFailing(key));
       return keys.sort((one, other) => orderOf(one) - orderOf(other)).slice(0, count);
     });
     return { share, movable };
@@ -298,7 +320,7 @@ export class GroupLedger {
 
   #countSurpluses(nowMs: number): void {
     this.#surpluses = new Map();
-    this.#countedUntilMs = Number.POSITIVE_INFINITY;
+    this.#countedUntilMs = this.#expireFailures(nowMs);
     for (const { joinedMs } of this.#sharers.values()) {
       const settledMs = joinedMs + this.#settleMs;
       if (settledMs > nowMs) this.#countedUntilMs = Math.min(this.#countedUntilMs, settledMs);
@@ -321,18 +343,18 @@ export class GroupLedger {
   /** Members that have not settled by `nowMs` get no more than they hold. Free shards are divided too. */
   #divide(band: Band, nowMs: number): Division {
     let total = band.size;
-    const refusedHeld = new Map<Session, number>();
-    for (const key of this.#refusals.keys()) {
+    const failingHeld = new Map<Session, number>();
+    for (const key of this.#failingUntilMs.keys()) {
       const shard = this.#shards.get(key);
       if (shard?.band !== band) continue;
       total -= 1;
-      refusedHeld.set(shard.holder, (refusedHeld.get(shard.holder) ?? 0) + 1);
+      failingHeld.set(shard.holder, (failingHeld.get(shard.holder) ?? 0) + 1);
     }
     const stakes: Stake[] = [];
     for (const sharer of this.#sharers.values()) {
       const { session, list, offer, joinedMs } = sharer;
       if (offer.isDraining === true || !band.lists.has(list.id)) continue;
-      const held = (band.held.get(session)?.size ?? 0) - (refusedHeld.get(session) ?? 0);
+      const held = (band.held.get(session)?.size ?? 0) - (failingHeld.get(session) ?? 0);
       const room = nowMs < joinedMs + this.#settleMs ? 0 : roomOf(offer, this.heldBy(session));
       stakes.push({ sharer, held, cap: held + room });
     }
@@ -412,7 +434,7 @@ export class AssignmentRound {
     const division = this.#divisionOf(key);
     const stake = division?.stakes.find(({ sharer }) => sharer.session === session);
     this.#ledger.hold(key, session);
-    if (division === undefined || stake === undefined || this.#ledger.isRefusedElsewhere(key, 0)) return;
+    if (division === undefined || stake === undefined || this.#ledger.isFailing(key)) return;
     if (stake.held === division.level) division.extra -= 1;
     stake.held += 1;
   }
@@ -422,12 +444,12 @@ export class AssignmentRound {
     if (division === undefined) return;
     const { stakes, level, extra } = division;
     const order = orderOf(key);
-    const isRefused = this.#ledger.isRefusedElsewhere(key, 0);
+    const isFailing = this.#ledger.isFailing(key);
     for (const { sharer, held, cap } of stakes) {
       const { session, refused, offer } = sharer;
       if (skipped.has(session) || refused.has(key)) continue;
       let tier = held >= cap ? PAUSED : 0;
-      if (isRefused) {
+      if (isFailing) {
         // It has no place in the division, so it goes to whoever holds the fewest.
         const all = this.#ledger.heldBy(session);
         tier = (roomOf(offer, all) === 0 ? PAUSED : 0) + all * FULL;

@@ -117,11 +117,11 @@ export class BucketElection {
     }
     this.#olderSinceMs = undefined;
     if (order === 0) return 'same';
+    if (entry.record?.term !== this.#entry.record?.term) this.yieldsUntilMs = Number.NEGATIVE_INFINITY;
     this.#entry = entry;
     this.#changedMs = nowMs;
     this.turn = undefined;
     this.rumour = undefined;
-    if (entry.record?.isFree === false) this.yieldsUntilMs = Number.NEGATIVE_INFINITY;
     this.freeMs = Number.POSITIVE_INFINITY;
     if (entry.revision !== this.claim?.expected && !this.#isClaimed(entry)) this.claim = undefined;
     return order < 0 ? 'lost' : 'new';

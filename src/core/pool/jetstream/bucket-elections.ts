@@ -363,7 +363,9 @@ export class BucketElections {
     if (this.mayCount(one.claim)) one.freeMs = Math.min(one.freeMs, at.nowMs);
     if (one.freeMs === Number.POSITIVE_INFINITY) {
       if (one.isWanted) deadline.atLatest(Math.max(one.returnMs, one.yieldsUntilMs));
-      else if (one.takenMs === undefined) this.#elections.delete(one.election);
+      // A shard that is still listed is kept, since its holder matters for the shares.
+      else if (one.takenMs === undefined && one.shard?.own.list.has(one.shard.key) !== true)
+        this.#elections.delete(one.election);
     } else if (at.nowMs < one.freeMs) {
       deadline.atLatest(one.freeMs);
     } else {

@@ -333,8 +333,14 @@ export class BucketMemberRules {
     this.#everyMs = everyMs;
     this.#announced = undefined;
     if (!mustSend) return;
-    const groups = this.#elections.announceGroups();
-    if (groups !== undefined) this.#presentedMs = nowMs;
-    this.#outbox.send({ kind: 'notify', notice: { kind: 'present', session: this.session, member, everyMs, groups } });
+    const all = this.#elections.announceGroups();
+    if (all !== undefined) this.#presentedMs = nowMs;
+    const paused = all?.filter(({ isPaused }) => isPaused === true) ?? [];
+    const groups = all?.filter(({ isPaused }) => isPaused !== true);
+    const offered = paused.length === 0 ? { groups } : { groups, pausedGroups: paused };
+    this.#outbox.send({
+      kind: 'notify',
+      notice: { kind: 'present', session: this.session, member, everyMs, ...offered },
+    });
   }
 }

@@ -12,6 +12,8 @@ import type { ShardCount } from './records.js';
 
 /** For how many `promiseMs` a member must have been present before others hand shards over for it. */
 const SETTLED_AFTER = 2;
+/** For how many `promiseMs` after an outage a member waits for the others to reconnect, instead of taking all shards. */
+const GATHER_AFTER_SILENCE = 0.5;
 /** Lets the shards of one batch find their leaders before the next is released, even if work stops at once. */
 const HAND_OVER_EVERY_MS = 100;
 
@@ -75,13 +77,10 @@ export class BucketShares {
     });
   }
 
-  /**
-   * Omits the groups in which this member takes no shards, which is all that release 03c27d7 understands. A member that
-   * cannot reach the bucket can take nothing.
-   */
+  /** A member that cannot reach the bucket can take nothing. */
   #openOffers(): readonly ShardOffer[] {
     const { requests, otherBuckets } = this.#deps;
-    return requests.isSilent || otherBuckets.isBlocked ? [] : this.#offers.filter(({ isPaused }) => isPaused !== true);
+    return requests.isSilent || otherBuckets.isBlocked ? [] : this.#offers;
   }
 
   // ------------------------------------------------------------ ledgers
@@ -95,7 +94,10 @@ export class BucketShares {
     if (this.#offers.length === 0) return;
     const alive = this.#deps.others.offering(nowMs);
     const silent = this.#silentHolders(nowMs);
-    const others = alive.filter(({ session }) => !silent.has(session));
+    // A notice that comes later shows that the member has merely stopped renewing, since it leads nothing.
+    const others = alive.filter(
+      ({ session, offeredMs }) => offeredMs > (silent.get(session) ?? Number.NEGATIVE_INFINITY),
+    );
     for (const { offersUntilMs } of others) this.#deps.deadline.atLatest(offersUntilMs);
     for (const offer of this.#offers) this.#updateOffers(offer, others, nowMs);
     for (const one of this.#elections.values()) {
@@ -106,13 +108,15 @@ export class BucketShares {
     for (const [own, view] of this.#views) this.#compare(own, view, others);
   }
 
-  /** The sessions that keys name, but that have ended or may be ended. */
-  #silentHolders(nowMs: number): ReadonlySet<Session> {
-    const silent = new Set<Session>();
+  /** The sessions that keys name, but that have ended or may be ended, and since when. */
+  #silentHolders(nowMs: number): ReadonlyMap<Session, number> {
+    const silent = new Map<Session, number>();
     for (const one of this.#elections.values()) {
       // A member that has led nothing for a while has not renewed its session, but a claim shows that it is alive.
       const other = one.rumour === undefined ? this.#deps.others.get(this.#holderOf(one)) : undefined;
-      if (other !== undefined && (other.isOver || nowMs >= other.endableMs)) silent.add(other.session);
+      if (other === undefined) continue;
+      const sinceMs = Math.min(other.overSinceMs, other.endableMs);
+      if (nowMs >= sinceMs) silent.set(other.session, sinceMs);
     }
     return silent;
   }
@@ -160,7 +164,7 @@ export class BucketShares {
     this.#hasNewcomer ||= view.isDisputed && !wasDisputed;
     for (const { session } of [...ledger.sharers()]) {
       if (present.has(session)) continue;
-      ledger.leave(session);
+      ledger.leave(session, nowMs);
       view.compared.delete(session);
     }
   }
@@ -171,7 +175,7 @@ export class BucketShares {
       const count = groups.find(({ group }) => group === own.group);
       const last = compared.get(session);
       if (count === undefined || count === last?.count || ledger.get(session)?.list.id !== own.list.id) continue;
-      const differs = count.led !== ledger.heldBy(session) && count.refused === undefined;
+      const differs = count.led !== ledger.heldBy(session);
       const isStale = differs && last?.differs === true && last.count.led === count.led;
       compared.set(session, { count, differs: differs && !isStale });
       if (!isStale) continue;
@@ -199,9 +203,13 @@ export class BucketShares {
       return { vacantSinceMs, dueMs: vacantSinceMs, isFirst: true };
     }
     if (rumour !== undefined) return { vacantSinceMs, dueMs: Number.POSITIVE_INFINITY, isFirst: false };
-    const openMs = Math.max(vacantSinceMs, view.ledger.gatherUntilMs);
+    // It released the shard during an outage, and the others still take it for the holder.
+    if (one.isReleased && one.changedMs < requests.resumedMs)
+      return { vacantSinceMs, dueMs: vacantSinceMs, isFirst: true };
+    const gatheredMs = requests.resumedMs + GATHER_AFTER_SILENCE * settings.promiseMs;
+    const openMs = Math.max(vacantSinceMs, view.ledger.gatherUntilMs, gatheredMs);
     if (nowMs < openMs) return { vacantSinceMs, dueMs: openMs, isFirst: false };
-    view.round ??= view.ledger.startRound();
+    view.round ??= view.ledger.startRound(nowMs);
     const former = new Set([entry.record?.session ?? 0]);
     // The member that has released a shard gets it back only if nobody else can take it.
     const isHandedOver = entry.record?.isFree === true && view.round.first(shard.key, former) !== undefined;
@@ -209,7 +217,7 @@ export class BucketShares {
     const { before, isFull } = view.round.placeOf(shard.key, own.session, skipped);
     // A member that has its share leaves the shard to others, unless nobody takes it.
     const waitMs = before * TURN_MS + (isFull ? settings.promiseMs : 0);
-    const dueMs = before === 0 ? openMs : Math.max(openMs, this.#turnsFromMs, requests.resumedMs) + waitMs;
+    const dueMs = before === 0 ? openMs : Math.max(openMs, this.#turnsFromMs) + waitMs;
     view.round.assign(shard.key, nowMs >= dueMs ? own.session : (view.round.first(shard.key, skipped) ?? 0));
     return { vacantSinceMs, dueMs, isFirst: before === 0 };
   }

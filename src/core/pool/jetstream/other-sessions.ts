@@ -46,13 +46,14 @@ export class OtherSessions {
   }
 
   notePresence(notice: Extract<Notice, { readonly kind: 'present' }>, nowMs: number): void {
-    const { session, member, everyMs, groups = [] } = notice;
+    const { session, member, everyMs, groups = [], pausedGroups = [] } = notice;
     const { promiseMs } = this.#settings;
     const other = this.#register({ session, member, promiseMs, nowMs });
     if (other === undefined) return;
     other.presentUntilMs = nowMs + everyMs * NOTICES_MISSED;
+    other.offeredMs = nowMs;
     other.offersUntilMs = nowMs + everyMs * (1 + NOTICE_GRACE);
-    other.groups = groups;
+    other.groups = [...groups, ...pausedGroups];
   }
 
   noteAbsence(session: Session): void {
@@ -133,7 +134,8 @@ export class OtherSession {
   presentUntilMs = Number.NEGATIVE_INFINITY;
   /** The groups in its latest presence notice (rule J9, fair share). */
   groups: readonly ShardCount[] = [];
-  /** Until when {@link groups} counts. */
+  /** When {@link groups} arrived, and until when it counts. */
+  offeredMs = Number.NEGATIVE_INFINITY;
   offersUntilMs = Number.NEGATIVE_INFINITY;
   /** When this member first saw the session. */
   readonly sinceMs: number;

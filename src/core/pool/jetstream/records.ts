@@ -100,7 +100,7 @@ export interface ReleasedElection {
 }
 
 /** A member's offer in a group, and how many of its shards it leads (rule J9, fair share). */
-export interface ShardCount extends Omit<ShardOffer, 'shards' | 'isPaused' | 'isDraining'> {
+export interface ShardCount extends Omit<ShardOffer, 'shards'> {
   readonly led: number;
   /** Release 03c27d7 leaves it out, and is assumed to have the reader's shards. */
   readonly shards?: number | undefined;
@@ -127,6 +127,8 @@ export type Notice =
       readonly member: NodeId;
       readonly everyMs: number;
       readonly groups?: readonly ShardCount[] | undefined;
+      /** Kept apart, since members of release 03c27d7 hand shards over for every group in `groups`. */
+      readonly pausedGroups?: readonly ShardCount[] | undefined;
     }
   | { readonly kind: 'absent'; readonly session: Session }
   /** The bucket has confirmed this renewal of the session. */

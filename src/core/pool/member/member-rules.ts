@@ -199,11 +199,11 @@ export class MemberRules {
       case 'joinGroup':
         if (this.#closeMs !== Number.POSITIVE_INFINITY) break;
         this.#groups.join(input.group);
-        this.#onGroupsChanged(nowMs);
+        this.#onGroupChange(input.group.group, nowMs);
         break;
       case 'leaveGroup':
         this.#groups.leave(input.group);
-        this.#onGroupsChanged(nowMs);
+        this.#onGroupChange(input.group, nowMs);
         break;
       case 'stepDown':
         this.#stepDown(this.#participations.get(input.election), nowMs);
@@ -255,8 +255,8 @@ export class MemberRules {
     this.#release(participation, 'leaves', nowMs);
   }
 
-  #onGroupsChanged(nowMs: number): void {
-    this.#shares.clear();
+  #onGroupChange(group: ElectionName, nowMs: number): void {
+    this.#shares.onChange(group);
     this.invitations.keepOnly((election) => this.#isWilling(election));
     this.#announceGroups(nowMs);
     this.#handOver();

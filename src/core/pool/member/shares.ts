@@ -2,16 +2,16 @@ import type { NodeId } from '../../../base/names.js';
 import type { Surplus } from '../balance/group-ledger.js';
 import type { OwnGroups } from '../balance/own-groups.js';
 import type { ElectionName } from '../ids.js';
-import type { Answer, Frame } from '../messages.js';
+import type { Answer, Frame, GroupShare } from '../messages.js';
 import { shardKeyOf } from '../shards.js';
-
-type VoterAdvice = Pick<Answer, 'shares' | 'neededNames'>;
 
 /** What a member and the voters tell each other about its shard groups (rule P12, fair share). */
 export class Shares {
   readonly #groups: OwnGroups;
   /** From each voter's latest response. */
-  readonly #advice = new Map<NodeId, VoterAdvice>();
+  readonly #advice = new Map<NodeId, readonly GroupShare[]>();
+  /** The groups whose names some voter may not know. */
+  readonly #neededNames = new Set<ElectionName>();
 
   constructor(groups: OwnGroups) {
     this.#groups = groups;
@@ -20,12 +20,12 @@ export class Shares {
   /** The groups as they appear in the next heartbeat. It has room for one list of names. */
   announce(nowMs: number, { isPaused }: { readonly isPaused: boolean }): Pick<Frame, 'groups' | 'namedGroups'> {
     if (this.#groups.size === 0) return { groups: undefined };
-    const needed = [...this.#advice].find(([, { neededNames }]) => neededNames !== undefined);
-    if (needed !== undefined) this.#advice.set(needed[0], { shares: needed[1].shares });
+    const [listed] = this.#neededNames;
+    if (listed !== undefined) this.#neededNames.delete(listed);
     const offers = this.#groups.offers(nowMs).map((offer) => ({
       ...offer,
       ...(isPaused && { isPaused }),
-      ...(offer.group === needed?.[1].neededNames && { names: this.#groups.get(offer.group)?.list.names }),
+      ...(offer.group === listed && { names: this.#groups.get(listed)?.list.names }),
     }));
     const groups = offers.filter(({ digest }) => digest === undefined);
     const namedGroups = offers.filter(({ digest }) => digest !== undefined);
@@ -34,13 +34,15 @@ export class Shares {
 
   /** A response replaces everything that this voter has advised. */
   receive({ voter, shares, neededNames }: Answer): void {
-    if (shares === undefined && neededNames === undefined) this.#advice.delete(voter);
-    else this.#advice.set(voter, { shares, neededNames });
+    if (shares === undefined) this.#advice.delete(voter);
+    else this.#advice.set(voter, shares);
+    if (neededNames !== undefined && this.#groups.get(neededNames) !== undefined) this.#neededNames.add(neededNames);
   }
 
-  /** Forgets advice that was given for other groups or lists. */
-  clear(): void {
+  /** Forgets advice that was given for another list, and sends the new one without waiting to be asked. */
+  onChange(group: ElectionName): void {
     this.#advice.clear();
+    if (this.#groups.get(group)?.list.names !== undefined) this.#neededNames.add(group);
   }
 
   /**
@@ -49,8 +51,8 @@ export class Shares {
    */
   surplusOf(group: ElectionName, quorum: number): Surplus | undefined {
     if (this.#advice.size < quorum) return undefined;
-    const advised = [...this.#advice.values()].flatMap(({ shares }) => {
-      return shares?.find((each) => each.group === group && !each.isRefused) ?? [];
+    const advised = [...this.#advice.values()].flatMap((shares) => {
+      return shares.find((each) => each.group === group && !each.isRefused) ?? [];
     });
     const share = advised.map((each) => each.share).sort((one, other) => one - other)[quorum - 1];
     if (share === undefined) return undefined;

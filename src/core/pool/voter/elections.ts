@@ -138,7 +138,7 @@ export class Elections {
     const refused: ElectionName[] = [];
     let neededNames: ElectionName | undefined;
     for (const group of session.groups) {
-      if (!offers.some((each) => each.group === group)) this.#leaveGroup(session, group);
+      if (!offers.some((each) => each.group === group)) this.#leaveGroup(session, group, nowMs);
     }
     for (const offer of offers) {
       const { group } = offer;
@@ -167,11 +167,11 @@ export class Elections {
     this.#resize(ledger, ledger.join({ session, member, joinedMs: nowMs, ...offered }, nowMs), nowMs);
   }
 
-  #leaveGroup(session: KnownSession, group: ElectionName): void {
+  #leaveGroup(session: KnownSession, group: ElectionName, nowMs: number): void {
     session.groups.delete(group);
     const ledger = this.#groups.get(group);
     if (ledger === undefined) return;
-    this.#resize(ledger, ledger.leave(session.session), 0);
+    this.#resize(ledger, ledger.leave(session.session, nowMs), nowMs);
     if (ledger.size > 0) return;
     this.#groups.delete(group);
     this.#gathering.delete(ledger);
@@ -292,7 +292,7 @@ export class Elections {
     for (const { group, key } of taken) group?.hold(key, 0);
     for (const known of taken) {
       const { election, group, key } = known;
-      const round = group && (rounds.get(group) ?? group.startRound());
+      const round = group && (rounds.get(group) ?? group.startRound(nowMs));
       if (group !== undefined && round !== undefined) rounds.set(group, round);
       const session = this.#chooseFor(known, round);
       // Even if it is 0, so that a shard that nobody can take does not stay at the head of the queue.

@@ -40,10 +40,11 @@ const FLAGS = {
   jetstream: { type: 'boolean' },
   'election-core': { type: 'boolean' },
   'pool-core': { type: 'boolean' },
+  balance: { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
 
-const SCENARIO_FLAGS = ['pools', 'replicas', 'jetstream', 'election-core', 'pool-core'] as const;
+const SCENARIO_FLAGS = ['pools', 'replicas', 'jetstream', 'election-core', 'pool-core', 'balance'] as const;
 
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {

@@ -18,6 +18,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members
+--balance        simulates a service with shards, and checks time to balance and moves
 --workers N      the number of processes; default: one per core
 
 Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage error,

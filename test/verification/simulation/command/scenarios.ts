@@ -12,6 +12,7 @@ import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
 import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../core/election/world/world.js';
 import { BUCKET_COVERAGE, BucketWorld } from '../../../core/pool/jetstream/world/bucket-world.js';
 import { POOL_CORE_COVERAGE, PoolWorld as PoolCoreWorld } from '../../../core/pool/world/world.js';
+import { BALANCE_SCENARIO } from '../balance/scenario.js';
 import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
@@ -69,6 +70,7 @@ export const SCENARIOS = {
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
+  balance: entry('--balance', BALANCE_SCENARIO, 4),
 };
 
 export type ScenarioName = keyof typeof SCENARIOS;

@@ -1,0 +1,116 @@
+// Rules P12 and J9 (fair share) with real pools in simulated time, on both backends.
+import { describe, expect, test } from 'vitest';
+import { Service, type ServicePlan } from '../../verification/simulation/balance/service.js';
+
+describe.each(['voters', 'jetstream'] as const)('on %s', (backend) => {
+  async function serviceOf(count: number, plan: Partial<ServicePlan> = {}, maxMoves = 1_000): Promise<Service> {
+    const service = new Service({ seed: 1, backend, shards: 24, drainMs: 2_000, badShards: 0, ...plan });
+    await service.startBackend();
+    for (let index = 0; index < count; index++) {
+      await service.start({ maxMoves });
+      await service.clock.advance(300);
+    }
+    await service.untilBalanced();
+    return service;
+  }
+
+  test('instances that start together get even shares without a move', async () => {
+    const { spread, starts } = await serviceOf(4);
+    expect([spread, starts]).toEqual([[6, 6, 6, 6], 24]);
+  });
+
+  test('five new instances have their shares after the settling delay and one drain, with the fewest moves', async () => {
+    const service = await serviceOf(1);
+    for (let index = 0; index < 5; index++) await service.start();
+    expect(await service.untilBalanced()).toBeLessThan(service.settleMs + 2_500);
+    expect([service.starts - 24, service.violation]).toEqual([20, undefined]);
+  });
+
+  test('maxMoves limits how many shards stop at a time', async () => {
+    const service = await serviceOf(1, { drainMs: 300 }, 3);
+    await service.start();
+    await service.untilBalanced();
+    expect([service.spread, service.mostStopping]).toEqual([[12, 12], 3]);
+  });
+
+  test('a shard that always fails neither stops the balancing nor moves another', async () => {
+    const service = await serviceOf(1, { badShards: 1 });
+    await service.start();
+    expect(await service.untilBalanced()).toBeLessThan(service.settleMs + 2_500);
+    await service.clock.advance(10_000);
+    expect([service.spread, service.starts - 23]).toEqual([[12, 11], 11]);
+  });
+
+  test('an instance on which all work fails gets one shard after each pause, and its share when it recovers', async () => {
+    const service = await serviceOf(1, { drainMs: 10 });
+    const sick = await service.start({ isSick: true });
+    await service.clock.advance(service.settleMs + 5_000);
+    const before = service.starts;
+    await service.clock.advance(12_000);
+    // After the pauses of 4 and 8 s, a shard starts there and then back on the healthy instance.
+    expect([service.starts - before, service.spread]).toEqual([4, [24, 0]]);
+    sick.isSick = false;
+    await service.untilBalanced();
+    expect([service.spread, service.violation]).toEqual([[12, 12], undefined]);
+  });
+
+  test('the shards of a crashed instance are led within promiseMs and a tenth', async () => {
+    const service = await serviceOf(3);
+    await service.clock.advance(700);
+    for (const victim of service.instances.slice(0, 1)) service.kill(victim);
+    expect(await service.untilBalanced()).toBeLessThanOrEqual(service.promiseMs * 1.1);
+    expect(service.starts - 24).toBe(8);
+  });
+
+  test('while instances disagree on the count, each shard is divided among those that have it', async () => {
+    const service = await serviceOf(2, { shards: 12, drainMs: 10 });
+    await service.start({ shards: 24 });
+    await service.untilBalanced();
+    await service.clock.advance(5_000);
+    expect([service.spread, service.starts - 12]).toEqual([[4, 4, 16], 16]);
+  });
+
+  test.each([
+    ['group', 100, (index: number) => ({ shards: 1, name: `queue${index}` }), '100 groups of shards at most'],
+    ['election', 1_000, (index: number) => `job${index}`, '1000 elections at most'],
+  ])('one %s too many is rejected, and the others are unaffected', async (_, max, wantedOf, text) => {
+    const service = await serviceOf(1, { shards: 1 });
+    const [{ pool } = await service.start()] = service.instances;
+    const ends = new AbortController();
+    const lead = (index: number) => {
+      const [wanted, options] = [wantedOf(index), { signal: ends.signal }];
+      const work = () => undefined;
+      return typeof wanted === 'string' ? pool.lead(wanted, work, options) : pool.lead(wanted, work, options);
+    };
+    // The service leads one group itself.
+    const count = max === 100 ? 99 : max;
+    const accepted = Promise.allSettled(Array.from({ length: count }, (_, index) => lead(index)));
+    await expect(lead(count)).rejects.toMatchObject({ code: 'POOL_FULL', message: expect.stringContaining(text) });
+    await service.clock.advance(service.promiseMs);
+    expect([service.spread, service.starts, service.violation]).toEqual([[1], 1, undefined]);
+    ends.abort('enough');
+    expect(await service.settled(accepted)).toEqual(Array(count).fill({ status: 'rejected', reason: 'enough' }));
+  });
+});
+
+test.each([1, 2, 3, 4])(
+  'after a restart of NATS, members on JetStream start each shard once: seed %i',
+  async (seed) => {
+    const service = new Service({ seed, backend: 'jetstream', shards: 24, drainMs: 2_000, badShards: 0 });
+    for (let index = 0; index < 4; index++) await service.start();
+    await service.clock.advance(8_000 + 450 * seed);
+    service.bucket.restart(4_000, 500);
+    await service.clock.advance(4_500);
+    expect(await service.untilBalanced()).toBeLessThan(3_000);
+    expect([service.starts - 24, service.violation]).toEqual([24, undefined]);
+  },
+);
+
+test('maxMoves of 0 is rejected', async () => {
+  const service = new Service({ seed: 1, backend: 'voters', shards: 1, drainMs: 0, badShards: 0 });
+  const { pool } = await service.start();
+  await expect(pool.lead({ shards: 2, name: 'other', maxMoves: 0 }, () => undefined)).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+    message: expect.stringContaining('maxMoves is 0'),
+  });
+});

@@ -1,0 +1,66 @@
+// Members and voters of release 03c27d7 share a pool with those of this code, in simulated time.
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { builtRelease } from '../../scripts/built-release.mjs';
+import { CURRENT, type PoolLibrary, Service } from '../verification/simulation/balance/service.js';
+
+const libraries: Record<string, PoolLibrary> = { new: CURRENT };
+beforeAll(async () => {
+  libraries['old'] = await import(pathToFileURL(join(builtRelease('03c27d7'), 'dist/pool/index.js')).href);
+}, 600_000);
+
+const libraryOf = (age: string): PoolLibrary => libraries[age] ?? expect.fail(`there is no ${age} library`);
+
+describe.each([
+  ['voters', 'old old old'],
+  ['voters', 'new new new'],
+  ['voters', 'old new new'],
+  ['voters', 'old old new'],
+  ['jetstream', ''],
+] as const)('on %s %s', (backend, voters) => {
+  async function serviceOf(members: readonly string[], badShards = 0): Promise<Service> {
+    const service = new Service({ seed: 1, backend, shards: 20, drainMs: 200, badShards });
+    await service.startBackend(backend === 'voters' ? voters.split(' ').map(libraryOf) : []);
+    for (const age of members) await service.start({ library: libraryOf(age) });
+    return service;
+  }
+
+  async function expectBalanced(service: Service): Promise<void> {
+    expect(await service.untilBalanced(), String(service.spread)).toBeLessThan(30_000);
+    const { starts } = service;
+    await service.clock.advance(service.settleMs + 2_000);
+    // Old members on JetStream give the remainder to other members than new ones do.
+    expect(service.starts - starts).toBeLessThanOrEqual(backend === 'jetstream' ? 2 : 0);
+    expect([service.isBalanced, service.violation]).toEqual([true, undefined]);
+  }
+
+  test.each([
+    ['old', 'new'],
+    ['new', 'old'],
+  ])('%s members are replaced by %s ones, and the shards come to rest after every step', async (from, to) => {
+    const service = await serviceOf([from, from]);
+    await expectBalanced(service);
+    for (const replaced of [...service.instances]) {
+      await service.start({ library: libraryOf(to) });
+      await expectBalanced(service);
+      await service.stop(replaced);
+      await expectBalanced(service);
+    }
+  });
+
+  test.each([0, 1])('the shards of crashed member %i go to the others', async (index) => {
+    const service = await serviceOf(['old', 'new', 'old', 'new']);
+    await expectBalanced(service);
+    for (const victim of service.instances.slice(index, index + 1)) service.kill(victim);
+    await expectBalanced(service);
+  });
+
+  test('all other shards are worked on while one always fails', async () => {
+    const service = await serviceOf(['old', 'new', 'new'], 1);
+    await service.clock.advance(40_000);
+    const working = () => service.spread.reduce((sum, load) => sum + load, 0);
+    await service.clock.advanceUntil(() => working() === 19, 5_000);
+    expect(service.violation).toBeUndefined();
+  });
+});

@@ -1,0 +1,15 @@
+// More seeds: npm run simulate -- --balance --seeds 1000
+import { expect, test } from 'vitest';
+import { runScenario } from '../../../../src/testing/engine/runner.js';
+import { rounds } from '../../../support/rounds.js';
+import { BALANCE_SCENARIO } from './scenario.js';
+
+const seeds = Array.from({ length: rounds({ quick: 2, all: 20 }) }, (_, index) => index + 1);
+
+test.each(seeds)('seed %i: shards are balanced in time, with few moves', async (seed) => {
+  expect((await runScenario(BALANCE_SCENARIO, seed)).breach).toBeUndefined();
+});
+
+test('a shard that comes back from a failing instance is taken at once by the one that gave it up', async () => {
+  expect((await runScenario(BALANCE_SCENARIO, 59, { keep: [0] })).breach).toBeUndefined();
+});
