@@ -31,6 +31,7 @@ export type { BackupProgress, SnapshotOptions, SnapshotStream } from './backups.
 export type { MapChange } from './map/map-machine.js';
 export { ReplicatedMap } from './map/replicated-map.js';
 export { mapScheduleStore } from './map/schedule-store.js';
+export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './members.js';
 export type { ReplicaOptions, ReplicationOptions } from './options.js';
 export { Replica } from './replica.js';
 export type { CommandCodec, Entry, StateMachine } from './state-machine.js';

@@ -1,9 +1,10 @@
 import { GraftError } from '../base/errors.js';
-import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
+import { type ClusterName, describe, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
 import {
   checkOptions,
   checkValue,
   integerIn,
+  invalidOption,
   milliseconds,
   numberIn,
   type OptionGroup,
@@ -14,6 +15,8 @@ import {
 import type { Rng } from '../base/random.js';
 import { TIMINGS_GROUP, type Timings, type TimingsName } from '../base/timings.js';
 import { parseCluster, type Settings, settle } from '../core/election/options.js';
+import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
+import type { MembershipOptions } from '../core/raft/admission.js';
 import type { Handler } from '../node/handler.js';
 import { parseShellOptions, type ShellSettings } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
@@ -30,10 +33,22 @@ import { type CommandCodec, type StateMachine, tagOf } from './state-machine.js'
 
 /** The options of a replica, whatever state it holds. */
 export interface ReplicationOptions {
-  /** The cluster: a name, and the ids of all replicas. The same on each of them. */
-  readonly cluster: { readonly name: string; readonly voters: readonly string[] };
-  /** The id of this replica: one of `cluster.voters`. */
+  /**
+   * The cluster: a name, and the ids of the replicas that found it. After the first start, the log says who the members
+   * are. `voters` may be left out with `join`.
+   */
+  readonly cluster: { readonly name: string; readonly voters?: readonly string[] | undefined };
+  /** The id of this replica: one of `cluster.voters`, or any id with `join`. */
   readonly id: string;
+  /**
+   * Joins a running cluster, unless this replica is a member already: `true` over NATS, and over HTTP the address of any
+   * member, or several. A restart is the same call. Default false.
+   */
+  readonly join?: boolean | string | readonly string[] | undefined;
+  /** The role in which this replica joins. A restart changes no role. Default `voter`. */
+  readonly role?: 'voter' | 'learner' | undefined;
+  /** Whether this replica, if it was removed before this start, joins again with its log. Default false. */
+  readonly rejoin?: boolean | undefined;
   /**
    * Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one
    * replica.
@@ -96,7 +111,11 @@ export interface ReplicaOptions<Command, Result, Machine = StateMachine<Command,
 export interface ReplicaSettings<Command, Result> extends ShellSettings {
   /** The settings of the election. */
   readonly settings: Settings;
+  /** Empty if `cluster.voters` is not given. */
   readonly voters: readonly NodeId[];
+  /** Undefined unless driver and storage both declare format 2. */
+  readonly membership: MembershipOptions | undefined;
+  readonly joinAddresses: readonly string[];
   readonly rpc: ReplicationOptions['rpc'];
   readonly machine: StateMachine<Command, Result>;
   readonly codec: CommandCodec<Command>;
@@ -112,6 +131,9 @@ export const MAX_KEPT_SNAPSHOTS = 1_000;
 const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   cluster: true,
   id: true,
+  join: true,
+  role: oneOf('voter', 'learner'),
+  rejoin: oneOf(true, false),
   rpc: true,
   directory: true,
   storage: true,
@@ -143,7 +165,8 @@ export function parseReplicaOptions<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): ReplicaSettings<Command, Result> {
   checkOptions(options, { call: 'start', prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
-  const { name, voters } = parseReplicaCluster(options.cluster);
+  const join = options.join !== undefined && options.join !== false;
+  const { name, voters } = parseReplicaCluster(options.cluster, join);
   const { machine, rpc, priority, codec = jsonCodec<Command>(), reads = 'lease' } = options;
   const { timeoutMs = DEFAULT_TIMEOUT_MS, snapshotAfterBytes = DEFAULT_SNAPSHOT_BYTES } = options;
   const missing = (['apply', 'snapshot', 'restore'] as const).find((name) => typeof machine?.[name] !== 'function');
@@ -163,19 +186,83 @@ export function parseReplicaOptions<Command, Result>(
   }
   if (priority !== undefined) checkValue('priority', priority, orNull(integerIn(1, 255)));
   const id = parseNodeId(options.id);
-  if (!voters.includes(id)) {
-    const text = `id ${describe(id)} is not one of cluster.voters (${voters.join(', ')}): every replica is a voter`;
-    const advice = 'Give one of these ids; to replace a lost replica, give its id and an empty directory';
-    throw new GraftError('INVALID_OPTION', `${text}, and the list cannot change after the first start. ${advice}`);
+  if (!join && !voters.includes(id)) {
+    const text = `id ${describe(id)} is not one of cluster.voters (${voters.join(', ')})`;
+    const advice = 'Give one of these ids, or add join to become a new member of the running cluster';
+    throw new GraftError('INVALID_OPTION', `${text}. ${advice}`);
   }
   const storage = parseStorage(options, { cluster: name, id });
-  const { cluster, timings, drainTimeoutMs, logger, signal, clock, rng } = options;
+  const membership = parseMembership(options, { id, voters, join, storage });
+  const joinAddresses = parseJoinAddresses(options);
+  const { timings, drainTimeoutMs, logger, signal, clock, rng } = options;
+  // The election takes its voters from the configuration, and needs this id among them only to be created.
+  const cluster = { name, voters: voters.includes(id) ? voters : [id] };
   // Terms may begin at 1, since a lost log is recognised by its storage id (docs/internals/replication.md, rule 22).
   const election = { cluster, timings, priority, firstTerm: 1 };
   const handler = ownHooks(options.handler);
   const shell = parseShellOptions({ ...election, id, rpc, drainTimeoutMs, handler, logger, signal, clock, rng });
   const settings = settle(id, election);
-  return { ...shell, settings, voters, rpc, machine, codec, storage, timeoutMs, snapshotAfterBytes, reads };
+  return {
+    ...shell,
+    settings,
+    voters,
+    membership,
+    joinAddresses,
+    rpc,
+    machine,
+    codec,
+    storage,
+    timeoutMs,
+    snapshotAfterBytes,
+    reads,
+  };
+}
+
+function parseMembership(
+  { rpc, role = 'voter', rejoin = false }: ReplicationOptions,
+  {
+    id,
+    voters,
+    join,
+    storage,
+  }: Pick<ReplicaSettings<unknown, unknown>, 'voters' | 'storage'> & { readonly id: NodeId; readonly join: boolean },
+): MembershipOptions | undefined {
+  if (role === 'learner' && voters.includes(id)) {
+    throw invalidOption(
+      'role',
+      role,
+      `${describe(id)} is one of cluster.voters. Leave it out there and give join, or demote it`,
+    );
+  }
+  if (rpc.format === 2 && storage.format === 2) return { founders: voters, join, rejoin, role, address: rpc.address };
+  if (!join && !rejoin) return undefined;
+  const text = `${join ? 'join' : 'rejoin'} is given, and ${rpc.format === 2 ? 'storage' : 'rpc'} does not declare format: 2`;
+  throw new GraftError('INVALID_OPTION', `${text}. Declare it once it passes its conformance suite`);
+}
+
+function parseJoinAddresses({ join = false, rpc }: ReplicationOptions): readonly string[] {
+  const hasAddresses = 'openPeerChannel' in rpc;
+  if (join === false || (join === true && !hasAddresses)) return [];
+  if (!hasAddresses) throw new GraftError('INVALID_OPTION', 'join must be true or false: this driver has no addresses');
+  const addresses: readonly unknown[] = Array.isArray(join) ? join : [join];
+  if (join === true || addresses.length === 0 || addresses.length > MAX_MEMBERS) {
+    const given = join === true ? 'true' : `a list of ${addresses.length}`;
+    throw new GraftError(
+      'INVALID_OPTION',
+      `join is ${given}: give the address of a member, or up to ${MAX_MEMBERS} of them`,
+    );
+  }
+  return addresses.map((address) => parseMemberAddress('join', address, rpc));
+}
+
+/** @throws GraftError `INVALID_OPTION`. It does not repeat the address, which may have a password in it. */
+export function parseMemberAddress(name: string, address: unknown, rpc: RpcDriver): string {
+  if (typeof address !== 'string' || !/^[!-~]+$/.test(address) || address.length > MAX_ADDRESS_LENGTH) {
+    const advice = `give a string of 1 to ${MAX_ADDRESS_LENGTH} ASCII characters without spaces, such as http://a:7400`;
+    throw new GraftError('INVALID_OPTION', `${name} is not an address: ${advice}`);
+  }
+  rpc.checkAddress?.(address);
+  return address;
 }
 
 /** Leaves out `currentState` and `grantVote`: a replica's log decides about votes. */
@@ -185,7 +272,10 @@ function ownHooks(handler: ReplicationOptions['handler']): Handler {
 }
 
 /** Comes before the checks of the election, whose messages would also offer `size`. */
-function parseReplicaCluster(cluster: ReplicationOptions['cluster']): {
+function parseReplicaCluster(
+  cluster: ReplicationOptions['cluster'],
+  join: boolean,
+): {
   readonly name: ClusterName;
   readonly voters: readonly NodeId[];
 } {
@@ -194,8 +284,9 @@ function parseReplicaCluster(cluster: ReplicationOptions['cluster']): {
   if (typeof cluster !== 'object' || cluster === null) throw refuse(`is ${describe(cluster)}`);
   if ('size' in cluster && cluster.size !== undefined) throw refuse('has a size, which a replicated log cannot use');
   checkOptions(cluster, REPLICA_CLUSTER);
-  if (cluster.voters === undefined) throw refuse('has no voters');
-  const { name, voters = [] } = parseCluster(cluster);
+  if (cluster.voters === undefined && join) return { name: parseClusterName(cluster.name), voters: [] };
+  if (cluster.voters === undefined) throw refuse('has no voters, and join is not given');
+  const { name, voters = [] } = parseCluster({ name: cluster.name, voters: cluster.voters });
   return { name, voters };
 }
 

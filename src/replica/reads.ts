@@ -101,7 +101,7 @@ export class Reads {
     }
     const round = rounds.begin(clock.nowMs());
     if (round === undefined) return true;
-    for (const peer of configuration.peers) channel.send(peer, round);
+    for (const peer of configuration.otherVoters) channel.send(peer, round);
     // A single voter is a quorum by itself.
     for (const read of rounds.takeConfirmed()) this.#answer(read, index);
     return true;

@@ -1,7 +1,8 @@
-import { GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
+import { type RaftGroup, senderNamedIn } from '../core/raft/raft-group.js';
 import type { LogIndex } from '../core/replication/log.js';
-import type { AppendRequest, ReplicaMessage } from '../core/replication/messages.js';
+import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-driver.js';
@@ -11,9 +12,11 @@ import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/rep
 export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;
   readonly cluster: ClusterName;
-  /** The ids of the other replicas. */
+  /** The other voters, whose broadcasts this replica gets. See {@link ReplicaChannel.setVoters}. */
   readonly peers: readonly NodeId[];
-  readonly clock: Pick<Clock, 'afterPendingInput'>;
+  /** Supplies the id that outgoing messages carry, and says whether hellos are of interest. */
+  readonly group?: Pick<RaftGroup, 'clusterId' | 'knowsRoles'>;
+  readonly clock: Pick<Clock, 'afterPendingInput' | 'setTimer'>;
   /** Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
   readonly signal: AbortSignal | undefined;
@@ -27,12 +30,14 @@ const ENVELOPE_BYTES = 1_024;
  */
 const MESSAGE_BYTES = 40 * 1_024;
 
+const RESUBSCRIBE_AFTER_MS = 1_000;
+
 type AddressedRequest = readonly [to: NodeId, request: AppendRequest];
 
 /** Carries the messages between replicas, except those of the election. */
 export class ReplicaChannel {
   /** Set while the channel is open. Messages are dropped before and after that. */
-  #channel: ReplicaPeers | undefined;
+  #channel: OpenChannel | undefined;
   readonly #options: ReplicaChannelOptions;
   /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
   readonly #held = new Map<NodeId, AppendRequest>();
@@ -41,15 +46,36 @@ export class ReplicaChannel {
   #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
+  #voters: readonly NodeId[];
+  #mayBroadcast = true;
+  /** The voters to whose broadcasts the open channel subscribes. */
+  #subscribed: readonly NodeId[] = [];
+  #resubscribing: Promise<void> | undefined;
+  #retry: Timer | undefined;
+  readonly #closed = new AbortController();
 
   constructor(options: ReplicaChannelOptions) {
     this.#options = options;
+    this.#voters = options.peers;
   }
 
   /** Resolves when messages of the others will arrive. Rejects as `ChannelDriver.openChannel` does. */
   async open(): Promise<this> {
-    this.#channel = await openPeerChannel(this.#options);
+    this.#subscribed = this.#voters;
+    this.#channel = await openPeerChannel({ ...this.#options, peers: this.#subscribed });
     return this;
+  }
+
+  /** Sets the voters that get this replica's broadcasts, and whose broadcasts it gets. None for a replica without a vote. */
+  setVoters(voters: readonly NodeId[], { mayBroadcast }: { readonly mayBroadcast: boolean }): void {
+    this.#voters = voters;
+    this.#mayBroadcast = mayBroadcast;
+    this.#resubscribeIfNeeded();
+  }
+
+  /** Sends a hello to all who may know the cluster. On subjects that takes one message, which also reaches unknown ones. */
+  sendHello(hello: SeatNotice, ids: readonly NodeId[], addresses: readonly string[]): void {
+    this.#channel?.sendHello(encodeReplicaMessage(hello), ids, addresses);
   }
 
   /** The size limit for a command or a part of a snapshot, so that it fits into one message. */
@@ -66,7 +92,7 @@ export class ReplicaChannel {
    */
   send(to: NodeId, message: ReplicaMessage): void {
     if (message.kind !== 'appendRequest') {
-      this.#channel?.send(to, encodeReplicaMessage(message));
+      this.#channel?.send(to, encodeReplicaMessage(message, this.#options.group));
     } else if (message.entries.length === 0) {
       this.#held.set(to, message);
       this.#turn ??= this.#options.clock.afterPendingInput(() => this.#sendHeld());
@@ -89,7 +115,39 @@ export class ReplicaChannel {
     this.#sendHeld();
     const channel = this.#channel;
     this.#channel = undefined;
-    await channel?.close();
+    this.#retry?.cancel();
+    this.#closed.abort();
+    await Promise.all([channel?.close(), this.#resubscribing]);
+  }
+
+  #resubscribeIfNeeded(): void {
+    if (this.#channel?.sendToAll === undefined || this.#resubscribing !== undefined || this.#retry !== undefined)
+      return;
+    if ([...this.#subscribed].sort().join() === [...this.#voters].sort().join()) return;
+    this.#resubscribing = this.#resubscribe(this.#voters).then(() => {
+      this.#resubscribing = undefined;
+      this.#resubscribeIfNeeded();
+    });
+  }
+
+  /** The subjects of a channel are fixed, so another one takes its place. While both are open, messages arrive twice. */
+  async #resubscribe(peers: readonly NodeId[]): Promise<void> {
+    const { clock, report } = this.#options;
+    const { signal } = this.#closed;
+    try {
+      const opened = await openPeerChannel({ ...this.#options, peers, signal });
+      const former = this.#channel ?? opened;
+      if (former !== opened) this.#channel = opened;
+      this.#subscribed = peers;
+      await former.close();
+    } catch (cause) {
+      if (signal.aborted) return;
+      report(new GraftError('DRIVER_FAILED', `cannot subscribe to the new voters yet: ${causeText(cause)}`, { cause }));
+      this.#retry = clock.setTimer(RESUBSCRIBE_AFTER_MS, () => {
+        this.#retry = undefined;
+        this.#resubscribeIfNeeded();
+      });
+    }
   }
 
   #sendHeld(): void {
@@ -105,13 +163,11 @@ export class ReplicaChannel {
     const channel = this.#channel;
     if (channel === undefined) return;
     const maxBytes = channel.longestPayload ?? Number.POSITIVE_INFINITY;
-    const shared = sharedBy(this.#options.peers, requests);
-    if (shared !== undefined && channel.sendToAll !== undefined) {
-      for (const payload of this.#encode(shared, maxBytes)) channel.sendToAll(payload);
-      return;
-    }
+    const shared = channel.sendToAll && this.#mayBroadcast ? sharedBy(this.#voters, requests) : undefined;
+    if (shared !== undefined) for (const payload of this.#encode(shared, maxBytes)) channel.sendToAll?.(payload);
     let encoded: { readonly request: AppendRequest; readonly payloads: readonly Uint8Array[] } | undefined;
     for (const [to, request] of requests) {
+      if (shared !== undefined && this.#voters.includes(to)) continue;
       if (encoded === undefined || !isSameRequest(encoded.request, request)) {
         encoded = { request, payloads: this.#encode(request, maxBytes) };
       }
@@ -123,7 +179,7 @@ export class ReplicaChannel {
   #encode(request: AppendRequest, maxBytes: number): readonly Uint8Array[] {
     const { entries } = request;
     if (entries.length <= 1 || roomFor(entries) <= MESSAGE_BYTES) {
-      const payload = encodeReplicaMessage(request);
+      const payload = encodeReplicaMessage(request, this.#options.group);
       if (payload.length <= maxBytes) return [payload];
     }
     const middle = Math.floor(entries.length / 2);
@@ -153,8 +209,10 @@ export class ReplicaChannel {
 
 /** Returns the request that each of the peers gets, if none of them gets any other. */
 function sharedBy(peers: readonly NodeId[], requests: readonly AddressedRequest[]): AppendRequest | undefined {
-  const first = requests[0]?.[1];
-  if (first === undefined || requests.length !== peers.length) return undefined;
+  const toPeers = requests.filter(([to]) => peers.includes(to));
+  const first = toPeers[0]?.[1];
+  // A single peer gains nothing from a broadcast, and may not have subscribed yet.
+  if (first === undefined || peers.length < 2 || toPeers.length !== peers.length) return undefined;
   const isShared = peers.every((peer) =>
     requests.some(([to, request]) => to === peer && isSameRequest(first, request)),
   );
@@ -173,13 +231,14 @@ function isSameRequest(one: AppendRequest, other: AppendRequest): boolean {
 }
 
 /** An open channel to the other replicas. */
-interface ReplicaPeers extends PeerChannel {
+interface OpenChannel extends PeerChannel {
+  sendHello(payload: Uint8Array, ids: readonly NodeId[], addresses: readonly string[]): void;
   /** Sends `payload` to all of them as one message. Absent where the transport has no subjects. */
   sendToAll?(payload: Uint8Array): void;
 }
 
 /** Opens a channel to the other replicas, over a driver of either kind. Rejects as the driver does. */
-export async function openPeerChannel(options: Omit<ReplicaChannelOptions, 'clock'>): Promise<ReplicaPeers> {
+export async function openPeerChannel(options: Omit<ReplicaChannelOptions, 'clock'>): Promise<OpenChannel> {
   const { driver, cluster, id, peers, report, ended, signal } = options;
   const codec: Codec<ReplicaMessage> = {
     encode: encodeReplicaMessage,
@@ -196,10 +255,16 @@ export async function openPeerChannel(options: Omit<ReplicaChannelOptions, 'cloc
         return direct.longestPayload;
       },
       send: (to, payload) => direct.sendEncoded(to, payload),
+      sendHello(payload, ids, addresses) {
+        for (const id of ids) direct.sendEncoded(id, payload);
+        for (const address of addresses) direct.sendToAddress(address, payload);
+      },
       close: () => direct.close(),
     };
   }
+  const hellos = `graft.${cluster}.join`;
   const subjects = [inboxOf(cluster, id), ...peers.map((peer) => broadcastOf(cluster, peer))];
+  if (options.group?.knowsRoles) subjects.push(hellos);
   const broadcast = broadcastOf(cluster, id);
   const permissions = 'what replicas need is in docs/reference/nats.md, permissions';
   const context = { id, subjects, codec, receive: options.receive, report, ended, permissions };
@@ -210,6 +275,7 @@ export async function openPeerChannel(options: Omit<ReplicaChannelOptions, 'cloc
     },
     send: (to, payload) => channel.sendEncoded(inboxOf(cluster, to), payload),
     sendToAll: (payload) => channel.sendEncoded(broadcast, payload),
+    sendHello: (payload) => channel.sendEncoded(hellos, payload),
     close: () => channel.close(),
   };
 }
@@ -235,12 +301,6 @@ function checkSender(message: ReplicaMessage, from: NodeId): void {
     'MALFORMED_MESSAGE',
     `replica ${from} has sent a message (${message.kind}) in the name of ${named}`,
   );
-}
-
-function senderNamedIn(message: ReplicaMessage): NodeId | undefined {
-  if ('leader' in message) return message.leader;
-  if ('voter' in message) return message.voter;
-  return 'from' in message ? message.from : undefined;
 }
 
 /** All subjects of a cluster share a prefix, so one permission covers them. */

@@ -3,6 +3,7 @@ import type { Term, WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
 import type { ConfigurationEntry } from '../core/membership/configuration.js';
+import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
@@ -13,8 +14,8 @@ import { votersIn } from '../wire/replica/codec.js';
 export interface ReplicaLogOptions {
   readonly storage: LogStorage;
   readonly id: NodeId;
-  /** The ids of all voters, as configured by the user. */
-  readonly voters: readonly NodeId[];
+  /** The ids that a cluster whose members have never changed must have. Undefined to accept any. */
+  readonly voters: readonly NodeId[] | undefined;
   readonly rng: Rng;
   readonly timers: Timers;
 }
@@ -218,16 +219,16 @@ export function toGraftError(cause: unknown, what: string): GraftError {
   return cause instanceof GraftError ? cause : new GraftError('INTERNAL', `${what}: ${causeText(cause)}`, { cause });
 }
 
-/**
- * Rejects voters other than those of the log: a majority of them might know nothing of what the old majority has committed.
- */
-function checkVoters(stored: SeatList | undefined, configured: readonly NodeId[]): void {
-  if (!stored?.isInForce) return;
-  const former = stored.seats.map(({ voter }) => voter).sort();
+/** Rejects voters other than the founders, since editing that option changes no members (rule 40, founding). */
+function checkVoters(stored: SeatList | undefined, configured: readonly NodeId[] | undefined): void {
+  if (!stored?.isInForce || stored.roster?.isChanged || configured === undefined) return;
+  const former = rosterOf(stored)
+    .members.map(({ id }) => id)
+    .sort();
   const present = [...configured].sort();
   if (former.join() === present.join()) return;
   const text = `cluster.voters is ${present.join(', ')}, and the log belongs to a cluster of ${former.join(', ')}`;
-  const advice = 'give these, or start a cluster with a new name and empty directories';
+  const advice = 'give these, or start a cluster with a new name and empty directories. New members start with join';
   throw new GraftError('INVALID_CLUSTER', `${text}: ${advice}`);
 }
 

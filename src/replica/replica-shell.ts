@@ -12,7 +12,9 @@ import { untilAborted, within } from '../runtime/timeouts.js';
 import { administer } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
+import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
+import { ReplicaPeers } from './peers.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { ReplicaChannel } from './replica-channel.js';
@@ -43,7 +45,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly queue: ApplyQueue;
   readonly snapshotTaker: SnapshotTaker;
   readonly backups: Backups;
+  readonly members: MemberRequests;
   readonly #group: RaftGroup;
+  readonly #peers: ReplicaPeers;
+  readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
   readonly #state: ReplicatedState<Command, Result>;
@@ -55,12 +60,16 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   #phase: 'starting' | 'running' | 'stopped' = 'starting';
   /** The error that has ended this replica. */
   #failure: GraftError | undefined;
+  /** Set during {@link leave}, when a removal is no error. */
+  #isLeaving = false;
+  #isHandingOver = false;
 
   /** See `Replica.start`. */
   static async start<Command, Result>(
     options: ReplicaSettings<Command, Result>,
   ): Promise<ReplicaShell<Command, Result>> {
-    const { storage, settings, voters, rng, clock, signal } = options;
+    const { storage, settings, membership, rng, clock, signal } = options;
+    const voters = membership?.join ? undefined : options.voters;
     signal?.throwIfAborted();
     const log = new ReplicaLog({ storage, id: settings.id, voters, rng, timers: clock });
     const shell = await log.open((content) => new ReplicaShell(options, log, content));
@@ -70,6 +79,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         shell.queue.betweenEntries(() => undefined),
         signal,
       );
+      shell.#peers.update();
       await shell.#channel.open();
       await shell.join((op, args, aborted) => administer(shell, op, args, aborted));
     } catch (error) {
@@ -87,26 +97,39 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       throw shell.#failure;
     }
     shell.#phase = 'running';
+    shell.#logIfVotersDiffer(options.voters);
     return shell;
   }
 
   private constructor(options: ReplicaSettings<Command, Result>, log: ReplicaLog, content: LogContent) {
-    const { settings, voters, rpc, clock, rng, signal, timeoutMs } = options;
+    const { settings, rpc, clock, rng, signal, timeoutMs } = options;
+    checkFormat(options, content);
     const incarnation = drawIncarnation(rng);
-    const group = new RaftGroup({ settings, rng, incarnation, location: ownLocation(clock), log: content });
+    const group = new RaftGroup({
+      settings,
+      rng,
+      incarnation,
+      location: ownLocation(clock),
+      log: content,
+      membership: options.membership,
+    });
     super(options, group.elector);
     const { loop, reporter } = this;
     const { id, membership } = settings;
     const onFailure = (cause: unknown): void => this.#fail(cause);
     const channel = new ReplicaChannel({
       ...{ driver: rpc, cluster: membership.name, id, clock, signal, report: reporter.report, ended: onFailure },
-      peers: voters.filter((voter) => voter !== id),
+      peers: [],
+      group,
       receive: (message) => this.#receive(message),
     });
     const state = new ReplicatedState(options.machine, options.codec, (proposal) => this.proposals.applied(proposal));
     const queue = new ApplyQueue({ clock, group, log, state, onFailure });
     const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs };
     this.#group = group;
+    this.#peers = new ReplicaPeers({ ...deps, rpc, joinAddresses: options.joinAddresses });
+    this.#drainTimeoutMs = options.drainTimeoutMs;
+    this.members = new MemberRequests({ ...deps, rpc });
     this.#log = log;
     this.#channel = channel;
     this.#state = state;
@@ -132,8 +155,27 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       lastIndex: replicator?.position.index ?? appliedIndex,
       commitIndex: replicator?.commitIndex ?? appliedIndex,
       appliedIndex,
+      ...this.#group.membership(this.now()),
     };
-    return { ...super.status(), replica };
+    const { voters, size } = this.elector.electorate;
+    return { ...super.status(), voters, size, replica };
+  }
+
+  /** See `Replica.leave`. */
+  async leave(): Promise<void> {
+    this.#isLeaving = true;
+    try {
+      await this.members.remove(this.settings.id);
+    } finally {
+      this.#isLeaving = false;
+    }
+    await this.close();
+  }
+
+  #logIfVotersDiffer(given: readonly NodeId[]): void {
+    const ids = this.members.peek().map(({ id }) => id);
+    if (given.length === 0 || ids.length === 0 || [...given].sort().join() === ids.sort().join()) return;
+    this.reporter.log('info', `the members are ${ids.join(', ')}, as the log says, and not ${given.join(', ')}`);
   }
 
   // ---------------------------------------------------------------- inputs
@@ -141,6 +183,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Accepts messages until the channel closes: a leader that is closing serves the others until its work has ended. */
   #receive(message: ReplicaMessage): void {
     if (this.#phase !== 'running') return;
+    if (!this.#group.admits(message)) {
+      this.loop.post({ kind: 'foreignMessage', message });
+      return;
+    }
     switch (message.kind) {
       case 'proposal':
       case 'refusal':
@@ -159,7 +205,14 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.#snapshotSender.onProgress(message);
         return;
       case 'changeRequest':
+        this.loop.post({ kind: 'changeRequest', request: message });
+        return;
       case 'changeAnswer':
+        this.members.receive(message);
+        return;
+      case 'seatNotice':
+        this.#peers.onNotice(message);
+        this.loop.post({ kind: 'logMessage', message });
         return;
       default:
         this.loop.post({ kind: 'logMessage', message });
@@ -192,7 +245,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const input = { nowMs, wallMs, ...posted };
     if (input.kind === 'deadline') this.observe(input);
     else if (input.kind === 'message') this.observe({ grantVote: this.#group.grantsVote(input.message), ...input });
-    return this.#group.handle(input);
+    const outcome = this.#group.handle(input);
+    // The effects may be for a member that has just been added.
+    if (this.#phase !== 'stopped') this.#peers.update();
+    return outcome;
   }
 
   // ---------------------------------------------------------------- effects
@@ -203,8 +259,23 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'write':
         this.#write(effect.write, effect.records);
         return;
-      case 'sendLog':
-        this.#channel.send(effect.to, effect.message);
+      case 'sendLog': {
+        const { to, message } = effect;
+        this.#channel.send(to, message.kind === 'seatNotice' ? this.#peers.withAddresses(message) : message);
+        return;
+      }
+      case 'hello':
+        this.#peers.sayHello(effect.message);
+        return;
+      case 'answerChange':
+        if (effect.to === this.settings.id) this.members.receive(effect.message);
+        else this.#channel.send(effect.to, effect.message);
+        return;
+      case 'handOver':
+        void this.#handOver(effect.to);
+        return;
+      case 'removed':
+        this.#onRemoved();
         return;
       case 'committed':
         this.queue.commit(effect.upTo);
@@ -233,6 +304,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'leaderChange':
         this.proposals.leaderChanged();
         this.reads.leaderChanged();
+        this.members.leaderChanged();
         this.announce(effect);
         return;
       default:
@@ -272,11 +344,30 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.loop.post({ kind: 'loaded', to, entries });
   }
 
+  async #handOver(to: NodeId): Promise<void> {
+    if (this.#isHandingOver) return;
+    this.#isHandingOver = true;
+    // If it fails, the core asks again for as long as the request is repeated.
+    await this.transfer(this.term, to).catch(() => undefined);
+    this.#isHandingOver = false;
+  }
+
   #restore({ snapshot }: LogContent): void {
     if (snapshot !== undefined) void this.queue.replace(snapshot.index, () => this.#state.restore(snapshot.state));
   }
 
   // ---------------------------------------------------------------- shutdown
+
+  /** Serves a little longer, so that load balancers notice before calls fail (rule 39, removal). */
+  #onRemoved(): void {
+    const { id, membership } = this.settings;
+    this.loop.timer.setTimer(this.#drainTimeoutMs, () => void this.close());
+    if (this.#isLeaving || !this.isOpen) return;
+    const text = `replica ${id} is not a member of cluster ${membership.name} any more, and closes in ${this.#drainTimeoutMs} ms`;
+    this.reporter.report(
+      new GraftError('MEMBER_REMOVED', `${text}. To bring it back, start it with rejoin, or add it first`),
+    );
+  }
 
   /** Closes the replica, with a leadership transfer if it leads. While it is starting, the start fails. */
   #fail(cause: unknown): void {
@@ -306,12 +397,24 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#phase = 'stopped';
     this.proposals.close();
     this.reads.close();
+    this.members.close();
     this.queue.close(
       new GraftError('NODE_CLOSED', `replica ${this.settings.id} closed before it had the newest entries`),
     );
     this.#snapshotSender.close();
     return this.#channel.close();
   }
+}
+
+/** A driver or storage that drops the fields of format 2 would lose roles and cluster ids (rule 45, formats). */
+function checkFormat(
+  { membership, rpc }: Pick<ReplicaSettings<unknown, unknown>, 'membership' | 'rpc'>,
+  content: LogContent,
+): void {
+  const lists = [content.voters, content.snapshotVoters, content.votersInLog.at(-1)?.voters];
+  if (membership !== undefined || lists.every((list) => list?.roster === undefined)) return;
+  const text = `the log has format 2, and ${rpc.format === 2 ? 'storage' : 'rpc'} does not declare format: 2`;
+  throw new GraftError('UPGRADE_NEEDED', `${text}. Declare it once it passes its conformance suite`);
 }
 
 function entriesLost(id: NodeId, { kind, index }: Extract<RaftEffect, { kind: 'forgotten' | 'diverged' }>): GraftError {

@@ -10,6 +10,7 @@ import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions, type SnapshotStream } from './backups.js';
+import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';
 import { describeRefused, type StateMachine, toBytes } from './state-machine.js';
@@ -60,6 +61,19 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    */
   get election(): Omit<ElectionNode, 'close' | typeof Symbol.asyncDispose> {
     return this.#election;
+  }
+
+  /** Lists and changes the members of the cluster. */
+  get members(): ReplicaMembers {
+    return this.#shell.members;
+  }
+
+  /**
+   * Removes this replica from its cluster, and closes it. {@link close} alone removes nobody.
+   * @throws GraftError as {@link ReplicaMembers.remove}. The replica stays open then.
+   */
+  leave(): Promise<void> {
+    return this.#shell.leave();
   }
 
   /**

@@ -11,6 +11,7 @@ import type {
 } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { type State, shownAs } from '../../base/states.js';
+import type { Electorate } from '../membership/electorate.js';
 import { isSeatTaken, type Seats } from '../membership/seats.js';
 import { CandidateRole } from './candidate-role.js';
 import type { Effect, Outcome } from './effects.js';
@@ -19,6 +20,7 @@ import { ElectionState, type ElectorOptions, STATE_FACTORIES, type StateFactorie
 import { FollowerRole } from './follower-role.js';
 import type { Input, InputContext } from './inputs.js';
 import { LeaderRole } from './leader-role.js';
+import type { LeaderState } from './leader-state.js';
 import type { Settings } from './options.js';
 import { SenderCheck } from './sender-check.js';
 import { VoterRole } from './voter-role.js';
@@ -109,6 +111,16 @@ export class Elector {
 
   get state(): State {
     return this.#closed ? 'CLOSED' : shownAs(this.#election.role, this.#election.leading);
+  }
+
+  /** The voters whose votes and lease grants count now. Those of a replica can change. */
+  get electorate(): Electorate {
+    return this.#election.electorate;
+  }
+
+  /** This leader's heartbeats and the responses to them, for reading only. Undefined unless its role is `leader`. */
+  get heartbeats(): LeaderState | undefined {
+    return this.#election.leaderState;
   }
 
   /** This leader's designated successor (rule 10, heir). */
@@ -266,12 +278,10 @@ export class Elector {
         if (senders.accepts(message.voter, message.incarnation, at)) this.#leader.onHeartbeatResponse(message, at);
         break;
       case 'voteRequest':
-        if (senders.accepts(message.candidate, message.incarnation, at))
-          this.#voter.onVoteRequest(message, grantVote, at);
+        if (senders.acceptsCandidate(message, grantVote, at)) this.#voter.onVoteRequest(message, grantVote, at);
         break;
       case 'preVoteRequest':
-        if (senders.accepts(message.candidate, message.incarnation, at))
-          this.#voter.onPreVoteRequest(message, grantVote, at);
+        if (senders.acceptsCandidate(message, grantVote, at)) this.#voter.onPreVoteRequest(message, grantVote, at);
         break;
       case 'voteResponse':
         if (senders.acceptsVoteResponse(message, at) && !this.settings.observer)
@@ -331,11 +341,18 @@ export class Elector {
     else this.#election.revertToFollower('unfit', at);
   }
 
-  #onSeats(seats: Seats, { nowMs }: Instant): void {
+  #onSeats(seats: Seats, at: Instant): void {
+    const { nowMs } = at;
     const election = this.#election;
-    const wasTaken = isSeatTaken(election.seats);
+    const { id } = election.settings;
+    const wasTaken = isSeatTaken(election.seats, id);
+    const hasChanged = election.seats?.members !== seats.members;
     election.seats = seats;
-    if (wasTaken === isSeatTaken(seats)) return;
+    election.electorate = seats.electorate ?? election.electorate;
+    if (seats.members !== undefined) election.leaderState?.reconfigure(election.electorate, seats.members);
+    // The votes so far were requested from, and counted among, other voters (rule 34, one voter at a time).
+    if (hasChanged && election.role !== 'leader') election.revertToFollower('lostElection', at);
+    if (wasTaken === isSeatTaken(seats, id)) return;
     // The leader counted the previous storage id until it appended this configuration, so its lease may still rest on a
     // grant from that replica. The promoted replica inherits the grant (rule 22, lost disk).
     if (wasTaken) election.voterState.grantLease(nowMs);

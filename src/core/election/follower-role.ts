@@ -31,7 +31,7 @@ export class FollowerRole {
     if (settings.observer || settings.interop) return;
     // Echoing the round grants a lease: this voter will vote for nobody else (rule 7, stickiness). It grants none if it
     // may have lost a vote file with a newer term, if another process uses its id, or if there are too many voters.
-    if (voterState.mayGrantLease(at.nowMs) && !state.isInDoubt) this.#respond(leader, round);
+    if (voterState.mayGrantLease(at.nowMs) && !state.isInDoubt) this.#respond(leader, round, heartbeat.format);
     else this.#respondWithoutGrant(leader);
   }
 
@@ -103,14 +103,15 @@ export class FollowerRole {
     if (this.state.hasSurplusVoters && !this.state.settings.interop) this.#respond(leader, 0);
   }
 
-  #respond(leader: NodeId, round: number): void {
+  #respond(leader: NodeId, round: number, format?: number): void {
     const { voterState, seats, incarnation, outbox, priority, settings } = this.state;
-    const isLearner = seats?.isSeated === false;
+    // In format 2 every member grants a lease, since it may have been promoted without knowing it (rule 35).
+    const isLearner = seats?.isSeated === false && format !== 2;
     outbox.send(leader, {
       kind: 'heartbeatResponse',
       term: voterState.term,
       voter: settings.id,
-      // A learner grants no lease, because the process it replaces may still vote (rule 22, lost disk). Round 0 also
+      // In format 1 a learner grants none, because the process it replaces may still vote (rule 22). Round 0 also
       // protects a leader of release 03c27d7, which would count the grant.
       round: isLearner ? 0 : round,
       incarnation,

@@ -23,6 +23,7 @@ export class LeaderRole {
     state.candidacy = undefined;
     state.lossesInRow = 0;
     state.leaderState = state.factories.leaderState(state.settings, state.electorate);
+    if (state.seats?.members !== undefined) state.leaderState.reconfigure(state.electorate, state.seats.members);
     if (candidacy !== undefined) state.leaderState.startLeaseFromVotes(candidacy, at.nowMs);
     state.termLeader = state.settings.id;
     state.isLed = true;
@@ -66,11 +67,14 @@ export class LeaderRole {
   }
 
   /** Whether the lease may rely on a grant from the sender of `response`. */
-  countsForLease({ newLog, storageId }: HeartbeatResponse): boolean {
+  countsForLease({ newLog, voter, storageId }: HeartbeatResponse): boolean {
     const { seats, leading } = this.state;
     // Before losing its vote file, the voter may have elected a later leader. Only an unbroken lease rules that out
     // (rule 7).
     if (seats === undefined) return !newLog || leading;
+    // A member that has no vote is tracked too, but is part of no quorum (rule 33, members).
+    if (seats.members !== undefined)
+      return seats.members.some((member) => member.id === voter && member.storageId === storageId);
     // Among replicas, only the storage id in the configuration can grant a lease, because only it can vote (rule 22,
     // lost disk). Release 03c27d7 sends no storage id.
     return !newLog && (storageId === undefined || seats.listed.includes(storageId));

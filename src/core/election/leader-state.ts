@@ -3,6 +3,7 @@ import { SentRounds } from '../../base/lease.js';
 import type { HeartbeatResponse, Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Electorate } from '../membership/electorate.js';
+import type { RosterMember, StorageId } from '../membership/seats.js';
 import type { Candidacy } from './candidacy.js';
 import type { Settings } from './options.js';
 
@@ -18,13 +19,13 @@ export class LeaderState {
   quorumRound = 0;
 
   readonly rounds: SentRounds;
-  /** The other voters. */
-  readonly peers: FollowerProgress[] = [];
+  /** The other voters, and among replicas also the members without a vote. */
+  peers: FollowerProgress[] = [];
   readonly #settings: Settings;
-  readonly #electorate: Electorate;
+  #electorate: Electorate;
   readonly #doubtRounds: number;
   /** True in a single-voter cluster, whose leader needs no responses. */
-  readonly #isQuorumAlone: boolean;
+  #isQuorumAlone: boolean;
   /** The voters that granted a lease with their vote, if the first lease came from the election. */
   #grantors: readonly NodeId[] = [];
 
@@ -38,6 +39,43 @@ export class LeaderState {
     for (const voter of electorate.voters ?? []) {
       if (voter !== settings.id) this.peers.push(new FollowerProgress(voter));
     }
+  }
+
+  /** Counts by a new configuration from now on. The lease stays, since it fits that one too (rule 35). */
+  reconfigure(electorate: Electorate, members: readonly RosterMember[]): void {
+    const own = this.#settings.id;
+    this.#electorate = electorate;
+    this.#isQuorumAlone = electorate.isQuorum([own]);
+    this.#grantors = this.#grantors.filter((id) => electorate.includes(id));
+    this.peers = members
+      .filter(({ id }) => id !== own)
+      .map(({ id, storageId }) => {
+        const known = this.#known(id);
+        const peer =
+          known !== undefined && (known.storageId ?? storageId) === storageId ? known : new FollowerProgress(id);
+        peer.storageId = storageId;
+        return peer;
+      });
+  }
+
+  /** The latest round that a member has acknowledged; 0 for none. */
+  roundOf(id: NodeId): number {
+    return this.#known(id)?.ackedRound ?? 0;
+  }
+
+  /** Whether a member has acknowledged none of the heartbeats of the last `electionTimeoutMaxMs`. */
+  isSilent(id: NodeId): boolean {
+    return this.rounds.newest - this.roundOf(id) > this.#doubtRounds;
+  }
+
+  /** The age of the latest heartbeat that a member has acknowledged. Beyond a lease, it is estimated from the interval. */
+  lastHeardMs(id: NodeId, nowMs: number): number | undefined {
+    const { rounds } = this;
+    const round = this.roundOf(id);
+    if (round === 0) return undefined;
+    const estimateMs =
+      rounds.sentAtMs(rounds.newest) - (rounds.newest - round) * this.#settings.timings.heartbeatIntervalMs;
+    return nowMs - (Number.isFinite(rounds.sentAtMs(round)) ? rounds.sentAtMs(round) : estimateMs);
   }
 
   /** Whether the lease is valid at this instant, by both clocks. */
@@ -122,7 +160,7 @@ export class LeaderState {
     const freshest = this.#newestAck();
     let best: FollowerProgress | undefined;
     for (const peer of this.peers) {
-      if (maySucceed(peer, freshest) && (best === undefined || this.#isBetter(peer, best))) best = peer;
+      if (this.#maySucceed(peer, freshest) && (best === undefined || this.#isBetter(peer, best))) best = peer;
     }
     this.heir = best?.id;
   }
@@ -135,7 +173,7 @@ export class LeaderState {
     const freshest = this.#newestAck();
     if (freshest === 0 && this.quorumRound === 0) return this.#grantors;
     return this.peers
-      .filter((peer) => maySucceed(peer, freshest))
+      .filter((peer) => this.#maySucceed(peer, freshest))
       .sort((a, b) => (this.#isBetter(a, b) ? -1 : 1))
       .map((peer) => peer.id);
   }
@@ -174,10 +212,15 @@ export class LeaderState {
 
   #newestAck(): number {
     let freshest = 0;
-    for (const { priority, ackedRound } of this.peers) {
-      if (priority > 0 && ackedRound > freshest) freshest = ackedRound;
+    for (const { id, priority, ackedRound } of this.peers) {
+      if (priority > 0 && ackedRound > freshest && this.#electorate.includes(id)) freshest = ackedRound;
     }
     return freshest;
+  }
+
+  /** Tolerates one missing round, because the response to the latest heartbeat may still be in flight. */
+  #maySucceed({ id, priority, ackedRound }: FollowerProgress, newestAck: number): boolean {
+    return priority > 0 && ackedRound > 0 && ackedRound >= newestAck - 1 && this.#electorate.includes(id);
   }
 
   #isBetter(a: FollowerProgress, b: FollowerProgress): boolean {
@@ -186,11 +229,6 @@ export class LeaderState {
     if (heir !== undefined && b.id === heir) return false;
     return (heir !== undefined && a.id === heir) || a.id < b.id;
   }
-}
-
-/** Tolerates one missing round, because the response to the latest heartbeat may still be in flight. */
-function maySucceed(peer: FollowerProgress, newestAck: number): boolean {
-  return peer.priority > 0 && peer.ackedRound > 0 && peer.ackedRound >= newestAck - 1;
 }
 
 /** How the leader treats a heartbeat response. */
@@ -204,6 +242,8 @@ export type ResponseResult =
 /** What the leader knows about another voter from its heartbeat responses. */
 export class FollowerProgress {
   readonly id: NodeId;
+  /** Its directory, in a configuration of format 2. */
+  storageId: StorageId | undefined;
   /** The latest round it has acknowledged; 0 before the first response, and while its id is duplicated. */
   ackedRound = 0;
   /** Its priority as a successor (rule 10, heir). */

@@ -1,5 +1,13 @@
 import type { Instant } from '../../base/instants.js';
-import type { Heartbeat, Incarnation, Presence, ProcessLocation, VoteResponse } from '../../base/messages.js';
+import type {
+  Heartbeat,
+  Incarnation,
+  Presence,
+  PreVoteRequest,
+  ProcessLocation,
+  VoteRequest,
+  VoteResponse,
+} from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import { isSeatTaken } from '../membership/seats.js';
 import type { ElectionState } from './election-state.js';
@@ -15,9 +23,9 @@ export class SenderCheck {
     this.#state = state;
   }
 
-  /** Whether `sender` is another voter of this cluster. */
+  /** Whether `sender` is another voter of this cluster, or another member of a cluster of replicas. */
   accepts(sender: NodeId, incarnation: Incarnation, at: Instant): boolean {
-    const { surplusVoters, settings, electorate } = this.#state;
+    const { surplusVoters, settings, electorate, seats } = this.#state;
     if (incarnation === 0 && !settings.interop) {
       this.#reportPlainGraft(sender);
       return false;
@@ -27,7 +35,9 @@ export class SenderCheck {
       return false;
     }
     if (!electorate.includes(sender)) {
-      this.#reportUnlisted(sender);
+      // Where members change, replicas that are joining or were removed are nothing to report (rule 39, removal).
+      if (seats?.members !== undefined) return seats.members.some(({ id }) => id === sender);
+      if (electorate.size > 0) this.#reportUnlisted(sender);
       return false;
     }
     if (surplusVoters?.observe(sender, at.nowMs)) this.#yieldToSurplus(at);
@@ -38,10 +48,22 @@ export class SenderCheck {
    * Whether a heartbeat comes from another voter that numbers its rounds. Plain graft does not, and expects no
    * response.
    */
-  acceptsHeartbeat({ leader, round, incarnation }: Heartbeat, at: Instant): boolean {
+  acceptsHeartbeat({ leader, round, incarnation, format }: Heartbeat, at: Instant): boolean {
+    if (format === 2 && round !== 0 && this.mayHaveJoined(leader)) return true;
     if (round !== 0 || this.#state.settings.interop) return this.accepts(leader, incarnation, at);
     this.#reportPlainGraft(leader);
     return false;
+  }
+
+  /** @param grantVote among replicas, whether the candidate lists this one as a voter and has all of its log. */
+  acceptsCandidate({ candidate, incarnation }: VoteRequest | PreVoteRequest, grantVote: boolean, at: Instant): boolean {
+    return (grantVote && this.mayHaveJoined(candidate)) || this.accepts(candidate, incarnation, at);
+  }
+
+  /** A replica follows and votes for members that it has not learned of yet (rule 36, everybody answers). */
+  protected mayHaveJoined(sender: NodeId): boolean {
+    const { seats, settings, electorate } = this.#state;
+    return seats?.electorate !== undefined && sender !== settings.id && !electorate.includes(sender);
   }
 
   /** Whether a response comes from another voter. Plain graft's are anonymous, and count only in interop mode. */
@@ -61,9 +83,9 @@ export class SenderCheck {
 
   /** Announces this process to any others with the same id (rule 4, identity). */
   announcePresence(at: Instant): void {
-    const { voterState, duplicateId, seats } = this.#state;
+    const { voterState, duplicateId, seats, settings } = this.#state;
     // The leader ignores a learner's responses, so it cannot detect a duplicate id. The learner keeps announcing.
-    const untilMs = isSeatTaken(seats) ? Number.POSITIVE_INFINITY : voterState.waitEndsAtMs;
+    const untilMs = isSeatTaken(seats, settings.id) ? Number.POSITIVE_INFINITY : voterState.waitEndsAtMs;
     // Until it disappeared, the duplicate process may have granted a lease under this id.
     if (duplicateId.announce(voterState.term, untilMs, at)) voterState.awaitDuplicateGrants(at.nowMs);
   }

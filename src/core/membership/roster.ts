@@ -5,6 +5,7 @@ import type { Roster, RosterMember, SeatList } from './seats.js';
 export const MAX_MEMBERS = 32;
 /** How many removed ids a configuration remembers (rule 39, removal). */
 export const MAX_REMOVED = 256;
+export const MAX_ADDRESS_LENGTH = 512;
 /** The storage id of a member that was added by name, until its directory has said hello. */
 export const RESERVED = 0;
 
@@ -27,14 +28,14 @@ export function clusterIdOf(list: SeatList | undefined): number {
   return list?.roster?.clusterId ?? 0;
 }
 
-export function memberOf({ members }: Roster, id: NodeId): RosterMember | undefined {
+export function findMember({ members }: Roster, id: NodeId): RosterMember | undefined {
   return members.find((member) => member.id === id);
 }
 
 /** Adds `member`, or puts it in the place of the one with its id. */
 export function withMember(roster: Roster, member: RosterMember): Roster {
   const { members, removed } = roster;
-  if (memberOf(roster, member.id) !== undefined) {
+  if (findMember(roster, member.id) !== undefined) {
     return { ...roster, members: members.map((each) => (each.id === member.id ? member : each)) };
   }
   return {

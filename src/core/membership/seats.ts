@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import type { ReplicaRole } from '../../base/states.js';
+import type { Electorate } from './electorate.js';
 
 /** A random number that identifies a directory. A new directory gets a new one. */
 export type StorageId = number;
@@ -54,9 +55,16 @@ export interface Seats {
   readonly isSeated: boolean;
   /** The directories in the newest configuration, committed or not. Empty until there is one. */
   readonly listed: readonly StorageId[];
+  /** The voters of that configuration. Default: those that the elector has. */
+  readonly electorate?: Electorate | undefined;
+  /** Its members of all roles, if it has format 2. */
+  readonly members?: readonly RosterMember[] | undefined;
 }
 
 /** Whether the configuration lists another directory under this process's id. False for a node that is no replica. */
-export function isSeatTaken(seats: Seats | undefined): boolean {
+export function isSeatTaken(seats: Seats | undefined, id: NodeId): boolean {
+  if (seats?.members !== undefined) {
+    return seats.members.some((member) => member.id === id && member.storageId !== seats.storageId);
+  }
   return seats !== undefined && seats.listed.length > 0 && !seats.listed.includes(seats.storageId);
 }

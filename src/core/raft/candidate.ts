@@ -7,6 +7,8 @@ export interface Candidate {
   readonly position: LogPosition;
   /** The storage ids in the candidate's configuration (docs/internals/replication.md, rule 22, lost disk). */
   readonly storageIds: readonly StorageId[];
+  /** Present if that configuration has format 2. Encoded as a last storage id of 0, which no directory has. */
+  readonly hasRoles?: true;
 }
 
 /** The log of one replica, as far as votes depend on it. */
@@ -16,12 +18,15 @@ export interface OwnLog {
 }
 
 export function candidateOf({ position, configuration }: OwnLog): Candidate {
-  return { position, storageIds: configuration.storageIds };
+  return { position, storageIds: configuration.storageIds, ...(configuration.hasRoles && { hasRoles: true }) };
 }
 
-/** Whether this replica is a voter, both in its own configuration and in the candidate's (rule 22, lost disk). */
-export function isVoterOf({ storageIds }: Candidate, { configuration }: OwnLog): boolean {
-  return configuration.isVoter && configuration.isListedBy(storageIds);
+/**
+ * Whether the candidate's configuration has this directory as a voter. Its own may be older, and does not matter (rule 36,
+ * everybody answers), except to a candidate of format 1 (rule 22, lost disk).
+ */
+export function isVoterOf({ storageIds, hasRoles }: Candidate, { configuration }: OwnLog): boolean {
+  return (hasRoles === true || configuration.isSeated) && configuration.isListedBy(storageIds);
 }
 
 /** Whether this replica may grant its vote. The candidate's log must be at least as up to date (rule 19, position). */
@@ -31,8 +36,8 @@ export function mayVoteFor(candidate: Candidate, own: OwnLog): boolean {
 
 const NUMBER_BYTES = 8;
 
-export function encodeCandidate({ position, storageIds }: Candidate): Uint8Array {
-  const numbers = [position.term, position.index, ...storageIds];
+export function encodeCandidate({ position, storageIds, hasRoles }: Candidate): Uint8Array {
+  const numbers = [position.term, position.index, ...storageIds, ...(hasRoles ? [0] : [])];
   const bytes = new Uint8Array(numbers.length * NUMBER_BYTES);
   // Big-endian, byte by byte. A DataView would move the bytes off the heap, which costs more than the rest.
   for (const [at, number] of numbers.entries()) {
@@ -53,5 +58,8 @@ export function decodeCandidate(bytes: Uint8Array): Candidate | undefined {
   }
   const [term, index, ...storageIds] = numbers;
   if (term === undefined || index === undefined || !numbers.every(Number.isSafeInteger)) return undefined;
-  return { position: { term, index }, storageIds };
+  const position = { term, index };
+  return storageIds.at(-1) === 0
+    ? { position, storageIds: storageIds.slice(0, -1), hasRoles: true }
+    : { position, storageIds };
 }

@@ -1,23 +1,35 @@
 import type { Instant } from '../../base/instants.js';
-import type { Message, WriteNumber } from '../../base/messages.js';
+import type { Incarnation, Message, Term, WriteNumber } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
+import type { ReplicaMember, ReplicaStatus } from '../../base/states.js';
 import { type Effect, type Persist, type Sending, supersedes } from '../election/effects.js';
 import type { ElectorOptions } from '../election/election-state.js';
-import { Elector } from '../election/elector.js';
+import { ELECTOR_PARTS, Elector, type ElectorParts } from '../election/elector.js';
 import type { Input } from '../election/inputs.js';
-import { Configuration, hasMember } from '../membership/configuration.js';
+import { Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
+import { Electorate } from '../membership/electorate.js';
+import type { ChangeRequest } from '../membership/messages.js';
+import { clusterIdOf, rosterOf } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
+import { noticeOf } from '../replication/configuration-exchange.js';
 import type { LogIndex } from '../replication/log.js';
 import type { RecoveredLog } from '../replication/log-view.js';
+import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { ReplicatorEffect } from '../replication/replication-state.js';
-import { Replicator, type ReplicatorInput } from '../replication/replicator.js';
+import { REPLICATOR_PARTS, Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.js';
+import { Admission, type AdmissionEffect, type MembershipOptions } from './admission.js';
 import { type Candidate, candidateOf, decodeCandidate, encodeCandidate, isVoterOf, mayVoteFor } from './candidate.js';
+import { type ChangeEffect, describeMembers, type LeaderView, MemberChanges } from './member-changes.js';
 
 /** Everything that can happen to a {@link RaftGroup}. */
 export type RaftInput = Instant &
   (
     | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' }>
-    | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' }>
+    | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
+    /** A request for a change of members, from this replica or another. Only a leader answers it. */
+    | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
+    /** A message that {@link RaftGroup.admits} has rejected. */
+    | { readonly kind: 'foreignMessage'; readonly message: ReplicaMessage }
     /** A message of the election. */
     | { readonly kind: 'message'; readonly message: Message }
     /** A write has failed, and the log is closed. No pending write will finish (rule 18, a write that failed). */
@@ -34,6 +46,8 @@ type WithoutInstant<T> = T extends RaftInput ? Omit<T, keyof Instant> : never;
 export type RaftEffect =
   | Exclude<Effect, Persist>
   | ReplicatorEffect
+  | AdmissionEffect
+  | ChangeEffect
   /** For tracing: this election message waits until term and vote are durable. */
   | { readonly kind: 'held'; readonly message: Message }
   /** No successor has caught up in time for a `transfer`. This replica remains the leader. */
@@ -47,7 +61,26 @@ export interface RaftOutcome {
 
 export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;
+  /** Without it, the voters are those of `settings`, and the configuration keeps format 1 (rule 45, formats). */
+  readonly membership?: MembershipOptions | undefined;
 }
+
+/** Factories for the parts of a {@link RaftGroup}. Tests replace them with mutants. */
+export interface RaftParts {
+  readonly elector: ElectorParts;
+  readonly replicator: ReplicatorParts;
+  readonly configuration: (options: ConfigurationOptions) => Configuration;
+  readonly admission: (options: MembershipOptions, incarnation: Incarnation) => Admission;
+  readonly changes: (term: Term) => MemberChanges;
+}
+
+export const RAFT_PARTS = Object.freeze<RaftParts>({
+  elector: ELECTOR_PARTS,
+  replicator: REPLICATOR_PARTS,
+  configuration: (options) => new Configuration(options),
+  admission: (options, incarnation) => new Admission(options, incarnation),
+  changes: (term) => new MemberChanges(term),
+});
 
 /** A leadership transfer that waits until a successor has the whole log. Concurrent requests share one. */
 interface PendingTransfer {
@@ -79,7 +112,9 @@ const NO_EFFECTS: readonly RaftEffect[] = Object.freeze([]);
  *                  handle(input) -> { effects, nextDeadlineMs }
  *   RaftGroup ── Elector         terms, votes, heartbeats and the lease
  *      ├──────── Replicator      the log, commits and the sequence of writes; recreated when the log is reopened
- *      └──────── Configuration   the voters and their storage ids, which both of them read
+ *      ├──────── Configuration   the members and their storage ids, which both of them read
+ *      ├──────── Admission       asks the leader whether this replica is a member
+ *      └──────── MemberChanges   while this replica leads: decides on the next configuration
  * ```
  *
  * The rules that need both halves are here (docs/internals/replication.md):
@@ -88,10 +123,20 @@ const NO_EFFECTS: readonly RaftEffect[] = Object.freeze([]);
  * - A vote goes only to a candidate whose log is up to date (rule 19), and only from a voter (rule 22).
  * - A replica leads only while it is a voter and its disk works (rules 18 and 22).
  * - A leadership transfer waits until the successor has caught up (rule 25).
+ * - A configuration must fit the lease (rule 35), and messages of another cluster change nothing (rule 40).
  */
 export class RaftGroup {
   readonly elector: Elector;
+  readonly #parts: RaftParts;
+  readonly #membership: MembershipOptions | undefined;
+  readonly #admission: Admission | undefined;
   #replicator: Replicator | undefined;
+  /** That of the replicator, or of the last one while the log is closed. */
+  #configuration: Configuration;
+  /** Set while this replica leads. */
+  #changes: MemberChanges | undefined;
+  /** The last term whose leader has said that it can change members. */
+  #termWithRoles: Term | undefined;
   #electionDeadlineMs = Number.POSITIVE_INFINITY;
   #logDeadlineMs = Number.POSITIVE_INFINITY;
   #effects = NO_EFFECTS;
@@ -102,7 +147,7 @@ export class RaftGroup {
   #held: readonly Sending[] = [];
 
   /** The configuration that the elector was last given. */
-  #synced: { readonly newest: SeatList | undefined; readonly isVoter: boolean } | undefined;
+  #synced: { readonly newest: SeatList | undefined; readonly isSeated: boolean } | undefined;
   /** The last `canLead` that the elector was given. */
   #canLead = true;
   /** The last `canLead` that this group was given: whether the application could do a leader's work. */
@@ -113,12 +158,17 @@ export class RaftGroup {
   #leadsSinceMs: number | undefined;
   #transfer: PendingTransfer | undefined;
 
-  constructor({ log, ...options }: RaftGroupOptions) {
+  constructor({ log, membership, ...options }: RaftGroupOptions, parts: RaftParts = RAFT_PARTS) {
     const { hardState, voters, storageId } = log;
-    const wasVoter = voters?.isInForce === true && hasMember(voters, { voter: options.settings.id, storageId });
+    const wasListed = voters?.isInForce && memberAt(voters, { voter: options.settings.id, storageId }) !== undefined;
     // A learner may have adopted a term from a heartbeat before the wait of a new log was over (rule 7, stickiness).
-    this.elector = new Elector({ ...options, recovered: { ...hardState, isNew: hardState.term === 0 || !wasVoter } });
+    const recovered = { ...hardState, isNew: hardState.term === 0 || !wasListed };
+    this.elector = new Elector({ ...options, recovered }, parts.elector);
+    this.#parts = parts;
+    this.#membership = membership;
+    this.#admission = membership && parts.admission(membership, options.incarnation);
     this.#replicator = this.#createReplicator(log);
+    this.#configuration = this.#replicator.configuration;
   }
 
   // ---------------------------------------------------------------- queries
@@ -138,6 +188,55 @@ export class RaftGroup {
     return this.elector.isLeader(at) ? this.#replicator?.readIndex : undefined;
   }
 
+  /** The id that all messages of this replica must carry (rule 40, founding). */
+  get clusterId(): number {
+    return this.#configuration.clusterId;
+  }
+
+  /** Whether this replica can take part in changes of members (rule 45, formats). */
+  get knowsRoles(): boolean {
+    return this.#membership !== undefined;
+  }
+
+  /** Whether the leader that this replica follows can change members. */
+  get leaderKnowsRoles(): boolean {
+    return this.#termWithRoles === this.elector.term;
+  }
+
+  /** This replica's place in its cluster. */
+  membership(at: Instant): Pick<ReplicaStatus, 'role' | 'members' | 'clusterId' | 'format'> {
+    const { ownMember, hasRoles, isVoter, clusterId } = this.#configuration;
+    const listedAs = hasRoles || isVoter ? ownMember?.role : undefined;
+    const role = this.#admission?.isRemoved ? 'removed' : (listedAs ?? 'joining');
+    return { role, members: this.members(at), clusterId, format: hasRoles ? 2 : 1 };
+  }
+
+  /** The members in the newest configuration. */
+  members(at: Instant): readonly ReplicaMember[] {
+    const list = this.#configuration.newest;
+    if (list === undefined) return [];
+    const view = this.#leaderView(at);
+    if (view !== undefined) return describeMembers({ ...view, list });
+    const { leader, settings } = this.elector;
+    const unknown = { isActive: undefined, lastHeardMs: undefined, entriesBehind: undefined };
+    return rosterOf(list).members.map(({ id, role, address }) => {
+      return { id, role, address, isLeader: id === leader && id !== settings.id, ...unknown };
+    });
+  }
+
+  /**
+   * Whether a message comes from this replica's cluster (rule 40, founding). A notice says so by its configuration. One
+   * without a configuration in force, and any notice to an empty directory, may lead to an admission.
+   */
+  admits(message: Message | ReplicaMessage): boolean {
+    if (message.kind !== 'seatNotice') return (message.clusterId ?? 0) === this.clusterId;
+    return !message.voters?.isInForce || !this.#hasCluster || clusterIdOf(message.voters) === this.clusterId;
+  }
+
+  get #hasCluster(): boolean {
+    return this.#configuration.saved?.isInForce === true || (this.#replicator?.position.index ?? 0) > 0;
+  }
+
   /** Whether log and configuration allow a vote for the sender. True for all messages but vote and pre-vote requests. */
   grantsVote(message: Message): boolean {
     if (message.kind !== 'voteRequest' && message.kind !== 'preVoteRequest') return true;
@@ -151,23 +250,41 @@ export class RaftGroup {
     this.#dispatch(input);
     // Each half may have changed something that the other one depends on.
     this.#syncConfiguration(input);
+    if (this.#admission !== undefined) this.#advanceMembership(this.#admission, input);
     if (this.#transfer !== undefined) this.#advanceTransfer(this.#transfer, input);
     this.#syncCanLead(input);
     if (this.#persisting !== undefined) this.#finishPersist(this.#persisting, input);
     const effects = this.#effects;
     this.#effects = NO_EFFECTS;
-    const nextDeadlineMs = Math.min(this.#electionDeadlineMs, this.#logDeadlineMs, this.#transferDeadlineMs(input));
+    const helloAtMs = (this.#replicator && this.#admission?.nextDeadlineMs) ?? Number.POSITIVE_INFINITY;
+    const nextDeadlineMs = Math.min(
+      this.#electionDeadlineMs,
+      this.#logDeadlineMs,
+      this.#transferDeadlineMs(input),
+      helloAtMs,
+    );
     return { effects, nextDeadlineMs };
   }
 
   #dispatch(input: RaftInput): void {
     const { nowMs, wallMs } = input;
     switch (input.kind) {
-      case 'message': {
-        const { message } = input;
-        const grantVote = this.grantsVote(message);
-        if (!grantVote) this.noteRejectedCandidate(message);
-        this.#stepElector({ kind: 'message', message, grantVote, nowMs, wallMs });
+      case 'message':
+        // The elector has better advice about a Go graft peer, which it ignores too.
+        if (this.admits(input.message) || isPlainGraft(input.message)) this.#onElectionMessage(input.message, input);
+        else this.#onForeign(input.message, input);
+        return;
+      case 'logMessage':
+        if (!this.admits(input.message)) this.#onForeign(input.message, input);
+        else if (input.message.kind === 'seatNotice') this.#onNotice(input.message, input);
+        else this.#onLogMessage(input);
+        return;
+      case 'foreignMessage':
+        this.#onForeign(input.message, input);
+        return;
+      case 'changeRequest': {
+        const view = this.#leaderView(input);
+        if (view !== undefined) this.#changesOf(view)?.onRequest(input.request, view);
         return;
       }
       case 'start':
@@ -205,11 +322,120 @@ export class RaftGroup {
         return;
       case 'logReopened':
         this.#replicator = this.#createReplicator(input.log);
+        this.#configuration = this.#replicator.configuration;
         this.#stepReplicator({ kind: 'tick', nowMs }, input);
         return;
       default:
         this.#stepReplicator(input, input);
     }
+  }
+
+  #onElectionMessage(message: Message, at: Instant): void {
+    const { nowMs, wallMs } = at;
+    if (message.kind === 'heartbeatResponse') this.#changes?.onHeartbeatResponse(message);
+    if (message.kind === 'heartbeat' && message.format !== undefined) {
+      this.#termWithRoles = Math.max(this.#termWithRoles ?? 0, message.term);
+      if (message.format >= 2 && !this.#hasCluster) this.#onForeign(message, at);
+    }
+    const grantVote = this.grantsVote(message);
+    if (!grantVote) this.noteRejectedCandidate(message);
+    this.#stepElector({ kind: 'message', message, grantVote, nowMs, wallMs });
+  }
+
+  #onLogMessage(input: Extract<RaftInput, { readonly kind: 'logMessage' }>): void {
+    const { message } = input;
+    const isFromLeader = message.kind === 'appendRequest' && message.term === this.elector.term;
+    if (isFromLeader) this.#admission?.onServed(message.term, input.nowMs);
+    this.#stepReplicator(input, input);
+  }
+
+  // ---------------------------------------------------------------- members
+
+  /** Handles a message of a cluster to which this replica does not belong, or not yet (rule 40, founding). */
+  #onForeign(message: Message | ReplicaMessage, at: Instant): void {
+    const replicator = this.#replicator;
+    // A presence goes to all processes with one id, and so also from a new directory to the one that it replaces.
+    if (replicator === undefined || message.kind === 'presence') return;
+    const sender = senderNamedIn(message);
+    if (this.#hasCluster || this.#admission === undefined) {
+      const id = message.kind === 'seatNotice' ? clusterIdOf(message.voters) : (message.clusterId ?? 0);
+      const text =
+        `${sender ?? 'a replica'} belongs to another cluster named ${this.elector.settings.membership.name} (id ${id}, and ` +
+        `this one has ${this.clusterId}): its messages are ignored. Stop it, or start it with an empty directory to join this one`;
+      this.#emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', text }]);
+      if (message.kind !== 'seatNotice' || message.hello === undefined) return;
+      this.#emit([{ kind: 'sendLog', to: message.voter, message: noticeOf(replicator.configuration) }]);
+      return;
+    }
+    this.#stepReplicator({ kind: 'clusterSeen', nowMs: at.nowMs }, at);
+    // A single founder that has lost its disk may know nobody else.
+    if (message.kind !== 'heartbeat') return;
+    this.#emit([{ kind: 'sendLog', to: message.leader, message: this.#admission.helloOf(replicator) }]);
+  }
+
+  #onNotice(notice: SeatNotice, at: Instant): void {
+    const replicator = this.#replicator;
+    // A hello to a `join` target may come back to its sender.
+    if (replicator === undefined || notice.voter === this.elector.settings.id) return;
+    this.#stepReplicator({ kind: 'logMessage', message: notice, nowMs: at.nowMs }, at);
+    if (this.#admission === undefined) return;
+    const effect = this.#admission.onAnswer(notice, replicator, at.nowMs);
+    if (effect !== undefined) this.#emit([effect]);
+    const { hello } = notice;
+    if (hello === undefined) return;
+    // A leader knows what is committed only once it serves (rule 23, serving).
+    const view = replicator.readIndex === undefined ? undefined : this.#leaderView(at);
+    const verdict = (view && this.#changesOf(view)?.onHello(notice, hello, view)) ?? 'unknown';
+    const answer = { incarnation: hello.incarnation, verdict, addresses: [] };
+    const message = { ...noticeOf(replicator.configuration), ...(view && { voters: view.list }), answer };
+    this.#emit([{ kind: 'sendLog', to: notice.voter, message }]);
+  }
+
+  #advanceMembership(admission: Admission, at: Instant): void {
+    const replicator = this.#replicator;
+    if (replicator === undefined) return;
+    const leads = this.#leadsSinceMs !== undefined;
+    const hello = admission.tick(replicator, leads, at.nowMs);
+    if (hello !== undefined) this.#emit([hello]);
+    if (!leads) this.#changes = undefined;
+    const view = leads ? this.#leaderView(at) : undefined;
+    const changes = view && this.#changesOf(view);
+    if (view === undefined || changes === undefined) return;
+    if (admission.unlistedAddress !== undefined && view.list.roster !== undefined) {
+      const { hello: own, ...notice } = admission.helloOf(replicator);
+      if (own !== undefined) changes.onHello(notice, { ...own, toldVersion: view.list.version }, view);
+    }
+    // A successor has to catch up with a log that stands still (rule 25, transfer).
+    while (this.#transfer === undefined && changes.hasWork(view.list)) {
+      const voters = changes.next(this.#leaderView(at) ?? view);
+      this.#emit(changes.takeEffects());
+      if (voters === undefined) return;
+      this.#stepReplicator({ kind: 'reconfigure', voters, nowMs: at.nowMs }, at);
+      this.#syncConfiguration(at);
+    }
+  }
+
+  #leaderView(at: Instant): LeaderView | undefined {
+    const { elector } = this;
+    const { heartbeats } = elector;
+    const replicator = this.#replicator;
+    const list = replicator?.configuration.saved;
+    if (heartbeats === undefined || replicator === undefined || list === undefined || !elector.isLeader(at))
+      return undefined;
+    return { elector, heartbeats, replicator, list, nowMs: at.nowMs };
+  }
+
+  #changesOf({ elector: { term } }: LeaderView): MemberChanges | undefined {
+    if (this.#changes?.term !== term && this.knowsRoles) this.#changes = this.#parts.changes(term);
+    return this.#changes;
+  }
+
+  /** Adds the cluster id to an election message, and the format to a heartbeat (rules 40 and 45). */
+  #stamp(sending: Sending): Sending {
+    if (!this.knowsRoles) return sending;
+    const { clusterId, hasRoles } = this.#configuration;
+    const format = sending.message.kind === 'heartbeat' && { format: hasRoles ? 2 : 1 };
+    return { ...sending, message: { ...sending.message, ...(clusterId !== 0 && { clusterId }), ...format } };
   }
 
   // ---------------------------------------------------------------- the two halves
@@ -224,8 +450,9 @@ export class RaftGroup {
       if (effect.kind === 'persist') {
         this.#persisting = effect.write;
         this.#stepReplicator({ kind: 'saveHardState', nowMs }, input);
-      } else if ((effect.kind === 'send' || effect.kind === 'broadcast') && effect.after !== 0) this.hold(effect);
-      else this.#emit([effect]);
+      } else if (effect.kind !== 'send' && effect.kind !== 'broadcast') this.#emit([effect]);
+      else if (effect.after !== 0) this.hold(this.#stamp(effect));
+      else this.#emit([this.#stamp(effect)]);
     }
     const wasLeader = this.#leadsSinceMs !== undefined;
     if (elector.isLeader(input) !== wasLeader) this.#stepReplicator({ kind: 'tick', nowMs }, input);
@@ -244,10 +471,23 @@ export class RaftGroup {
   }
 
   #createReplicator(log: RecoveredLog): Replicator {
-    const { id, electorate } = this.elector.settings;
+    const { id, timings, electorate: given } = this.elector.settings;
+    const membership = this.#membership;
+    const { founders = [], address, join } = membership ?? {};
+    const electorate = membership === undefined ? given : new Electorate({ voters: founders, size: founders.length });
     const own = { voter: id, storageId: log.storageId };
-    const configuration = new Configuration({ electorate, own, written: log.voters, inLog: log.votersInLog });
-    return new Replicator({ configuration, resendAfterMs: RESEND_AFTER_MS, recovered: log });
+    const stored = { written: log.voters, inLog: log.votersInLog };
+    const configuration = this.#parts.configuration({
+      electorate,
+      own,
+      ...stored,
+      knownFormat: membership && 2,
+      address,
+    });
+    // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
+    const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : 0;
+    const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, recovered: log };
+    return new Replicator(options, this.#parts.replicator);
   }
 
   #encodePosition(): Uint8Array {
@@ -261,7 +501,7 @@ export class RaftGroup {
 
   // ---------------------------------------------------------------- term and vote
 
-  /** Holds a message until term and vote are durable (rule 1). Only voters get any, so replacing bounds the list. */
+  /** Holds a message until term and vote are durable (rule 1). Only replicas get any, so replacing bounds the list. */
   protected hold(sending: Sending): void {
     this.#held = [...this.#held.filter((older) => !supersedes(sending, older)), sending];
     this.#emit([{ kind: 'held', message: sending.message }]);
@@ -291,10 +531,11 @@ export class RaftGroup {
   #syncConfiguration({ nowMs, wallMs }: Instant): void {
     const configuration = this.#replicator?.configuration;
     if (configuration === undefined) return;
-    const { newest, isVoter } = configuration;
-    if (this.#synced?.isVoter === isVoter && this.#synced.newest === newest) return;
-    this.#synced = { newest, isVoter };
-    const seats = { storageId: configuration.own.storageId, isSeated: isVoter, listed: configuration.storageIds };
+    const { newest, isSeated } = configuration;
+    if (this.#synced?.isSeated === isSeated && this.#synced.newest === newest) return;
+    this.#synced = { newest, isSeated };
+    const { own, storageIds: listed, electorate } = configuration;
+    const seats = { storageId: own.storageId, isSeated, listed, electorate, members: newest?.roster?.members };
     this.#stepElector({ kind: 'seats', seats, nowMs, wallMs });
   }
 
@@ -303,7 +544,7 @@ export class RaftGroup {
    *
    * - its log is closed after a failed write, since it could use an index twice in one term (rule 18);
    * - its disk is stalled, since it would apply nothing;
-   * - it is a learner (rule 22, lost disk);
+   * - it is not a voter (rule 36, everybody answers);
    * - its work has failed. It then still leads for as long as a successor needs its entries (rule 25, transfer).
    */
   #syncCanLead({ nowMs, wallMs }: Instant): void {
@@ -313,6 +554,9 @@ export class RaftGroup {
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#stepElector({ kind: 'canLead', canLead, nowMs, wallMs });
+    // A single founder has just waited for an election timeout, and has nobody to compete with.
+    const isFounder = this.#configuration.hasRoles && this.elector.term === 0 && this.elector.electorate.size === 1;
+    if (canLead && isFounder) this.#stepElector({ kind: 'campaign', nowMs, wallMs });
   }
 
   /** A voter that rejects a candidate for its log alone has entries that the others need, whatever its work does. */
@@ -383,4 +627,16 @@ export class RaftGroup {
   protected isCaughtUp(voter: NodeId): boolean {
     return this.#replicator?.isCaughtUp(voter) === true;
   }
+}
+
+/** The replica that a message names as its sender, if it names one. */
+export function senderNamedIn(message: Message | ReplicaMessage): NodeId | undefined {
+  if ('leader' in message) return message.leader;
+  if ('voter' in message) return message.voter;
+  if ('candidate' in message) return message.candidate;
+  return 'from' in message ? message.from : undefined;
+}
+
+function isPlainGraft(message: Message): boolean {
+  return message.incarnation === 0 || (message.kind === 'heartbeat' && message.round === 0);
 }

@@ -76,7 +76,7 @@ export class EntryReceiver {
   /** Acknowledges the entries that are durable and match, if that has changed or the leader waits for it. */
   acknowledge(): void {
     const { term, id, commitIndex, isHardStateDurable, election, configuration } = this.state;
-    const { isVoter } = configuration;
+    const { isSeated: isVoter, knownFormat: format } = configuration;
     const leader = this.#leader;
     // Nothing is acknowledged under a term that is over (rule 19, position).
     if (leader === undefined || leader.term !== term || election.leads || !isHardStateDurable) return;
@@ -94,6 +94,7 @@ export class EntryReceiver {
       commitIndex,
       storageId,
       isSeated: isVoter,
+      format,
     });
   }
 

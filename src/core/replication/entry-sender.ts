@@ -1,7 +1,7 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { hasMember, storageIdOf } from '../membership/configuration.js';
-import type { StorageId } from '../membership/seats.js';
+import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogEntry, LogIndex } from './log.js';
 import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
@@ -14,6 +14,9 @@ const MAX_IN_FLIGHT = 16;
 const IDLE_INTERVALS = 10;
 /** Rule 29, bounds. */
 const MAX_UNCOMMITTED_BYTES = 16 * 1_048_576;
+/** How long a removed member is still sent the log, so that it learns of its removal (rule 39, removal). */
+const DEPARTURE_MS = 10_000;
+export const NOBODY: readonly NodeId[] = Object.freeze([]);
 
 /** What a leader knows about the log of one follower. */
 export class Progress {
@@ -22,6 +25,8 @@ export class Progress {
   storageId: StorageId | undefined;
   /** Whether the follower has reported that it is a voter (rule 22, lost disk). */
   isVoter = false;
+  /** The newest format that the follower knows; undefined until it has acknowledged (rule 45, formats). */
+  format: 1 | 2 | undefined;
   /** The entry that a learner must have before it is promoted. It was appended after the learner's request. */
   promoteAfter: LogIndex | undefined;
   /** The last entry that is known to be durable there. It never decreases (rule 21, matching). */
@@ -111,6 +116,9 @@ export class EntrySender {
   readonly firstIndex: LogIndex;
   protected readonly state: ReplicationState;
   #followers: readonly Progress[];
+  /** When each removed member is dropped from the followers, the earliest first. */
+  #departures: readonly { readonly id: NodeId; readonly atMs: number }[] = [];
+  #departing = NOBODY;
   /** The sizes in bytes of this leader's uncommitted entries. */
   readonly #uncommitted: number[] = [];
   #uncommittedBytes = 0;
@@ -132,8 +140,17 @@ export class EntrySender {
 
   /** Whether this follower is a voter, and has the leader's whole log. */
   isCaughtUp(voter: NodeId): boolean {
-    const follower = this.#follower(voter);
+    const follower = this.follower(voter);
     return follower !== undefined && this.counts(follower) && follower.matchIndex === this.state.log.last.index;
+  }
+
+  get isReadyForChange(): boolean {
+    return this.mayChangeConfiguration();
+  }
+
+  /** The removed members that are still served. It is the same array until they change. */
+  get departing(): readonly NodeId[] {
+    return this.#departing;
   }
 
   /** The last entry that all followers have; `Infinity` if there is no follower. */
@@ -154,35 +171,60 @@ export class EntrySender {
     }
   }
 
+  /** Appends a configuration of format 2, and sends to its members from now on (rule 34, one voter at a time). */
+  reconfigure(voters: SeatList, nowMs: number): void {
+    const { configuration, log } = this.state;
+    const before = configuration.peers;
+    const hadRoles = configuration.hasRoles;
+    this.#appendConfiguration(voters);
+    const { peers } = configuration;
+    // An older release could not read the entry of its removal.
+    const removed = before.filter((id) => !peers.includes(id) && (hadRoles || this.follower(id)?.format === 2));
+    const added = peers.filter((id) => this.follower(id) === undefined);
+    this.#followers = [...this.#followers, ...added.map((id) => new Progress(id, log.last.index + 1))];
+    const remaining = this.#departures.filter(({ id }) => !peers.includes(id));
+    this.#setDepartures([...remaining, ...removed.map((id) => ({ id, atMs: nowMs + DEPARTURE_MS }))]);
+  }
+
+  #setDepartures(departures: readonly { readonly id: NodeId; readonly atMs: number }[]): void {
+    const { peers } = this.state.configuration;
+    this.#departures = departures;
+    this.#departing = departures.map(({ id }) => id);
+    this.#followers = this.#followers.filter(({ id }) => peers.includes(id) || this.#departing.includes(id));
+  }
+
+  #appendConfiguration(voters: SeatList): void {
+    const index = this.state.log.last.index + 1;
+    this.state.change({ entries: [{ index, term: this.term, payload: new Uint8Array(), voters }] });
+    this.#uncommitted.push(0);
+  }
+
   /**
-   * Promotes a learner that has a voter's id and a new storage id (docs/internals/replication.md, rule 22, lost disk). From
+   * In format 1, promotes a learner that has a voter's id and a new storage id (rule 22, lost disk). From
    * this entry on, neither the old directory nor the new one counts, until the learner knows that the entry is committed.
    *
    * The configuration changes one step at a time, and only after an entry of this term is committed. Otherwise two leaders
    * could change the same configuration in two ways, and their quorums might not overlap.
    */
   promote({ voter, storageId, voters: known }: SeatNotice): void {
-    const { configuration, log } = this.state;
-    const { saved } = configuration;
-    if (saved === undefined || !this.mayChangeConfiguration()) return;
+    const { saved, hasRoles } = this.state.configuration;
+    if (saved === undefined || hasRoles || !this.mayChangeConfiguration()) return;
     if (storageIdOf(saved, voter) === undefined || hasMember(saved, { voter, storageId })) return;
     // A late notice from a directory that has been lost since does not have the newest configuration.
     if (!known?.isInForce || known.version !== saved.version) return;
     if (!this.#hasCaughtUpSinceNotice(this.#progressOf(voter, storageId))) return;
     const seats = saved.seats.map((seat) => (seat.voter === voter ? { voter, storageId } : seat));
-    const list = { version: saved.version + 1, seats, isInForce: true };
-    const payload = new Uint8Array();
-    this.state.change({ entries: [{ index: log.last.index + 1, term: this.term, payload, voters: list }] });
-    this.#uncommitted.push(0);
+    this.#appendConfiguration({ version: saved.version + 1, seats, isInForce: true });
   }
 
   onAcknowledgement(acknowledgement: Acknowledgement, nowMs: number): void {
-    const { voter, matchIndex, commitIndex, storageId, isSeated } = acknowledgement;
+    const { voter, matchIndex, commitIndex, storageId, isSeated, format = 1 } = acknowledgement;
     const follower = this.#progressOf(voter, storageId);
     if (follower === undefined || matchIndex > this.state.log.last.index) return;
     follower.isVoter = isSeated;
+    follower.format = format >= 2 ? 2 : 1;
     follower.acknowledged(matchIndex, commitIndex);
-    const isComplete = matchIndex === this.state.log.last.index && commitIndex >= this.state.commitIndex;
+    const isComplete = matchIndex >= this.lastIndexFor(follower) && commitIndex >= this.state.commitIndex;
     // A follower that is up to date may restart and lose its commit index, and nobody would tell the leader.
     follower.resendAtMs = nowMs + this.state.resendAfterMs * (isComplete ? IDLE_INTERVALS : 1);
   }
@@ -197,7 +239,7 @@ export class EntrySender {
 
   /** Sends entries that were read from the disk, if the follower still needs them. */
   onLoaded(to: NodeId, entries: readonly LogEntry[], nowMs: number): void {
-    const follower = this.#follower(to);
+    const follower = this.follower(to);
     if (follower === undefined) return;
     follower.isLoading = false;
     if (entries.length === 0) {
@@ -214,7 +256,7 @@ export class EntrySender {
 
   /** Resumes with the entries after a snapshot, or retries later if the snapshot could not be sent. */
   onSnapshotSent(to: NodeId, index: LogIndex | undefined, nowMs: number): void {
-    const follower = this.#follower(to);
+    const follower = this.follower(to);
     if (follower === undefined) return;
     follower.isLoading = false;
     if (index === undefined) follower.resendAtMs = nowMs + this.state.resendAfterMs;
@@ -233,6 +275,7 @@ export class EntrySender {
 
   /** Sends to each follower what it lacks, as far as the bounds allow. */
   feed(nowMs: number): void {
+    if ((this.#departures[0]?.atMs ?? Infinity) <= nowMs) this.#setDepartures(this.#departures.slice(1));
     for (const follower of this.#followers) {
       if (follower.resendAtMs <= nowMs) follower.timedOut();
       this.#feed(follower, nowMs);
@@ -288,9 +331,24 @@ export class EntrySender {
     return this.state.configuration.electorate.isQuorum(ids);
   }
 
-  /** Whether this follower counts toward a quorum: it is in the configuration, and knows that (rule 22, lost disk). */
+  /** Whether this follower counts toward a quorum: it is listed as a voter, and in format 1 knows that (rules 22 and 33). */
   protected counts({ id, storageId, isVoter }: Progress): boolean {
-    return isVoter && storageId !== undefined && this.state.configuration.lists({ voter: id, storageId });
+    const { configuration } = this.state;
+    return (
+      (isVoter || configuration.hasRoles) && storageId !== undefined && configuration.lists({ voter: id, storageId })
+    );
+  }
+
+  /**
+   * The last entry that a follower may be sent. One without a vote gets committed entries only. Otherwise it could have the
+   * longest log, reject every candidate, and be unable to lead (rule 36, everybody answers).
+   */
+  protected lastIndexFor(follower: Progress): LogIndex {
+    const { configuration, log, commitIndex } = this.state;
+    const { id, storageId } = follower;
+    // A voter that has not responded yet is taken to have its listed directory.
+    const isVoter = storageId === undefined ? configuration.electorate.includes(id) : this.counts(follower);
+    return isVoter || !configuration.hasRoles ? log.last.index : commitIndex;
   }
 
   #feed(follower: Progress, nowMs: number): void {
@@ -302,13 +360,14 @@ export class EntrySender {
       this.state.add({ kind: 'sendSnapshot', to: follower.id });
       return;
     }
+    const lastIndex = this.lastIndexFor(follower);
     if (follower.isProbing) {
       if (follower.resendAtMs !== Number.POSITIVE_INFINITY) return;
-      if (follower.isSilent || follower.nextIndex > log.last.index) this.#send(follower, [], nowMs);
+      if (follower.isSilent || follower.nextIndex > lastIndex) this.#send(follower, [], nowMs);
       else this.#sendNext(follower, nowMs);
       return;
     }
-    while (follower.nextIndex <= log.last.index && follower.inFlight < MAX_IN_FLIGHT) {
+    while (follower.nextIndex <= lastIndex && follower.inFlight < MAX_IN_FLIGHT) {
       if (!this.#sendNext(follower, nowMs)) return;
     }
     if (follower.sentCommitIndex < commitIndex) this.#send(follower, [], nowMs);
@@ -327,8 +386,10 @@ export class EntrySender {
     return true;
   }
 
-  #send(follower: Progress, entries: readonly LogEntry[], nowMs: number): void {
+  #send(follower: Progress, available: readonly LogEntry[], nowMs: number): void {
     const { log, commitIndex, id, resendAfterMs } = this.state;
+    const lastIndex = this.lastIndexFor(follower);
+    const entries = lastIndex === log.last.index ? available : available.filter(({ index }) => index <= lastIndex);
     // A request without entries refers to an entry that the follower is known to have. Otherwise it could overtake entries
     // that are in flight, and be rejected.
     const isProbe = follower.isProbing || entries.length > 0;
@@ -357,7 +418,7 @@ export class EntrySender {
 
   /** A follower with a different storage id than before has lost its log, so its progress starts over. */
   #progressOf(id: NodeId, storageId: StorageId): Progress | undefined {
-    const known = this.#follower(id);
+    const known = this.follower(id);
     if (known === undefined) return undefined;
     known.storageId ??= storageId;
     if (known.storageId === storageId) return known;
@@ -367,7 +428,7 @@ export class EntrySender {
     return progress;
   }
 
-  #follower(id: NodeId): Progress | undefined {
+  follower(id: NodeId): Progress | undefined {
     return this.#followers.find((follower) => follower.id === id);
   }
 }

@@ -38,7 +38,14 @@ export class ReadIndex<Read> {
     if (oldest.round <= this.#begun && nowMs - this.#begunAtMs < ROUND_MS) return undefined;
     this.#begun += 1;
     this.#begunAtMs = nowMs;
-    return { kind: 'readRound', term: this.term, leader: this.#configuration.own.voter, round: this.#begun };
+    const { own, hasRoles } = this.#configuration;
+    return {
+      kind: 'readRound',
+      term: this.term,
+      leader: own.voter,
+      round: this.#begun,
+      ...(hasRoles && { format: 2 }),
+    };
   }
 
   onAnswer(answer: ReadRoundAnswer): void {
@@ -72,14 +79,14 @@ export class ReadIndex<Read> {
 }
 
 /**
- * Returns a voter's response to a round, unless it knows a newer term. A learner gives none: the directory that it replaces
- * may have voted in a newer term.
+ * Returns a voter's response to a round, unless it knows a newer term. In format 1 a learner gives none: the directory that
+ * it replaces may have voted in a newer term.
  */
 export function answerRound(
-  { term, round }: ReadRound,
+  { term, round, format }: ReadRound,
   ownTerm: Term,
   configuration: Configuration,
 ): ReadRoundAnswer | undefined {
-  if (ownTerm > term || !configuration.isVoter) return undefined;
+  if (ownTerm > term || (format !== 2 && !configuration.isSeated)) return undefined;
   return { kind: 'readRoundAnswer', term, round, ...configuration.own };
 }

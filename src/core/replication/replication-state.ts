@@ -37,6 +37,8 @@ export interface ReplicatorOptions {
   readonly configuration: Configuration;
   /** How long to wait for a response before a request is sent again. */
   readonly resendAfterMs: number;
+  /** How long to ask whether the cluster exists before founding it (rule 40, founding). Default 0. */
+  readonly foundAfterMs?: number | undefined;
   readonly recovered: Pick<RecoveredLog, 'hardState' | 'log' | 'snapshotIndex' | 'snapshotVoters'>;
 }
 

@@ -4,7 +4,7 @@ import type { Configuration } from '../membership/configuration.js';
 import type { SeatList } from '../membership/seats.js';
 import { ConfigurationExchange } from './configuration-exchange.js';
 import { EntryReceiver } from './entry-receiver.js';
-import { EntrySender } from './entry-sender.js';
+import { EntrySender, NOBODY, type Progress } from './entry-sender.js';
 import type { LogEntry, LogIndex, LogPosition } from './log.js';
 import type { LogMessage } from './messages.js';
 import {
@@ -30,6 +30,10 @@ export type ReplicatorInput = { readonly nowMs: number } & (
   | { readonly kind: 'snapshotSent'; readonly to: NodeId; readonly index: LogIndex | undefined }
   /** A durable snapshot of this replica covers the entries up to here. */
   | { readonly kind: 'compact'; readonly upTo: LogIndex }
+  /** Appends a configuration of format 2. Check {@link Replicator.mayChangeConfiguration} first. */
+  | { readonly kind: 'reconfigure'; readonly voters: SeatList }
+  /** A cluster of this name exists, so this replica must not found one (rule 40, founding). */
+  | { readonly kind: 'clusterSeen' }
   /** The election needs its term and vote to be durable. */
   | { readonly kind: 'saveHardState' }
   /** Leadership has changed, or the deadline has come. Harmless at any other time. */
@@ -47,12 +51,14 @@ export interface ReplicatorParts {
   readonly flushed: (last: LogIndex) => FlushedEntries;
   readonly sender: (state: ReplicationState) => EntrySender;
   readonly receiver: (state: ReplicationState) => EntryReceiver;
+  readonly exchange: (state: ReplicationState, foundAfterMs: number) => ConfigurationExchange;
 }
 
 export const REPLICATOR_PARTS = Object.freeze<ReplicatorParts>({
   flushed: (last) => new FlushedEntries(last),
   sender: (state) => new EntrySender(state),
   receiver: (state) => new EntryReceiver(state),
+  exchange: (state, foundAfterMs) => new ConfigurationExchange(state, foundAfterMs),
 });
 
 /**
@@ -80,7 +86,7 @@ export class Replicator {
     const { base, positions } = options.recovered.log;
     this.#state = new ReplicationState(options, parts.flushed((positions.at(-1) ?? base).index));
     this.#receiver = parts.receiver(this.#state);
-    this.#exchange = new ConfigurationExchange(this.#state);
+    this.#exchange = parts.exchange(this.#state, options.foundAfterMs ?? 0);
     this.#parts = parts;
     this.#reportedCommitIndex = this.#state.commitIndex;
   }
@@ -125,6 +131,21 @@ export class Replicator {
   /** Whether this replica leads, and `voter` is a voter that has its whole log on disk (rule 25, transfer). */
   isCaughtUp(voter: NodeId): boolean {
     return this.#sender?.isCaughtUp(voter) === true;
+  }
+
+  /** Whether this replica leads, and may append a configuration (rule 34, one voter at a time). */
+  get mayChangeConfiguration(): boolean {
+    return this.#sender?.isReadyForChange === true;
+  }
+
+  /** {@inheritDoc EntrySender.departing} */
+  get departing(): readonly NodeId[] {
+    return this.#sender?.departing ?? NOBODY;
+  }
+
+  /** What this leader knows about a follower's log. */
+  progressOf(id: NodeId): Readonly<Pick<Progress, 'storageId' | 'matchIndex' | 'format'>> | undefined {
+    return this.#sender?.follower(id);
   }
 
   /** {@inheritDoc LogView.termOf} */
@@ -180,6 +201,12 @@ export class Replicator {
         break;
       case 'compact':
         this.#state.log.compact(input.upTo);
+        break;
+      case 'reconfigure':
+        this.#sender?.reconfigure(input.voters, input.nowMs);
+        break;
+      case 'clusterSeen':
+        this.#exchange.onClusterSeen();
         break;
       case 'saveHardState':
         this.#state.saveHardState();

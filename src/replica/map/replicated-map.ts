@@ -18,7 +18,10 @@ import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
-  readonly replica: Pick<Replica<MapCommand<Value>, boolean>, 'id' | 'election' | 'lead' | 'schedule' | 'snapshot'>;
+  readonly replica: Pick<
+    Replica<MapCommand<Value>, boolean>,
+    'id' | 'election' | 'lead' | 'schedule' | 'snapshot' | 'members' | 'leave'
+  >;
   readonly #replica: Replica<MapCommand<Value>, boolean, MapMachine<Value>>;
   readonly #machine: MapMachine<Value>;
   readonly #feeds: ChangeFeeds<MapChange<Value>>;

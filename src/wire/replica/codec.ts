@@ -1,7 +1,8 @@
 // Encodes and decodes replica messages, the payloads of entries, and the state in a snapshot.
 import { GraftError } from '../../base/errors.js';
+import type { FromCluster } from '../../base/messages.js';
 import type { ReplicaMember } from '../../base/states.js';
-import { listOf } from '../../core/membership/roster.js';
+import { listOf, MAX_ADDRESS_LENGTH } from '../../core/membership/roster.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { LogEntry } from '../../core/replication/log.js';
 import type { CommandBatch, ReplicaMessage } from '../../core/replication/messages.js';
@@ -12,8 +13,9 @@ import * as wire from './replica.pb.js';
 
 // ---------------------------------------------------------------- messages
 
-/** @param clusterId the id of the sender's cluster (rule 40, founding). */
-export function encodeReplicaMessage(message: ReplicaMessage, clusterId = message.clusterId ?? 0): Uint8Array {
+/** @param sender supplies the cluster id (rule 40, founding). */
+export function encodeReplicaMessage(message: ReplicaMessage, sender: FromCluster = message): Uint8Array {
+  const { clusterId = 0 } = sender;
   const writer = new WireWriter();
   if (message.kind === 'appendRequest') writer.reserve(roomFor(message.entries));
   return wire.writeEnvelope(wire.writeReplicaMessage(writer, toWire(message)), { clusterId }).payload();
@@ -42,7 +44,11 @@ function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): Replica
       const { lastTerm, lastIndex, ...part } = message;
       return { ...part, last: { term: lastTerm, index: lastIndex } };
     }
+    case 'changeRequest':
+      checkAddress(message.kind, message.address);
+      return message;
     case 'seatNotice':
+      for (const { address } of [message, ...(message.answer?.addresses ?? [])]) checkAddress(message.kind, address);
       return { ...message, voters: message.voters && fromWireList(message.kind, message.voters) };
     case 'changeAnswer': {
       const members = message.members.map(({ lastHeardMs, entriesBehind, ...member }) => {
@@ -70,6 +76,11 @@ function toWire(message: ReplicaMessage): wire.ReplicaMessage {
   const { term: previousTerm, index: previousIndex } = previous;
   const entries = message.entries.map(toWireEntry);
   return { kind, term, leader, previousTerm, previousIndex, commitIndex, entries, acknowledgedBy };
+}
+
+function checkAddress(what: string, address = ''): void {
+  if (address.length <= MAX_ADDRESS_LENGTH) return;
+  refuse(what, 'the length of Address', address.length, `${MAX_ADDRESS_LENGTH} at most`);
 }
 
 function toWireMember({ isActive = false, lastHeardMs, entriesBehind, ...member }: ReplicaMember): wire.MemberReport {

@@ -21,8 +21,8 @@ async function suspendWinner(world: SimulatedReplicas) {
 }
 
 /** Another replica leads meanwhile. Its voter loses its directory, and then hears nobody but the first winner. */
-async function leadsWithOlderToken(): Promise<boolean> {
-  const world = await SimulatedReplicas.start();
+async function leadsWithOlderToken(format: 1 | 2): Promise<boolean> {
+  const world = await SimulatedReplicas.start({}, format);
   const winner = await suspendWinner(world);
   await world.until(() => world.leader !== undefined);
   const { leader } = world;
@@ -39,9 +39,12 @@ async function leadsWithOlderToken(): Promise<boolean> {
   return winner.replica.election.isLeader();
 }
 
-test('a replica that has lost its directory helps no winner of an older term to a lease', async () => {
-  expect(await leadsWithOlderToken()).toBe(false);
-});
+test.each([1, 2] as const)(
+  'a replica that has lost its directory helps no older winner to a lease in format %i',
+  async (format) => {
+    expect(await leadsWithOlderToken(format)).toBe(false);
+  },
+);
 
 test('mutant: if its answer counts like any other, the fencing token falls', async () => {
   const { onHeartbeatResponse } = LeaderRole.prototype;
@@ -53,5 +56,5 @@ test('mutant: if its answer counts like any other, the fencing token falls', asy
       at,
     );
   });
-  expect(await leadsWithOlderToken()).toBe(true);
+  expect(await leadsWithOlderToken(1)).toBe(true);
 });

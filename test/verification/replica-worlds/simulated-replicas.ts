@@ -51,14 +51,16 @@ export class SimulatedReplicas extends StoryWorld {
   readonly #storages = new Map<string, SimulatedLogStorage>();
   #starts = 0;
   #more: Partial<ReplicationOptions> = {};
+  #format: 1 | 2 = 2;
 
   constructor() {
     super(1, [1, 3], LIMIT_MS);
   }
 
-  static async start(more: Partial<ReplicationOptions> = {}): Promise<SimulatedReplicas> {
+  static async start(more: Partial<ReplicationOptions> = {}, format: 1 | 2 = 2): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
     world.#more = more;
+    world.#format = format;
     const starting = VOTERS.map((id) => world.#start(id));
     await world.until(() => world.replicas.length === VOTERS.length);
     await Promise.all(starting);
@@ -98,6 +100,7 @@ export class SimulatedReplicas extends StoryWorld {
       });
     this.#storages.set(id, storage);
     const rpc = new MockRpcDriver(this.network, { clock });
+    if (this.#format === 1) Object.assign(rpc, { format: undefined });
     const cluster = { name: 'tally', voters: VOTERS };
     const errors: string[] = [];
     const handler = { asyncError: ({ code }: GraftError) => void errors.push(code) };

@@ -1,0 +1,141 @@
+import type { Incarnation, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import type { Hello, HelloVerdict } from '../membership/messages.js';
+import { MAX_MEMBERS } from '../membership/roster.js';
+import { noticeOf } from '../replication/configuration-exchange.js';
+import type { SeatNotice } from '../replication/messages.js';
+import type { OwnLog } from './candidate.js';
+
+/** How a replica takes part in changes of members. A replica whose driver or storage lacks format 2 has none. */
+export interface MembershipOptions {
+  /** The ids in `cluster.voters`; none if that is not given. */
+  readonly founders: readonly NodeId[];
+  readonly join: boolean;
+  readonly rejoin: boolean;
+  readonly role: 'voter' | 'learner';
+  readonly address: string | undefined;
+}
+
+export type AdmissionEffect =
+  /** Send this to all members and `join` targets that are known. */
+  | { readonly kind: 'hello'; readonly message: SeatNotice }
+  /** The leader has said that this replica is not a member (rule 39, removal). */
+  | { readonly kind: 'removed' }
+  | { readonly kind: 'report'; readonly code: 'UPGRADE_NEEDED' | 'INVALID_CHANGE'; readonly text: string };
+
+/** The interval between the hellos of a replica that is not listed, and between those of any other. */
+const UNLISTED_HELLO_MS = 100;
+const LISTED_HELLO_MS = 1_000;
+/** A leader probes an idle follower every second. One that gets nothing for this long asks whether it is a member. */
+const UNSERVED_MS = 3_000;
+
+const REFUSALS = {
+  upgradeNeeded: {
+    code: 'UPGRADE_NEEDED',
+    text: 'this replica cannot join until all members run a release with changes of members: upgrade them. It keeps asking',
+  },
+  full: {
+    code: 'INVALID_CHANGE',
+    text: `this replica cannot join, since the cluster has ${MAX_MEMBERS} members: remove one. It keeps asking`,
+  },
+} as const;
+
+/**
+ * Asks the leader whether this replica is a member, and to become one (docs/internals/replication.md, rules 37 and 39). The
+ * log cannot tell: a replica that replays it passes configurations from before its admission, and earlier removals of its id.
+ */
+export class Admission {
+  readonly #options: MembershipOptions;
+  readonly #incarnation: Incarnation;
+  #toldVersion = 0;
+  /** The newest version in which a leader has confirmed this process as a member; 0 before that. */
+  #admittedVersion = 0;
+  #isRemoved = false;
+  /** Set once the configuration has had this process's address. An operator may change it afterwards. */
+  #isAddressListed: boolean;
+  #reported: HelloVerdict | undefined;
+  #servedAtMs = Number.NEGATIVE_INFINITY;
+  #servedInTerm: Term = 0;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+  /** When {@link tick} has work, unless something else happens before. */
+  nextDeadlineMs = Number.POSITIVE_INFINITY;
+
+  constructor(options: MembershipOptions, incarnation: Incarnation) {
+    this.#options = options;
+    this.#incarnation = incarnation;
+    this.#isAddressListed = options.address === undefined;
+  }
+
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
+  /** The address that the configuration still lacks, if any. */
+  get unlistedAddress(): string | undefined {
+    return this.#isAddressListed ? undefined : this.#options.address;
+  }
+
+  /** Records that the leader of `term` has sent entries or a probe. */
+  onServed(term: Term, nowMs: number): void {
+    if (term !== this.#servedInTerm) this.#notBeforeMs = nowMs;
+    this.#servedInTerm = term;
+    this.#servedAtMs = nowMs;
+  }
+
+  /** Returns a hello if one is due. */
+  tick(log: OwnLog, leads: boolean, nowMs: number): AdmissionEffect | undefined {
+    const { configuration } = log;
+    const { newest, hasRoles } = configuration;
+    const member = configuration.ownMember;
+    this.#isAddressListed ||= member?.address === this.#options.address;
+    if (leads) this.#admittedVersion ||= newest?.version ?? 0;
+    this.nextDeadlineMs = Number.POSITIVE_INFINITY;
+    if (leads || this.#isRemoved) return undefined;
+    const isSettled = member !== undefined && this.#admittedVersion > 0 && (this.#isAddressListed || !hasRoles);
+    this.nextDeadlineMs = isSettled ? Math.max(this.#notBeforeMs, this.#servedAtMs + UNSERVED_MS) : this.#notBeforeMs;
+    if (nowMs < this.nextDeadlineMs) return undefined;
+    this.#notBeforeMs = nowMs + (member === undefined ? UNLISTED_HELLO_MS : LISTED_HELLO_MS);
+    this.nextDeadlineMs = this.#notBeforeMs;
+    return { kind: 'hello', message: this.helloOf(log) };
+  }
+
+  helloOf({ configuration, position }: OwnLog): SeatNotice {
+    const { role, join, rejoin } = this.#options;
+    const hello: Hello = {
+      incarnation: this.#incarnation,
+      toldVersion: this.#toldVersion,
+      role,
+      join,
+      // Otherwise a removal would not last for a process that was started with it.
+      rejoin: rejoin && this.#admittedVersion === 0,
+      // Only members are sent entries.
+      wasMember: position.index > 0,
+    };
+    return { ...noticeOf(configuration), hello };
+  }
+
+  onAnswer({ answer, voters }: SeatNotice, { configuration }: OwnLog, nowMs: number): AdmissionEffect | undefined {
+    if (answer?.incarnation !== this.#incarnation || answer.verdict === 'unknown' || voters === undefined)
+      return undefined;
+    const { verdict } = answer;
+    if (voters.version > this.#toldVersion) {
+      this.#toldVersion = voters.version;
+      this.#notBeforeMs = nowMs;
+    }
+    if (verdict === 'listed') this.#admittedVersion = Math.max(this.#admittedVersion, voters.version);
+    if (verdict === 'removed') {
+      const listedVersion = configuration.ownMember === undefined ? 0 : (configuration.saved?.version ?? 0);
+      if (this.#isRemoved || !this.isNewerThanAdmission(voters.version, listedVersion)) return undefined;
+      this.#isRemoved = true;
+      return { kind: 'removed' };
+    }
+    if ((verdict !== 'full' && verdict !== 'upgradeNeeded') || verdict === this.#reported) return undefined;
+    this.#reported = verdict;
+    return { kind: 'report', ...REFUSALS[verdict] };
+  }
+
+  /** A late answer may come from before this replica was added again. */
+  protected isNewerThanAdmission(version: number, listedVersion: number): boolean {
+    return version > Math.max(this.#admittedVersion, listedVersion);
+  }
+}

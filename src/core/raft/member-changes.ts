@@ -1,0 +1,339 @@
+import type { HeartbeatResponse, Term } from '../../base/messages.js';
+import type { NodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
+import type { ReplicaMember } from '../../base/states.js';
+import type { Elector } from '../election/elector.js';
+import type { LeaderState } from '../election/leader-state.js';
+import { memberAt } from '../membership/configuration.js';
+import type { ChangeAnswer, ChangeOutcome, ChangeRequest, Hello, HelloVerdict } from '../membership/messages.js';
+import { planChange } from '../membership/plan-change.js';
+import { findMember, listOf, MAX_MEMBERS, RESERVED, rosterOf, withMember } from '../membership/roster.js';
+import type { Roster, RosterMember, SeatList } from '../membership/seats.js';
+import type { LogIndex } from '../replication/log.js';
+import type { SeatNotice } from '../replication/messages.js';
+import type { Replicator } from '../replication/replicator.js';
+
+/** A leader at the instant of an input. */
+export interface LeaderView {
+  readonly elector: Elector;
+  readonly heartbeats: LeaderState;
+  readonly replicator: Omit<Replicator, 'handle'>;
+  /** Its newest committed configuration. */
+  readonly list: SeatList;
+  readonly nowMs: number;
+}
+
+export type ChangeEffect =
+  | { readonly kind: 'answerChange'; readonly to: NodeId; readonly message: ChangeAnswer }
+  /** This leader is to be removed or demoted. Drain its work, and transfer leadership to `to` (rule 39, removal). */
+  | { readonly kind: 'handOver'; readonly to: NodeId };
+
+interface PendingChange {
+  readonly request: ChangeRequest;
+  /** The version on which its next step has to be based. */
+  version: number;
+  /** The first heartbeat after its arrival. A member that was stopped just before has answered the earlier ones. */
+  readonly firstRound: number;
+  expiresAtMs: number;
+  isAnswerDue: boolean;
+}
+
+/** The latest hello under one id that asks for something. */
+interface Applicant {
+  readonly notice: SeatNotice;
+  readonly hello: Hello;
+  readonly expiresAtMs: number;
+  /** The latest heartbeat that its directory has answered while another one was listed. */
+  round: number;
+}
+
+/** Why a configuration cannot be appended now. */
+interface Obstacle {
+  readonly outcome: ChangeOutcome;
+  readonly ids: readonly NodeId[];
+}
+
+/** A request is repeated while its caller waits, so one that is not repeated has been given up. */
+const REQUEST_LIFETIME_MS = 300;
+const HELLO_LIFETIME_MS = 1_500;
+/** The limit for pending requests, and for applicants. Further ones are dropped, and their senders repeat them (rule 29). */
+const MAX_PENDING = 2 * MAX_MEMBERS;
+const WAITING: Obstacle = Object.freeze({ outcome: 'waiting', ids: [] });
+
+/**
+ * Decides which configuration a leader appends next, during one term (docs/internals/replication.md, rules 34 to 39, 44 and
+ * 45). Requests come first, then hellos, then the promotion of staging members.
+ */
+export class MemberChanges {
+  readonly term: Term;
+  readonly #requests = new Map<string, PendingChange>();
+  readonly #applicants = new Map<NodeId, Applicant>();
+  /** For each member that is catching up: the commit index that it has to reach, and since when. */
+  readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
+  #handOverAtMs = Number.NEGATIVE_INFINITY;
+  #effects: ChangeEffect[] = [];
+
+  constructor(term: Term) {
+    this.term = term;
+  }
+
+  // ---------------------------------------------------------------- inputs
+
+  onRequest(request: ChangeRequest, { heartbeats, nowMs }: LeaderView): void {
+    const key = `${request.origin} ${request.serial}`;
+    const known = this.#requests.get(key);
+    if (known === undefined && this.#requests.size >= MAX_PENDING) return;
+    const pending = known ?? { request, version: request.version, firstRound: heartbeats.rounds.newest + 1 };
+    this.#requests.set(key, { ...pending, expiresAtMs: nowMs + REQUEST_LIFETIME_MS, isAnswerDue: true });
+  }
+
+  /** Records what a node asks for, and returns the answer. */
+  onHello(notice: SeatNotice, hello: Hello, view: LeaderView): HelloVerdict {
+    const verdict = this.#verdictOn(notice, hello, view);
+    const known = this.#applicants.get(notice.voter);
+    const hasRoom = known !== undefined || this.#applicants.size < MAX_PENDING;
+    if ((verdict === 'pending' || verdict === 'listed') && hasRoom && hello.toldVersion === view.list.version) {
+      const round = known?.notice.storageId === notice.storageId ? known.round : 0;
+      this.#applicants.set(notice.voter, { notice, hello, expiresAtMs: view.nowMs + HELLO_LIFETIME_MS, round });
+    }
+    return verdict;
+  }
+
+  onHeartbeatResponse({ term, voter, storageId, round }: HeartbeatResponse): void {
+    const applicant = this.#applicants.get(voter);
+    if (term !== this.term || applicant === undefined || applicant.notice.storageId !== storageId) return;
+    applicant.round = Math.max(applicant.round, round);
+  }
+
+  /** Whether {@link next} may have anything to do. It is asked after every input. */
+  hasWork({ roster }: SeatList): boolean {
+    return this.#requests.size + this.#applicants.size > 0 || roster?.members.some(isStaging) === true;
+  }
+
+  /** Answers the requests, and returns the configuration to append now, if any. */
+  next(view: LeaderView): SeatList | undefined {
+    const mayChange = this.mayChange(view);
+    const roster =
+      this.#serveRequests(view, mayChange) ??
+      (mayChange ? (this.#serveApplicants(view) ?? this.#promote(view)) : undefined);
+    if (roster === undefined) return undefined;
+    // A catch-up that begins once this configuration is committed includes it.
+    this.#catchUps.clear();
+    return listOf(view.list.version + 1, roster);
+  }
+
+  takeEffects(): readonly ChangeEffect[] {
+    return this.#effects.splice(0);
+  }
+
+  // ---------------------------------------------------------------- requests
+
+  #serveRequests(view: LeaderView, mayChange: boolean): Roster | undefined {
+    let next: Roster | undefined;
+    for (const [key, pending] of this.#requests) {
+      if (view.nowMs >= pending.expiresAtMs) {
+        this.#requests.delete(key);
+        continue;
+      }
+      const { from, origin, serial, action } = pending.request;
+      const isReady = action === 'list' ? view.replicator.readIndex !== undefined : mayChange && next === undefined;
+      const step = isReady ? this.#stepOf(pending, view) : WAITING;
+      if ('members' in step) {
+        next = step;
+        pending.version += 1;
+      }
+      const { outcome, ids } = 'members' in step ? WAITING : step;
+      const isFinal = outcome !== 'waiting' && outcome !== 'unsafe' && outcome !== 'formatUnknown';
+      if (isFinal) this.#requests.delete(key);
+      else if (!pending.isAnswerDue) continue;
+      pending.isAnswerDue = false;
+      const members = action === 'list' && isFinal ? describeMembers(view) : [];
+      const { version } = view.list;
+      const message = { kind: 'changeAnswer', origin, serial, outcome, version, ids, members } as const;
+      this.#effects.push({ kind: 'answerChange', to: from, message });
+    }
+    return next;
+  }
+
+  /** Returns the next roster for a request, or its outcome. */
+  #stepOf({ request, version, firstRound }: PendingChange, view: LeaderView): Roster | Obstacle {
+    const { elector, heartbeats, list } = view;
+    const own = elector.settings.id;
+    // Silent members go first, since each of them brings the quorum closer to its limit (rule 39, removal).
+    const rank = (id: NodeId): number => (id === own ? Number.MAX_SAFE_INTEGER : heartbeats.roundOf(id));
+    const ids = [...new Set(request.ids)].sort((one, other) => rank(one) - rank(other));
+    const plan = planChange(rosterOf(list), { ...request, ids });
+    if (plan.kind === 'done') return { outcome: 'done', ids: [] };
+    if (plan.kind === 'waiting') return { outcome: 'waiting', ids: plan.ids };
+    if (!this.isBasedOn(version, list)) return { outcome: 'stale', ids: [] };
+    if (plan.kind === 'refused') return { outcome: plan.reason, ids: plan.ids };
+    const { next, final } = plan;
+    const takesVote = votersOf(final).length < list.seats.length;
+    if (takesVote && heartbeats.quorumRound < firstRound) return WAITING;
+    const obstacle =
+      this.findOldMembers(final, view) ?? this.findSilentVoters(final, view) ?? this.findSilentVoters(next, view);
+    if (obstacle !== undefined) return obstacle;
+    if (!this.mustHandOver(next, own)) return next;
+    const to = elector.heirs().find((heir) => findMember(final, heir)?.role === 'voter');
+    if (to !== undefined && view.nowMs >= this.#handOverAtMs) {
+      this.#handOverAtMs = view.nowMs + elector.settings.timings.electionTimeoutMaxMs;
+      this.#effects.push({ kind: 'handOver', to });
+    }
+    return WAITING;
+  }
+
+  // ---------------------------------------------------------------- hellos and promotions
+
+  #verdictOn(notice: SeatNotice, hello: Hello, view: LeaderView): HelloVerdict {
+    const { list, replicator } = view;
+    const roster = rosterOf(list);
+    if (memberAt(list, notice) !== undefined) return 'listed';
+    if (findMember(roster, notice.voter) !== undefined || replicator.configuration.isChanging) return 'pending';
+    // Leaving format 1 cannot be undone, so a node with a wrong `voters` option must not cause it (rule 45, formats).
+    if (list.roster === undefined && !hello.join) return 'unknown';
+    if (!this.mayBeAdded(notice.voter, hello, roster)) return 'removed';
+    if (roster.members.length >= MAX_MEMBERS) return 'full';
+    return this.findOldMembers(roster, view)?.outcome === 'oldRelease' ? 'upgradeNeeded' : 'pending';
+  }
+
+  #serveApplicants(view: LeaderView): Roster | undefined {
+    for (const [id, applicant] of this.#applicants) {
+      const isCurrent = view.nowMs < applicant.expiresAtMs && applicant.hello.toldVersion === view.list.version;
+      const member = isCurrent ? this.#memberFor(applicant, view) : undefined;
+      if (member === undefined) this.#applicants.delete(id);
+      if (member === undefined || member === 'later') continue;
+      const next = withMember(rosterOf(view.list), member);
+      if ((this.findOldMembers(next, view) ?? this.findSilentVoters(next, view)) === undefined) return next;
+    }
+    return undefined;
+  }
+
+  /** Returns the applicant as it should be listed; undefined if there is nothing to do for it. */
+  #memberFor(applicant: Applicant, view: LeaderView): RosterMember | 'later' | undefined {
+    const { notice, hello } = applicant;
+    const { voter: id, storageId } = notice;
+    const roster = rosterOf(view.list);
+    const listed = findMember(roster, id);
+    const address = notice.address ?? listed?.address;
+    if (listed === undefined) {
+      if (this.#verdictOn(notice, hello, view) !== 'pending') return undefined;
+      return { id, storageId, role: hello.role === 'learner' ? 'learner' : 'staging', address };
+    }
+    // Format 1 has no addresses, and replaces a directory by rule 22.
+    if (view.list.roster === undefined) return undefined;
+    if (listed.storageId === storageId) return address === listed.address ? undefined : { ...listed, address };
+    if (listed.storageId === RESERVED) return { ...listed, storageId, address };
+    const replacement = { id, storageId, role: this.roleAfterLoss(listed), address };
+    return this.mayReplace(replacement, applicant.round, view) ? replacement : 'later';
+  }
+
+  #promote(view: LeaderView): Roster | undefined {
+    const { list, heartbeats } = view;
+    for (const member of list.roster?.members.filter(isStaging) ?? []) {
+      if (!this.hasCaughtUp(member, view) || heartbeats.roundOf(member.id) < heartbeats.quorumRound) continue;
+      const next = withMember(rosterOf(list), { ...member, role: 'voter' });
+      if (this.findSilentVoters(next, view) === undefined) return next;
+    }
+    return undefined;
+  }
+
+  // ---------------------------------------------------------------- the conditions
+
+  /** Rule 34: the previous configuration and an entry of this term are committed. */
+  protected mayChange({ replicator }: LeaderView): boolean {
+    return replicator.mayChangeConfiguration;
+  }
+
+  /** Rule 44: a late copy of a request undoes nothing. */
+  protected isBasedOn(version: number, list: SeatList): boolean {
+    return version === list.version;
+  }
+
+  /** Rule 39: a leader never takes its own vote. */
+  protected mustHandOver(next: Roster, own: NodeId): boolean {
+    return findMember(next, own)?.role !== 'voter';
+  }
+
+  /** Rule 39: a removal lasts. */
+  protected mayBeAdded(id: NodeId, { rejoin, wasMember }: Hello, { removed }: Roster): boolean {
+    return rejoin || !(wasMember || removed.includes(id));
+  }
+
+  /** Rule 38: swapping a voter's directory in one step would take one vote and give another. */
+  protected roleAfterLoss({ role }: RosterMember): RosterMember['role'] {
+    return role === 'learner' ? role : 'staging';
+  }
+
+  /** Rule 38: the new directory is alive and has the log, and the listed one is silent. */
+  protected mayReplace(replacement: RosterMember, round: number, view: LeaderView): boolean {
+    const { heartbeats } = view;
+    const isAlive = round > 0 && round >= heartbeats.quorumRound;
+    return this.hasCaughtUp(replacement, view) && isAlive && heartbeats.isSilent(replacement.id);
+  }
+
+  /** Rule 37: it has fetched, within the shortest election timeout, everything that was committed before. */
+  protected hasCaughtUp({ id, storageId }: RosterMember, { replicator, elector, nowMs }: LeaderView): boolean {
+    let catchUp = this.#catchUps.get(id);
+    if (catchUp === undefined || nowMs - catchUp.sinceMs > elector.settings.timings.electionTimeoutMinMs) {
+      catchUp = { target: replicator.commitIndex, sinceMs: nowMs };
+      this.#catchUps.set(id, catchUp);
+    }
+    const progress = replicator.progressOf(id);
+    return progress?.storageId === storageId && progress.matchIndex >= catchUp.target;
+  }
+
+  /**
+   * Rule 35: a quorum of the new voters has answered the heartbeat from which the lease counts, or a later one. A member
+   * of an older release could not store the configuration, so it does not count.
+   */
+  protected findSilentVoters(next: Roster, view: LeaderView): Obstacle | undefined {
+    const { elector, replicator, list } = view;
+    if (view.heartbeats.quorumRound === 0) return WAITING;
+    const knowsFormat = (id: NodeId): boolean => list.roster !== undefined || replicator.progressOf(id)?.format === 2;
+    const voters = votersOf(next);
+    const ids = voters.filter((id) => id !== elector.settings.id && !(this.hasAnswered(id, view) && knowsFormat(id)));
+    return voters.length - ids.length >= quorumSize(voters.length) ? undefined : { outcome: 'unsafe', ids };
+  }
+
+  protected hasAnswered(id: NodeId, { heartbeats }: LeaderView): boolean {
+    return heartbeats.roundOf(id) >= heartbeats.quorumRound;
+  }
+
+  /** Rule 45: the first configuration of format 2 waits until every member that stays has said that it knows that format. */
+  protected findOldMembers(next: Roster, { list, replicator }: LeaderView): Obstacle | undefined {
+    if (list.roster !== undefined) return undefined;
+    const staying = replicator.configuration.peers.filter((id) => findMember(next, id) !== undefined);
+    const old = staying.filter((id) => replicator.progressOf(id)?.format === 1);
+    if (old.length > 0) return { outcome: 'oldRelease', ids: old };
+    const unknown = staying.filter((id) => replicator.progressOf(id)?.format === undefined);
+    return unknown.length > 0 ? { outcome: 'formatUnknown', ids: unknown } : undefined;
+  }
+}
+
+/** The members of a leader's configuration, with what it knows about them. */
+export function describeMembers({
+  elector,
+  heartbeats,
+  replicator,
+  list,
+  nowMs,
+}: LeaderView): readonly ReplicaMember[] {
+  return rosterOf(list).members.map(({ id, role, address }) => {
+    const isLeader = id === elector.settings.id;
+    if (isLeader) return { id, role, address, isLeader, isActive: true, lastHeardMs: 0, entriesBehind: 0 };
+    const lastHeardMs = heartbeats.lastHeardMs(id, nowMs);
+    const progress = replicator.progressOf(id);
+    const entriesBehind =
+      progress?.storageId === undefined ? undefined : Math.max(0, replicator.commitIndex - progress.matchIndex);
+    const isActive = lastHeardMs !== undefined && !heartbeats.isSilent(id);
+    return { id, role, address, isLeader, isActive, lastHeardMs, entriesBehind };
+  });
+}
+
+function isStaging({ role }: RosterMember): boolean {
+  return role === 'staging';
+}
+
+function votersOf({ members }: Roster): readonly NodeId[] {
+  return members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}

@@ -1,0 +1,101 @@
+import { causeText, GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import { MAX_MEMBERS } from '../core/membership/roster.js';
+import type { SeatList } from '../core/membership/seats.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { SeatNotice } from '../core/replication/messages.js';
+import type { DriverPeer, RpcDriver } from '../transport/rpc-driver.js';
+import type { ReplicaChannel } from './replica-channel.js';
+
+export interface ReplicaPeersDeps {
+  readonly group: RaftGroup;
+  readonly rpc: RpcDriver;
+  readonly channel: ReplicaChannel;
+  readonly reporter: { report(error: GraftError): void };
+  /** The addresses in the option `join`. */
+  readonly joinAddresses: readonly string[];
+}
+
+/** The limit for remembered addresses. The oldest one is dropped. */
+const MAX_ADDRESSES = 2 * MAX_MEMBERS;
+
+/**
+ * Tells driver and channel who the other members are, and collects their addresses from hellos and answers. Addresses are
+ * hints: a wrong one costs only messages (docs/internals/replication.md, rule 41, addresses).
+ */
+export class ReplicaPeers {
+  readonly #deps: ReplicaPeersDeps;
+  readonly #announced = new Map<NodeId, string>();
+  #peers: readonly DriverPeer[] = [];
+  /** What driver and channel were last told. Undefined if that is out of date. */
+  #told: { readonly list: SeatList | undefined; readonly isChanging: boolean; readonly departing: unknown } | undefined;
+
+  constructor(deps: ReplicaPeersDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call it before the driver starts, and before the effects of each input are performed. */
+  update(): void {
+    const { group, channel } = this.#deps;
+    if (group.replicator === undefined) return;
+    const { configuration, departing } = group.replicator;
+    const { newest: list, isChanging, hasRoles, otherVoters } = configuration;
+    const told = this.#told;
+    if (told !== undefined && told.list === list && told.isChanging === isChanging && told.departing === departing)
+      return;
+    this.#told = { list, isChanging, departing };
+    // Only voters may get uncommitted entries (rule 36).
+    channel.setVoters(hasRoles && !configuration.isVoter ? [] : otherVoters, {
+      mayBroadcast: !(hasRoles && isChanging),
+    });
+    const listed = list?.roster?.members ?? [];
+    this.#peers = [...new Set([...configuration.peers, ...departing])].map((id) => {
+      const { address } = listed.find((member) => member.id === id) ?? this.#peers.find((peer) => peer.id === id) ?? {};
+      return { id, address, announced: this.#announced.get(id) };
+    });
+    this.#tellDriver();
+  }
+
+  /** Learns the sender's address, and those that it relays. What a node has announced itself is the better hint. */
+  onNotice({ voter, address, answer }: SeatNotice): void {
+    for (const relayed of answer?.addresses ?? []) {
+      if (!this.#announced.has(relayed.id)) this.#learn(relayed.id, relayed.address);
+    }
+    if (address !== undefined) this.#learn(voter, address);
+  }
+
+  /** Adds the known addresses to the answer to a hello. */
+  withAddresses(notice: SeatNotice): SeatNotice {
+    if (notice.answer === undefined) return notice;
+    const known = new Map(this.#peers.flatMap(({ id, address }) => (address === undefined ? [] : [[id, address]])));
+    const addresses = [...new Map([...known, ...this.#announced])].map(([id, address]) => ({ id, address }));
+    return { ...notice, answer: { ...notice.answer, addresses } };
+  }
+
+  /** Sends a hello to all members, to all nodes whose address is known, and to the `join` targets. */
+  sayHello(hello: SeatNotice): void {
+    const { channel, joinAddresses } = this.#deps;
+    const ids = this.#peers.map(({ id }) => id);
+    const others = [...this.#announced].filter(([id]) => !ids.includes(id)).map(([, address]) => address);
+    channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others])]);
+  }
+
+  #learn(id: NodeId, address: string): void {
+    if (id === this.#deps.group.elector.settings.id || this.#announced.get(id) === address) return;
+    this.#announced.delete(id);
+    this.#announced.set(id, address);
+    for (const oldest of [...this.#announced.keys()].slice(0, -MAX_ADDRESSES)) this.#announced.delete(oldest);
+    this.#told = undefined;
+  }
+
+  #tellDriver(): void {
+    const { rpc, group, reporter } = this.#deps;
+    try {
+      if (group.knowsRoles) rpc.setPeers?.(this.#peers);
+    } catch (cause) {
+      reporter.report(
+        new GraftError('DRIVER_FAILED', `setPeers() of the driver threw: ${causeText(cause)}`, { cause }),
+      );
+    }
+  }
+}
