@@ -14,6 +14,7 @@ const overRealServers = [
   'test/verification/chaos/register.test.ts',
   'test/cli/flags/secrets.test.ts',
   'test/cli/live/**/*.test.ts',
+  'test/cli/commands/members.test.ts',
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',
   'test/client/nats.test.ts',

@@ -3,13 +3,23 @@ groups:
   - name: graft-election-replicas
     rules:
       - alert: GraftReplicaDoesNotCount
-        expr: graft_replica_counts == 0
+        expr: graft_replica_counts == 0 unless ignoring (role) graft_replica_role{role=~"learner|removed"} == 1
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} runs, and does not count for a majority'
-          description: 'Its directory is new, or its disk refuses writes. Restart no other replica until it counts.'
+          description: 'It is joining or catching up, or its disk refuses writes. Restart no other replica until it counts.'
+
+      # GraftVoterMissing covers the voters.
+      - alert: GraftLearnerSilent
+        expr: max by (cluster, member) (graft_member_active{role!="voter"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Member {{ $labels.member }} of {{ $labels.cluster }} does not answer the leader'
+          description: 'It has no vote. Start it, or remove it with `graft members remove`.'
 
       - alert: GraftReplicasOneLossFromOutage
         expr: >-

@@ -29,6 +29,7 @@ const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],
+  ['members', async () => (await import('./commands/members.js')).membersCommand],
   ['demo', async () => (await import('./demo/command.js')).demoCommand],
 ]);
 

@@ -28,8 +28,8 @@ export interface AdminResult {
   readonly stream: AsyncIterable<Uint8Array> | undefined;
 }
 
-interface StatusSource {
-  status(limit: { readonly signal?: AbortSignal | undefined }): Promise<ClusterStatus>;
+export interface StatusSource {
+  status(limit: Partial<Pick<AdminCall, 'signal'> & { readonly limitMs: number | undefined }>): Promise<ClusterStatus>;
 }
 
 /** A part of a stream is requested again after this long, since NATS loses messages during a reconnect. */

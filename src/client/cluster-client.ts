@@ -15,6 +15,7 @@ import type { Arrival, AskFailure, Inquirer, Question } from '../transport/contr
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import type { ControlError } from '../transport/control/protocol.js';
 import { AdminClient } from './admin-client.js';
+import { type ClusterMembers, RemoteMembers } from './cluster-members.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './problems.js';
 
@@ -23,7 +24,10 @@ export interface ClusterClientOptions {
   readonly cluster: string;
   /** The transport: a `NatsInquirer` or an `HttpInquirer`. */
   readonly inquirer: Inquirer;
-  /** The voters; those that do not respond are reported as missing. Default: the list that the nodes report. */
+  /**
+   * The voters; those that do not respond are reported as missing. Default: the list that the nodes report.
+   * Replicas whose members can change always supply their own.
+   */
   readonly voters?: readonly string[] | undefined;
 }
 
@@ -75,11 +79,12 @@ const MIN_OBSERVER_WAIT_MS = 25;
 
 /** Queries a cluster and sends it commands from outside. It is not a node, and counts toward no quorum. */
 export class ClusterClient {
+  /** Lists and changes the members of a cluster of replicas. */
+  readonly members: ClusterMembers;
   readonly #cluster: ClusterName;
   readonly #voters: readonly NodeId[] | undefined;
   readonly #inquirer: Inquirer;
-  /** @internal */
-  readonly admin: AdminClient;
+  readonly #admin: AdminClient;
   readonly #stalls = new StallWatch();
 
   /** @throws GraftError `INVALID_OPTION`, `INVALID_CLUSTER`, `INVALID_ID`. */
@@ -88,7 +93,8 @@ export class ClusterClient {
     const { cluster, inquirer, voters } = options;
     this.#cluster = parseClusterName(cluster, 'cluster');
     this.#inquirer = inquirer;
-    this.admin = new AdminClient(this.#cluster, inquirer, this);
+    this.#admin = new AdminClient(this.#cluster, inquirer, this);
+    this.members = new RemoteMembers(this.#admin, this);
     this.#voters = voters === undefined ? undefined : parseVoters(voters, 'voters');
   }
 

@@ -1,4 +1,5 @@
 import type { ClusterName, NodeId } from '../base/names.js';
+import type { ReplicaMember, ReplicaRole } from '../base/states.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { troublesOf } from './problems.js';
 
@@ -13,6 +14,8 @@ export interface ClusterStatus {
   readonly term: number;
   /** As given to the client, or else as the nodes report. `undefined` if only their number is known. */
   readonly voters: readonly NodeId[] | undefined;
+  /** For replicas: the leader's list of members or, without a leader, that of the node with the longest log. */
+  readonly members?: readonly ReplicaMember[];
   /** The nodes that responded, sorted by id. Processes that share an id are listed separately. */
   readonly nodes: readonly NodeReport[];
   /** The voters that did not respond in time, if the voters are known. */
@@ -45,7 +48,9 @@ export class Round {
   get hasAllVoters(): boolean {
     // Not sorted: this runs for every response, and there can be any number of observers.
     const nodes = [...this.#reports.values()];
-    return nodes.length > 0 && this.#missingCount(nodes) === 0;
+    // A learner may be far away, and is awaited like a voter unless the leader has lost contact with it.
+    const active = (leaderAmong(nodes)?.replica?.members ?? []).filter(({ isActive }) => isActive).map(({ id }) => id);
+    return nodes.length > 0 && this.#missingCount(nodes) === 0 && missingAmong(nodes, active).length === 0;
   }
 
   get slowestMs(): number {
@@ -57,12 +62,14 @@ export class Round {
       (one, other) => one.id.localeCompare(other.id, 'en') || one.incarnation - other.incarnation,
     );
     const voters = this.#voterList(nodes);
+    const members = bestInformed(nodes)?.replica?.members;
     return {
       cluster: this.#cluster,
       atMs,
       leader: leaderAmong(nodes)?.id,
       term: Math.max(0, ...nodes.map(({ term }) => term)),
       voters,
+      ...(members && { members }),
       nodes,
       missing: missingAmong(nodes, voters),
       missingCount: this.#missingCount(nodes),
@@ -72,6 +79,8 @@ export class Round {
 
   /** Prefers the leader's list, since those voters have elected it. */
   #voterList(nodes: readonly NodeReport[]): readonly NodeId[] | undefined {
+    const informed = bestInformed(nodes);
+    if (informed?.replica?.format === 2) return informed.voters;
     return this.#voters ?? (leaderAmong(nodes) ?? nodes.find(({ voters }) => voters !== undefined))?.voters;
   }
 
@@ -89,6 +98,13 @@ function leaderAmong(nodes: readonly NodeReport[]): NodeReport | undefined {
   return nodes.filter(({ isLeader }) => isLeader).sort((one, other) => other.term - one.term)[0];
 }
 
+/** The replica whose list of members is most likely the newest. */
+function bestInformed(nodes: readonly NodeReport[]): NodeReport | undefined {
+  const length = ({ replica }: NodeReport): number => replica?.lastIndex ?? 0;
+  const listing = nodes.filter(({ replica }) => replica?.members?.length);
+  return leaderAmong(nodes) ?? listing.sort((one, other) => length(other) - length(one))[0];
+}
+
 function missingAmong(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly NodeId[] {
   const present = new Set(nodes.map(({ id }) => id));
   return (voters ?? []).filter((voter) => !present.has(voter));
@@ -103,6 +119,13 @@ export type ClusterChange =
       readonly term: number;
     }
   | { readonly kind: 'state'; readonly id: NodeId; readonly from: string; readonly to: string; readonly term: number }
+  /** A member of a cluster of replicas was added (no `from`), was removed (no `to`), or has another role. */
+  | {
+      readonly kind: 'member';
+      readonly id: NodeId;
+      readonly from: ReplicaRole | undefined;
+      readonly to: ReplicaRole | undefined;
+    }
   | { readonly kind: 'appeared' | 'silent' | 'restarted'; readonly id: NodeId }
   | { readonly kind: 'trouble' | 'troubleOver'; readonly text: string };
 
@@ -113,16 +136,28 @@ export function changesBetween(before: ClusterStatus | undefined, now: ClusterSt
   if (before === undefined || before.leader !== leader || (leader !== undefined && before.term !== term)) {
     changes.push({ kind: 'leader', from: before?.leader, to: leader, term });
   }
+  if (before?.members !== undefined && now.members !== undefined) {
+    changes.push(...memberChanges(before.members, now.members));
+  }
   const nodesBefore = byId(before);
   const nodesNow = byId(now);
   for (const [id, node] of nodesNow) changes.push(...changesOf(nodesBefore.get(id), node));
-  for (const id of nodesBefore.keys()) if (!nodesNow.has(id)) changes.push({ kind: 'silent', id });
+  for (const [id, { replica }] of nodesBefore) {
+    if (!nodesNow.has(id) && replica?.role !== 'removed') changes.push({ kind: 'silent', id });
+  }
   // A voter that never responded is reported once.
   if (before === undefined) for (const id of now.missing) changes.push({ kind: 'silent', id });
   const troublesBefore = before?.troubles ?? [];
   for (const text of now.troubles) if (!troublesBefore.includes(text)) changes.push({ kind: 'trouble', text });
   for (const text of troublesBefore) if (!now.troubles.includes(text)) changes.push({ kind: 'troubleOver', text });
   return changes;
+}
+
+function memberChanges(before: readonly ReplicaMember[], now: readonly ReplicaMember[]): readonly ClusterChange[] {
+  const roleIn = (members: readonly ReplicaMember[], wanted: NodeId) => members.find(({ id }) => id === wanted)?.role;
+  return [...new Set([...before, ...now].map(({ id }) => id))]
+    .map((id) => ({ kind: 'member', id, from: roleIn(before, id), to: roleIn(now, id) }) as const)
+    .filter(({ from, to }) => from !== to);
 }
 
 function byId(status: ClusterStatus | undefined): ReadonlyMap<NodeId, NodeReport> {

@@ -3,7 +3,7 @@
  * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
  */
 
-export type { ReplicaStatus, State } from '../base/states.js';
+export type { ReplicaMember, ReplicaRole, ReplicaStatus, State } from '../base/states.js';
 export type { Timings } from '../base/timings.js';
 export type {
   RecommendedTimings,
@@ -22,6 +22,7 @@ export {
   type StepDownResult,
   type SteppedDown,
 } from './cluster-client.js';
+export type { AddMemberRequest, ChangeLimit, ClusterMembers } from './cluster-members.js';
 export type { ClusterStatus } from './cluster-status.js';
 export { type ClusterChange, changesBetween } from './cluster-status.js';
 export { adviseCluster, type ClusterTimings } from './cluster-timings.js';

@@ -12,7 +12,8 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...unlisted(nodes, voters),
     ...differingTimings(nodes),
     ...withoutWork(nodes),
-    ...learners(nodes),
+    ...notCounting(nodes),
+    ...silentLearners(nodes),
   ];
 }
 
@@ -47,19 +48,26 @@ function sharedTerms(nodes: readonly NodeReport[]): readonly string[] {
 
 function differingVoters(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   const expected = listed(voters);
+  // Once a replica of format 2 has entries, its log decides, and brings it every change a moment later.
   return nodes
-    .filter((node) => node.voters !== undefined && voters !== undefined && listed(node.voters) !== expected)
+    .filter(({ replica }) => replica?.format !== 2 || (replica.lastIndex === 0 && !nodes.some(hasEntries)))
+    .filter((node) => node.voters?.length && voters !== undefined && listed(node.voters) !== expected)
     .map((node) => {
       const advice =
         node.replica === undefined
           ? 'change one voter at a time'
-          : 'the voters of replicas cannot change, so restart the ones that differ with the list of the first start';
+          : 'voters only founds a cluster of replicas, so restart the ones that differ with the list of the first start';
       return `${node.id} has the voters ${listed(node.voters)}, and not ${expected}: ${advice}`;
     });
 }
 
+function hasEntries({ replica }: NodeReport): boolean {
+  return (replica?.lastIndex ?? 0) > 0;
+}
+
 function unlisted(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
   return nodes
+    .filter(({ replica }) => replica?.format !== 2 && (replica?.role ?? 'voter') === 'voter')
     .filter(({ id, observer }) => !observer && voters !== undefined && !voters.includes(id))
     .map(({ id }) => `${id} takes part but is not a voter: its messages are ignored`);
 }
@@ -94,14 +102,20 @@ function withoutWork(nodes: readonly NodeReport[]): readonly string[] {
   });
 }
 
-/** Finds replicas that are learners, and so do not count toward a quorum (rule 22, lost disk). */
-function learners(nodes: readonly NodeReport[]): readonly string[] {
-  return nodes
-    .filter(({ replica }) => replica?.counts === false)
-    .map(
-      ({ id }) =>
-        `${id} does not count yet: its directory is new, or cannot be written; keep all other replicas running`,
-    );
+/** Finds replicas that are meant to count toward a quorum, and do not (rules 37 and 38). */
+function notCounting(nodes: readonly NodeReport[]): readonly string[] {
+  return nodes.flatMap(({ id, replica }) => {
+    if (replica?.counts !== false || replica.role === 'learner' || replica.role === 'removed') return [];
+    const why = replica.role === 'staging' ? 'it is catching up' : 'its directory is new, or cannot be written';
+    return [`${id} does not count yet: ${why}; keep all other replicas running`];
+  });
+}
+
+/** Finds members without a vote that answer neither the leader nor the client. Such voters are in `missing`. */
+function silentLearners(nodes: readonly NodeReport[]): readonly string[] {
+  return (nodes.find(({ isLeader }) => isLeader)?.replica?.members ?? [])
+    .filter(({ id, role, isActive }) => role !== 'voter' && !isActive && !nodes.some((node) => node.id === id))
+    .map(({ id, role }) => `the ${role === 'learner' ? role : 'staging member'} ${id} is silent: start or remove it`);
 }
 
 function listed(voters: readonly NodeId[] | undefined): string {
@@ -156,12 +170,13 @@ function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, string> {
 
 function lagOf(node: NodeReport, leading: NodeReport): Record<'position' | 'text', string> | undefined {
   const { id, leader, replica } = node;
+  if (replica?.role === 'removed') return undefined;
   if (id !== leading.id && leader !== leading.id) {
     const text = `${id} gets no heartbeats from the leader ${leading.id}: check the connection between them`;
     return { position: `term ${leading.term}`, text };
   }
   const log = leading.replica;
-  if (log === undefined || replica?.counts !== true) return undefined;
+  if (log === undefined || replica === undefined || !(replica.counts || replica.role === 'learner')) return undefined;
   // A follower cannot apply more than the leader has committed, and is not to blame for the rest.
   if (replica.appliedIndex >= (node === leading ? log.lastIndex : log.commitIndex)) return undefined;
   const text =

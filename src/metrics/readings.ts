@@ -1,5 +1,5 @@
 import type { GraftErrorCode } from '../base/errors.js';
-import { type State, WORK_STATES } from '../base/states.js';
+import { type ReplicaMember, type State, WORK_STATES } from '../base/states.js';
 import type { NodeStatus } from '../node/status.js';
 import { errorSamples, type Labels, type Reading } from './registry-metrics.js';
 
@@ -32,6 +32,7 @@ const REPORTED: readonly GraftErrorCode[] = [
   'HANDLER_FAILED',
   'WORK_FAILED',
   'STATE_MACHINE_FAILED',
+  'CLUSTER_MISMATCH',
   'INTERNAL',
 ];
 
@@ -68,8 +69,8 @@ const VALUES: readonly MetricReading[] = [
   },
   {
     name: 'graft_is_voter',
-    help: '1 on a voter, 0 on an observer.',
-    read: ({ observer }) => Number(!observer),
+    help: '1 on a voter; 0 on an observer, and on a replica without a vote.',
+    read: ({ observer, replica }) => Number(!observer && (replica?.role ?? 'voter') === 'voter'),
   },
   {
     name: 'graft_event_loop_delay_seconds',
@@ -113,7 +114,7 @@ const VALUES: readonly MetricReading[] = [
   },
   {
     name: 'graft_replica_counts',
-    help: '1 if this replica is a voter; 0 if it is a learner with a new directory, or cannot write to its disk.',
+    help: '1 if this replica is a voter; 0 if it has no vote, or cannot write to its disk.',
     read: ({ replica }) => replica && Number(replica.counts),
   },
   {
@@ -139,7 +140,8 @@ interface Alternative {
   readonly help: string;
   readonly label: string;
   readonly values: readonly string[];
-  readonly read: (status: NodeStatus) => string;
+  /** Returns undefined for a node that has no such value. */
+  readonly read: (status: NodeStatus) => string | undefined;
 }
 
 const ALTERNATIVES: readonly Alternative[] = [
@@ -163,6 +165,31 @@ const ALTERNATIVES: readonly Alternative[] = [
     label: 'verdict',
     values: VERDICTS,
     read: ({ tuning }) => tuning.verdict,
+  },
+  {
+    name: 'graft_replica_role',
+    help: '1 for the role of this replica, 0 for the others.',
+    label: 'role',
+    values: ['voter', 'staging', 'learner', 'joining', 'removed'],
+    read: ({ replica }) => replica?.role,
+  },
+];
+
+/** A gauge with a sample for each member. Only the leader has it. */
+interface MemberReading extends Omit<MetricReading, 'read'> {
+  readonly read: (member: ReplicaMember) => number | undefined;
+}
+
+const OF_MEMBERS: readonly MemberReading[] = [
+  {
+    name: 'graft_member_active',
+    help: 'On the leader: 1 if this member answers heartbeats, else 0.',
+    read: ({ isActive }) => Number(isActive === true),
+  },
+  {
+    name: 'graft_member_entries_behind',
+    help: 'On the leader: the committed entries that this member lacks.',
+    read: ({ entriesBehind }) => entriesBehind,
   },
 ];
 
@@ -188,8 +215,23 @@ export const NODE_READINGS: readonly Reading<NodeStatus>[] = [
       name,
       help,
       labels: [label],
+      read: (status) => {
+        const current = read(status);
+        if (current === undefined) return [];
+        return values.map((value) => [{ ...labelsOf(status), [label]: value }, Number(value === current)]);
+      },
+    }),
+  ),
+  ...OF_MEMBERS.map(
+    ({ name, help, read }): Reading<NodeStatus> => ({
+      name,
+      help,
+      labels: ['member', 'role'],
       read: (status) =>
-        values.map((value) => [{ ...labelsOf(status), [label]: value }, Number(value === read(status))]),
+        ((status.isLeader && status.replica?.members) || []).flatMap((member) => {
+          const value = read(member);
+          return value === undefined ? [] : [[{ ...labelsOf(status), member: member.id, role: member.role }, value]];
+        }),
     }),
   ),
   {

@@ -31,6 +31,14 @@ export function numberWhere(isValid: (value: number) => boolean): JsonReader<num
   return (value) => (typeof value === 'number' && isValid(value) ? value : INVALID);
 }
 
+export function listOf<T>(read: JsonReader<T>, maxLength: number): JsonReader<readonly T[]> {
+  return (value) => {
+    if (!Array.isArray(value) || value.length > maxLength) return INVALID;
+    const items = value.map(read).filter((item): item is T => item !== INVALID);
+    return items.length === value.length ? items : INVALID;
+  };
+}
+
 /** Accepts an absent field, but not an invalid one. */
 export function optional<T>(read: JsonReader<T>): JsonReader<T | undefined> {
   return (value) => (value === undefined ? undefined : read(value));

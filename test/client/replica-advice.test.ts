@@ -4,7 +4,7 @@ import { troublesOf } from '../../src/client/problems.js';
 test('a replica with other voters is not told to change them one at a time, which it would refuse', () => {
   const replica = { id: 'a', voters: ['a', 'b'], replica: { counts: true } };
   expect(troublesOf([replica], ['a', 'b', 'c'])).toEqual([
-    'a has the voters a, b, and not a, b, c: the voters of replicas cannot change, so restart the ones that differ with ' +
+    'a has the voters a, b, and not a, b, c: voters only founds a cluster of replicas, so restart the ones that differ with ' +
       'the list of the first start',
   ]);
 });

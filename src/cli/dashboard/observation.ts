@@ -58,7 +58,7 @@ export class Observation {
       leader: status?.leader ?? null,
       term: status?.term ?? 0,
       longestLeaseMs: this.#longestLeaseMs,
-      nodes: nodes.map(viewOf),
+      nodes: nodes.map((node) => viewOf(node, status?.members)),
       unshownNodes: (status?.nodes.length ?? 0) - nodes.length,
       missing,
       unnamedMissing: (status?.missingCount ?? 0) - missing.length,
@@ -99,7 +99,7 @@ function leaseLeftOf({ nodes, leader }: ClusterStatus): number {
   return Number.isFinite(leaseLeftMs) ? leaseLeftMs : 0;
 }
 
-function viewOf(node: NodeReport): NodeView {
+function viewOf(node: NodeReport, members: ClusterStatus['members']): NodeView {
   const { id, incarnation, state, term, leader, isLeader, leaseLeftMs, heir, priority, observer, version } = node;
   const { uptimeMs, roundTripMs, work } = node;
   return {
@@ -108,8 +108,15 @@ function viewOf(node: NodeReport): NodeView {
     work: work ?? null,
     leaseLeftMs: Number.isFinite(leaseLeftMs) ? leaseLeftMs : null,
     heir: heir ?? null,
-    replica: node.replica ?? null,
+    replica: replicaViewOf(node, members),
   };
+}
+
+/** Leaves out each replica's own list of members, which would make a snapshot grow with the square of their number. */
+function replicaViewOf({ id, replica }: NodeReport, members: ClusterStatus['members']): NodeView['replica'] {
+  if (replica === undefined) return null;
+  const { members: _own, ...rest } = replica;
+  return { ...rest, entriesBehind: members?.find((member) => member.id === id)?.entriesBehind };
 }
 
 /** A cluster that changes its leader more often has bigger problems than a truncated history. */

@@ -21,7 +21,17 @@ export interface NodeView {
   readonly uptimeMs: number;
   readonly roundTripMs: number;
   /** The state of its log; null if it is not a replica. */
-  readonly replica: { readonly counts: boolean; readonly commitIndex: number; readonly appliedIndex: number } | null;
+  readonly replica: ReplicaView | null;
+}
+
+export interface ReplicaView {
+  readonly counts: boolean;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** Absent if its version does not report that. */
+  readonly role?: 'voter' | 'staging' | 'learner' | 'joining' | 'removed' | undefined;
+  /** The committed entries that it lacks, if the leader knows. */
+  readonly entriesBehind?: number | undefined;
 }
 
 /** A period with one leader, without a leader, or in which the cluster was unreachable. */
@@ -37,7 +47,16 @@ export interface LeaderPeriod {
 
 export interface PastChange {
   readonly atMs: number;
-  readonly kind: 'leader' | 'state' | 'appeared' | 'silent' | 'restarted' | 'trouble' | 'troubleOver' | 'obstacle';
+  readonly kind:
+    | 'leader'
+    | 'state'
+    | 'member'
+    | 'appeared'
+    | 'silent'
+    | 'restarted'
+    | 'trouble'
+    | 'troubleOver'
+    | 'obstacle';
   readonly text: string;
 }
 

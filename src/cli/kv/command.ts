@@ -15,8 +15,11 @@ import { KvAccess, KvServer } from './kv-server.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
-  voters: NODE_FLAGS.voters,
-  id: NODE_FLAGS.id,
+  voters: { ...NODE_FLAGS.voters, help: 'comma-separated ids of the voters that found the cluster' },
+  id: { value: 'ID', help: 'id of this node' },
+  join: { value: 'URLS', help: 'join a running cluster through any of these members; over NATS, give nats' },
+  learner: { help: 'join as a learner, which serves clients and does not vote' },
+  rejoin: { help: 'come back at a start, even after graft members remove' },
   dir: { value: 'DIR', help: 'log directory: not shared, on a local disk, and kept across restarts' },
   priority: { value: 'N', help: 'a node with a higher priority takes over first; 1 to 255', default: '1' },
   reads: {
@@ -43,7 +46,7 @@ const CLIENT_FLAGS = {
 
 export const kvCommand: Command = {
   summary: 'serves a replicated map over HTTP',
-  usage: '--cluster NAME --voters IDS --id ID --dir DIR --serve PORT [options]',
+  usage: '--cluster NAME (--voters IDS | --join URLS) --id ID --dir DIR --serve PORT [options]',
   details: [
     'Run three or five nodes. A write is committed once a majority has it on disk. Any node serves these requests:',
     '  PUT /kv/KEY      sets a string; with If-Match: "7" only at that version, with If-None-Match: * only if it is new',
@@ -52,11 +55,13 @@ export const kvCommand: Command = {
     '  GET /kv          lists all values as JSON lines; ?prefix=P filters them',
     '  GET /changes     lists the same, then streams every change',
     '',
-    'At the first start all nodes must be running. After that a majority is enough. See docs/guide/kv.md.',
+    'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
+    'See docs/guide/kv.md and docs/operations/membership.md.',
   ],
   examples: [
     'graft kv -c flags --voters a,b,c --id a --dir ./a --serve 7500',
     'graft kv -c flags --voters a,b,c --id b --dir /var/lib/flags --serve 0.0.0.0:7500 --token-file tokens',
+    'graft kv -c flags --id d --dir ./d --serve 7503 --address http://d:7400 --join http://a:7400 --secret-file secret',
   ],
   flags: [
     { title: 'The node', flags: REPLICA_FLAGS },
@@ -92,11 +97,13 @@ async function serveKv(call: CommandCall): Promise<number> {
   const machine = new KvMachine();
   const closed = new AbortController();
   let lastError: GraftError | undefined;
+  let isRemoved = false;
   await using replica = await Replica.start<KvCommand, KvResult, KvMachine>({
     ...{ ...options, rpc, machine, logger, signal },
     handler: {
       asyncError: (error) => {
         lastError = error;
+        isRemoved ||= error.code === 'MEMBER_REMOVED';
       },
       stateChange: ({ to }) => {
         if (to === 'CLOSED') closed.abort();
@@ -107,7 +114,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   if (health?.prometheus) new NodeMetrics(health.prometheus).watch(replica.election);
   server.serve(replica, machine);
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
-  if (replica.election.status().replica?.counts === false) {
+  if (options.join === undefined && replica.election.status().replica?.counts === false) {
     logger.info(
       `graft kv ${replica.id}: its directory is new. It waits for all nodes at a first start, or for a leader after a lost disk`,
     );
@@ -116,15 +123,29 @@ async function serveKv(call: CommandCall): Promise<number> {
   while (!ended.aborted) await pause(Number.POSITIVE_INFINITY, ended);
   // Close the server before the replica, so that writes in flight get their responses.
   await server.close();
-  return signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  if (!isRemoved) return signal.aborted ? EXIT.done : exitCodeOf(lastError);
+  if (options.rejoin) {
+    logger.info(`graft kv ${replica.id}: was removed. It idles until it is stopped, since a restart would rejoin`);
+    while (!signal.aborted) await pause(Number.POSITIVE_INFINITY, signal);
+  }
+  return EXIT.done;
 }
 
 function readReplicaFlags(flags: FlagValues) {
   const reads = flags.text('reads') ?? 'lease';
   if (reads !== 'lease' && reads !== 'quorum')
     throw new UsageError(`--reads is ${JSON.stringify(reads)}: give lease or quorum`);
+  const name = flags.required('cluster');
+  const join = readJoinFlag(flags);
+  const voters = flags.list('voters');
+  if (voters === undefined && join === undefined) {
+    throw new UsageError('--voters IDS is missing: give it to found a cluster, or --join to join one');
+  }
   return {
-    cluster: { name: flags.required('cluster'), voters: flags.list('voters') ?? [flags.required('voters')] },
+    cluster: { name, ...(voters && { voters }) },
+    ...(join !== undefined && { join }),
+    ...(flags.switch('learner') && { role: 'learner' as const }),
+    ...(flags.switch('rejoin') && { rejoin: true }),
     id: flags.required('id'),
     directory: flags.required('dir'),
     timings: readTimingFlags(flags),
@@ -134,12 +155,26 @@ function readReplicaFlags(flags: FlagValues) {
   } as const;
 }
 
+function readJoinFlag(flags: FlagValues): true | readonly string[] | undefined {
+  const targets = flags.list('join');
+  if (targets === undefined) return undefined;
+  const isHttp = (flags.text('address') ?? flags.text('peers')) !== undefined;
+  if (isHttp === (targets.join() !== 'nats')) return isHttp ? targets : true;
+  throw new UsageError(
+    isHttp
+      ? '--join is nats, and this node uses HTTP: give the URL of a member'
+      : '--join with a URL needs --address, the URL of this node. Over NATS, give --join nats',
+  );
+}
+
 /** A replica is ready only if it completes a linearizable read in this time. */
 const READ_TIMEOUT_MS = 1_000;
 
-/** A replica is ready for clients, and the next one may restart, once it is a voter and has the latest state. */
+/** A replica is ready for clients, and the next one may restart, once it has its role and the latest state. */
 async function readinessOf(replica: KvReplica | undefined): Promise<StatusReply> {
-  if (replica?.election.status().replica?.counts !== true) return { status: 503, text: 'does not count yet\n' };
+  const { role, counts = false } = replica?.election.status().replica ?? {};
+  if (role === 'removed') return { status: 503, text: 'was removed\n' };
+  if (replica === undefined || !(counts || role === 'learner')) return { status: 503, text: 'does not count yet\n' };
   const late = new AbortController();
   const limit = new TimeLimit(READ_TIMEOUT_MS, () => late.abort());
   try {

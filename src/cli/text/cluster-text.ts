@@ -17,7 +17,7 @@ const HEADINGS: readonly string[] = [
   'round trip',
 ];
 
-const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied'];
+const REPLICA_HEADINGS: readonly string[] = ['counts', 'committed', 'applied', 'role', 'behind'];
 
 /** Renders the status of a cluster for the terminal. */
 export function statusLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
@@ -31,7 +31,7 @@ export function statusLines(status: ClusterStatus, terminal: Terminal): readonly
     '',
     ...table([
       headings.map((heading) => terminal.paint('dim', heading)),
-      ...nodes.map((node) => row(node, terminal)),
+      ...nodes.map((node) => row(node, status, terminal)),
       ...missing.map((id) => ['✗', id, terminal.paint('red', 'no answer')]),
     ]),
     ...(unnamed > 0
@@ -41,7 +41,7 @@ export function statusLines(status: ClusterStatus, terminal: Terminal): readonly
   ];
 }
 
-function row(node: NodeReport, terminal: Terminal): readonly string[] {
+function row(node: NodeReport, status: ClusterStatus, terminal: Terminal): readonly string[] {
   const { isLeader, observer, work, leaseLeftMs, heir, priority, version, uptimeMs, roundTripMs } = node;
   return [
     isLeader ? terminal.paint('green', '●') : observer ? '◌' : '○',
@@ -56,14 +56,39 @@ function row(node: NodeReport, terminal: Terminal): readonly string[] {
     version,
     elapsed(uptimeMs),
     brief(roundTripMs),
-    ...replicaCells(node, terminal),
+    ...replicaCells(node, status, terminal),
   ];
 }
 
-function replicaCells({ replica }: NodeReport, terminal: Terminal): readonly string[] {
+function replicaCells({ id, replica }: NodeReport, { members }: ClusterStatus, terminal: Terminal): readonly string[] {
   if (replica === undefined) return [];
-  const { counts, commitIndex, appliedIndex } = replica;
-  return [counts ? 'yes' : terminal.paint('red', 'no'), String(commitIndex), String(appliedIndex)];
+  const { counts, commitIndex, appliedIndex, role = '' } = replica;
+  const no = role === 'learner' || role === 'removed' ? 'no' : terminal.paint('red', 'no');
+  const behind = members?.find((member) => member.id === id)?.entriesBehind ?? '';
+  return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), role, String(behind)];
+}
+
+/** Renders the members of a cluster of replicas for the terminal. */
+export function memberLines(status: ClusterStatus, terminal: Terminal): readonly string[] {
+  const { cluster, leader, members = [] } = status;
+  const head =
+    leader === undefined
+      ? terminal.paint('red', 'nobody leads, so this list may be out of date')
+      : terminal.paint('green', `${leader} leads`);
+  const headings = ['', 'id', 'role', 'active', 'last heard', 'behind', 'address'];
+  const rows = members.map(({ id, role, isLeader, isActive, lastHeardMs, entriesBehind, address }) => [
+    isLeader ? terminal.paint('green', '●') : role === 'voter' ? '○' : '◌',
+    id,
+    role,
+    isActive === undefined ? '' : isActive ? 'yes' : terminal.paint('red', 'no'),
+    isLeader || lastHeardMs === undefined
+      ? ''
+      : `${lastHeardMs < 10_000 ? brief(lastHeardMs) : elapsed(lastHeardMs)} ago`,
+    String(entriesBehind ?? ''),
+    address ?? '',
+  ]);
+  const dimmed = headings.map((heading) => terminal.paint('dim', heading));
+  return [`${terminal.paint('bold', cluster)}: ${head}`, '', ...table([dimmed, ...rows])];
 }
 
 /** Describes a change in words. `now` is the status after it. */
@@ -74,6 +99,11 @@ export function changeText(change: ClusterChange, now: ClusterStatus, terminal: 
       return terminal.paint('green', `${change.to} leads term ${change.term}`);
     case 'state':
       return `${change.id}: ${change.from} -> ${change.to} in term ${change.term}`;
+    case 'member':
+      if (change.to === undefined) return `${change.id} was removed`;
+      return change.from === undefined
+        ? `${change.id} has joined: ${change.to}`
+        : `${change.id}: ${change.from} -> ${change.to}`;
     case 'appeared':
       return `${change.id} answers`;
     case 'silent':

@@ -82,7 +82,7 @@ export class AdminServer {
       args = {},
     } = (body.length <= MAX_ADMIN_REQUEST_BYTES && parseJsonObject(body)) || {};
     if (v !== CONTROL_VERSION || typeof op !== 'string' || !isRecord(args)) {
-      const text = `give {"v":${CONTROL_VERSION},"op":"members.list","args":{}}, in at most ${MAX_ADMIN_REQUEST_BYTES} bytes`;
+      const text = `give {"v":${CONTROL_VERSION},"op":"members.remove","args":{"ids":["d"]}}, in at most ${MAX_ADMIN_REQUEST_BYTES} bytes`;
       return this.#failure('malformed', new GraftError('MALFORMED_MESSAGE', text));
     }
     if (this.#pending.size >= MAX_PENDING_REQUESTS) return this.#failure('failed', this.#busy('requests'));

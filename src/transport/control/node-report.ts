@@ -1,5 +1,5 @@
 import { type ClusterName, isNodeId, type NodeId } from '../../base/names.js';
-import { type ReplicaStatus, type State, WORK_STATES, type WorkState } from '../../base/states.js';
+import { type ReplicaMember, type ReplicaStatus, type State, WORK_STATES, type WorkState } from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
 import {
@@ -7,6 +7,7 @@ import {
   isRecord,
   type JsonReader,
   lenient,
+  listOf,
   matching,
   memberOf,
   numberWhere,
@@ -110,7 +111,21 @@ const spread = objectWith<Spread>({
   longestMs: finite,
 });
 const readMeasured = objectWith<Measured>({ roundTrip: spread, eventLoopDelay: spread, persist: spread });
-const readReplica = objectWith<Pick<ReplicaStatus, 'counts' | 'lastIndex' | 'commitIndex' | 'appliedIndex'>>({
+const ROLES = ['voter', 'staging', 'learner'] as const;
+const readMember = objectWith<ReplicaMember>({
+  id,
+  role: memberOf(ROLES),
+  address: (value) => (typeof value === 'string' ? printable(value) : undefined),
+  isLeader: flag,
+  isActive: lenient(flag),
+  lastHeardMs: lenient(finite),
+  entriesBehind: lenient(count),
+});
+const readReplica = objectWith<ReplicaStatus>({
+  role: lenient(memberOf([...ROLES, 'joining', 'removed'])),
+  members: lenient(listOf(readMember, 255)),
+  clusterId: lenient(count),
+  format: lenient(memberOf([1, 2])),
   counts: flag,
   lastIndex: count,
   commitIndex: count,

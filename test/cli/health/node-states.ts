@@ -70,6 +70,14 @@ function state(nodes, { before = [a, b, c], asked = 'jobs', isNatsDown = false }
 
 const ofReplicas = (nodes, before = [ra, rb, rc]) => state(nodes, { before });
 const single = [node('a', { voters: ['a'], size: 1 })];
+/** Three voters and `d`, which has this role and runs unless it is silent. */
+function withMember(role: string, { isActive = true } = {}) {
+  const members = ['a', 'b', 'c', 'd'].map((id) => ({
+    ...{ id, role: id === 'd' ? role : 'voter', isLeader: id === 'a', isActive: id !== 'd' || isActive },
+  }));
+  const running = members.filter((member) => member.isActive);
+  return running.map((one) => replica(one.id, { role: one.role, counts: one.role === 'voter', format: 2, members }));
+}
 const uncommitted = { commitIndex: 9, lastIndex: 12 };
 
 export const NODE_STATES: Record<string, Record<string, HealthState>> = {
@@ -96,6 +104,9 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     healthy: ofReplicas([ra, rb, rc]),
     'a replica gets no heartbeats': ofReplicas([ra, rb, replica('c', {}, LOST)]),
     'a directory is new, or cannot be written': ofReplicas([ra, rb, replica('c', { counts: false })]),
+    'a learner is up to date': ofReplicas(withMember('learner')),
+    'a learner is down': ofReplicas(withMember('learner', { isActive: false })),
+    'a new member is catching up': ofReplicas(withMember('staging')),
     'a replica gets heartbeats but applies nothing': ofReplicas([ra, rb, replica('c', { appliedIndex: 4 })]),
     'the leader commits nothing': ofReplicas([replica('a', uncommitted), rb, rc]),
     'a replica has closed with `STATE_MACHINE_FAILED`': ofReplicas([ra, rb]),

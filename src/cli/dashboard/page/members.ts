@@ -1,6 +1,6 @@
 import type { NodeView, Snapshot } from '../page-protocol.js';
 
-type MemberRole = 'leader' | 'follower' | 'candidate' | 'observer' | 'closed' | 'missing';
+type MemberRole = 'leader' | 'follower' | 'candidate' | 'observer' | 'learner' | 'closed' | 'missing';
 
 /** The link from the leader to a member: `heard`, `silent`, or `none` if nobody leads. */
 type LinkState = 'heard' | 'silent' | 'none';
@@ -57,10 +57,17 @@ function memberOf(node: NodeView, isSecondOfItsId: boolean, leading: NodeView | 
   };
 }
 
-function roleOf({ isLeader, observer, state }: NodeView): MemberRole {
+/** Whether a node belongs to the voters, rather than being an observer or a replica without a vote. */
+export function isVoter({ observer, replica }: NodeView): boolean {
+  return !observer && (replica?.role ?? 'voter') === 'voter';
+}
+
+function roleOf(node: NodeView): MemberRole {
+  const { isLeader, observer, state } = node;
   if (isLeader) return 'leader';
   if (observer) return 'observer';
   if (state === 'CLOSED') return 'closed';
+  if (!isVoter(node)) return 'learner';
   // A node that has won the vote and has no lease yet does not lead, and counts as a candidate.
   return state === 'FOLLOWER' ? 'follower' : 'candidate';
 }
@@ -82,6 +89,8 @@ export function roleText({ role, isHeir, node }: ClusterMember): string {
       return node?.state === 'PRE_CANDIDATE' ? 'pre-candidate' : 'campaigns';
     case 'observer':
       return 'observes';
+    case 'learner':
+      return node?.replica?.role ?? role;
     case 'closed':
       return 'closed';
     case 'missing':
@@ -97,6 +106,7 @@ export function workText({ node }: ClusterMember): string {
 
 /** Describes a problem between the leader and a member, or returns nothing if all is well. */
 export function linkText({ link, node }: ClusterMember, leader: string | null): string {
+  if (node?.replica?.role === 'removed') return '';
   if (link !== 'silent' || node === undefined || leader === null) return '';
   return node.leader === null || node.leader === leader ? `no heartbeats from ${leader}` : `follows ${node.leader}`;
 }

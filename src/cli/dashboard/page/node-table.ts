@@ -4,7 +4,7 @@ import { byId, html, KeyedRows, setText } from './elements.js';
 import { type ClusterMember, linkText, membersOf, roleText, workText } from './members.js';
 
 /** The style hides these unless the table has a replica. */
-const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied'] as const;
+const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied', 'Behind'] as const;
 const COLUMNS = ['Node', 'Role', 'Term', 'Lease left', 'Round trip', 'Up', 'Version', ...REPLICA_COLUMNS] as const;
 type Column = (typeof COLUMNS)[number];
 
@@ -84,10 +84,11 @@ class NodeRow {
   }
 
   #showReplica(replica: NodeView['replica']): void {
-    this.element.classList.toggle('not-counting', replica?.counts === false);
+    this.element.classList.toggle('not-counting', replica?.counts === false && replica.role !== 'learner');
     this.#set('Counts', replica === null ? '' : replica.counts ? 'yes' : 'no');
     this.#set('Committed', String(replica?.commitIndex ?? ''));
     this.#set('Applied', String(replica?.appliedIndex ?? ''));
+    this.#set('Behind', String(replica?.entriesBehind ?? ''));
   }
 
   #set(column: Column, text: string): void {

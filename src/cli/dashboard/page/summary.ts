@@ -1,6 +1,7 @@
 import { clockTime, elapsed } from '../../text/time-text.js';
 import type { PastChange, Snapshot, StateView } from '../page-protocol.js';
 import { byId, html, KeyedRows, scrollingList, setText } from './elements.js';
+import { isVoter } from './members.js';
 
 /** The top of the page: the leader, the number of answers, and all problems. */
 export class Summary {
@@ -14,10 +15,12 @@ export class Summary {
     setText(this.#headline, headlineOf(snapshot));
     this.#headline.dataset['tone'] = toneOf(snapshot);
     const observers = new Set(nodes.filter(({ observer }) => observer).map(({ id }) => id)).size;
+    const learners = nodes.filter((node) => !node.observer && !isVoter(node)).length;
     const { answering, all } = voterCountsOf(snapshot);
     const parts = [
       `${answering} of ${all} voters answer`,
       ...(all === 1 ? ['no spare voter'] : []),
+      ...(learners > 0 ? [`${learners} without a vote`] : []),
       ...(observers > 0 ? [`${observers} observe`] : []),
       ...(unshownNodes > 0 ? [`${unshownNodes} more are not shown`] : []),
       `term ${term}`,
@@ -62,7 +65,7 @@ export function hasAnswers({ nodes, obstacle }: Snapshot): boolean {
 }
 
 function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'answering' | 'all', number> {
-  const answering = new Set(nodes.filter(({ observer }) => !observer).map(({ id }) => id)).size;
+  const answering = new Set(nodes.filter(isVoter).map(({ id }) => id)).size;
   return { answering, all: answering + missing.length + unnamedMissing };
 }
 
@@ -78,7 +81,7 @@ export function sinceNobodyLeads({ obstacle, periods, atMs }: Snapshot): readonl
  * anyway.
  */
 const ANNOUNCED: ReadonlySet<PastChange['kind']> = new Set([
-  ...(['silent', 'appeared', 'restarted', 'trouble', 'troubleOver', 'obstacle'] as const),
+  ...(['member', 'silent', 'appeared', 'restarted', 'trouble', 'troubleOver', 'obstacle'] as const),
 ]);
 
 /** The list of changes, the newest first. */

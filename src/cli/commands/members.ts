@@ -1,0 +1,89 @@
+import { GraftError } from '../../base/errors.js';
+import { describe, parseNodeId } from '../../base/names.js';
+import { CHANGE_LIMIT_MS, type ClusterMembers } from '../../client/cluster-members.js';
+import type { Command, CommandCall } from '../command.js';
+import { EXIT, UsageError } from '../exit.js';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
+import type { FlagValues } from '../flags/flags.js';
+import { memberLines } from '../text/cluster-text.js';
+
+const VERBS = ['add', 'update', 'promote', 'demote', 'remove'] as const;
+
+export const membersCommand: Command = {
+  summary: 'lists and changes the members of a cluster of replicas',
+  usage: '[add | update | promote | demote | remove  ID...] --cluster NAME [options]',
+  details: [
+    'Without a verb, lists the members. A new node needs no command: start it with --join. The verbs are:',
+    '  remove    removes members for good. A leader hands over first',
+    '  promote   makes learners voters, once they have caught up',
+    '  demote    makes voters learners',
+    '  add       reserves ids, or lets removed ones come back',
+    '  update    sets the --address of a member',
+    '',
+    'A change needs a member with --allow-admin, can be repeated, and is rejected if it would cost the quorum.',
+    'See docs/operations/membership.md.',
+  ],
+  examples: [
+    'graft members --cluster flags',
+    'graft members remove d e -c flags --endpoints http://a:7400 --secret-file secret',
+    'graft members -c flags --json | jq ".members[].role"',
+  ],
+  flags: [
+    {
+      title: 'The member',
+      flags: {
+        address: { value: 'URL', help: 'for add and update: its address over HTTP' },
+        learner: { help: 'for add: it stays a learner' },
+      },
+    },
+    ...clusterClientFlags(CHANGE_LIMIT_MS, 'how long to wait for each change'),
+  ],
+  exits: ['noLeader', 'refused', 'unreachable', 'unanswered'],
+  takesWords: true,
+  async run(call) {
+    const change = readChange(call.flags);
+    await using client = await openClient(call);
+    if (change !== undefined) await apply(change, client.members, call);
+    const status = await client.status({ signal: call.signal });
+    const { cluster, leader, members, nodes } = status;
+    if (members === undefined && change === undefined) {
+      if (nodes.length === 0) throw new GraftError('DRIVER_FAILED', `no node of cluster ${cluster} answers`);
+      throw new GraftError('UPGRADE_NEEDED', `${cluster} is not a cluster of replicas, or its leader needs an upgrade`);
+    }
+    call.terminal.result({ cluster, leader, members }, memberLines(status, call.terminal));
+    return leader === undefined && change === undefined ? EXIT.noLeader : EXIT.done;
+  },
+};
+
+interface Change {
+  readonly verb: (typeof VERBS)[number];
+  readonly ids: readonly string[];
+}
+
+function readChange(flags: FlagValues): Change | undefined {
+  const [word, ...words] = flags.words;
+  const verb = VERBS.find((each) => each === word);
+  if (word !== undefined && verb === undefined) {
+    throw new UsageError(`${describe(word)} is not a verb of graft members: give ${VERBS.join(', ')}, or none`);
+  }
+  if (flags.switch('learner') && verb !== 'add') throw new UsageError('--learner is for graft members add');
+  const address = verb === 'update' ? flags.required('address') : flags.text('address');
+  if (address !== undefined && ((verb !== 'add' && verb !== 'update') || words.length > 1)) {
+    throw new UsageError('--address is for graft members add and update, with one id');
+  }
+  if (verb === undefined) return undefined;
+  if (words.length === 0) throw new UsageError(`graft members ${verb} needs the id of a member`);
+  return { verb, ids: words.map((id) => parseNodeId(id, 'an id')) };
+}
+
+async function apply({ verb, ids }: Change, members: ClusterMembers, { flags, signal }: CommandCall): Promise<void> {
+  const limit = { limitMs: flags.durationMs('timeout'), signal };
+  // In one request, since the leader chooses a safe order.
+  if (verb === 'remove') return await members.remove(ids, limit);
+  const role = flags.switch('learner') ? 'learner' : 'voter';
+  for (const id of ids) {
+    if (verb === 'add') await members.add(id, { ...limit, role, address: flags.text('address') });
+    else if (verb === 'update') await members.update(id, { ...limit, address: flags.required('address') });
+    else await members[verb](id, limit);
+  }
+}
