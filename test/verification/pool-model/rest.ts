@@ -30,6 +30,8 @@ export function putToRest(place: object, leaseMs: number, isShared: IsShared): v
     if ('$settleMs' in fields) fields['$settleMs'] = 0;
     // A voter: the time since which it is in step is only displayed.
     if ('outOfStepMs' in fields) fields['outOfStepMs'] = 0;
+    // A voter's pool: the count of changes only tells members when to look leaders up again.
+    if ('$changes' in fields) fields['$changes'] = 0;
     // A participation: without a candidacy or a leadership, nothing can end.
     if ('claimedIn' in fields && fields['kind'] !== 'stands' && fields['kind'] !== 'leads') {
       fields['endMs'] = 0;
