@@ -75,7 +75,7 @@ test('three nodes, a dashboard and other clients go on after their authority and
   };
   try {
     await vi.waitUntil(isWell, LIMIT);
-    await using watch = await GraftProcess.start(['watch', ...asked, ...operator, '--json']);
+    await using watch = await GraftProcess.start(['watch', ...asked, ...operator, '--timeout', '5s', '--json']);
     await using dashboard = await GraftProcess.start(['dashboard', ...asked, ...operator, '--listen', '0']);
     await Promise.all([watch.says(/leader/), dashboard.says(/^http:/)]);
 
