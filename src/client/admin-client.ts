@@ -4,7 +4,7 @@ import { checkValue, milliseconds } from '../base/options.js';
 import { Attempt, pause } from '../runtime/timeouts.js';
 import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.js';
 import type { Inquirer } from '../transport/control/inquirer.js';
-import { type NodeReport, printable } from '../transport/control/node-report.js';
+import { type NodeReport, sanitizeRemoteText } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 
 export interface AdminCall {
@@ -123,7 +123,7 @@ export class AdminClient {
     const response = decodeAdminResponse(payload);
     const { error, code, message, id: sender } = response?.fields ?? {};
     if (error !== undefined && typeof message === 'string') {
-      throw new GraftError(isErrorCode(code) ? code : 'DRIVER_FAILED', printable(message));
+      throw new GraftError(isErrorCode(code) ? code : 'DRIVER_FAILED', sanitizeRemoteText(message));
     }
     if (response !== undefined && sender === id) return response;
     const start = describe(Buffer.from(payload.subarray(0, 100)).toString());

@@ -76,7 +76,11 @@ export function readArrival(
   const { id, error, message } = fields;
   if (isNodeId(id) && error !== undefined && typeof message === 'string') {
     // A newer version may send an error that is unknown here.
-    return { id, error: CONTROL_ERRORS.find((known) => known === error) ?? 'failed', message: printable(message) };
+    return {
+      id,
+      error: CONTROL_ERRORS.find((known) => known === error) ?? 'failed',
+      message: sanitizeRemoteText(message),
+    };
   }
   const report = readReport(fields);
   if (report === INVALID) return undefined;
@@ -115,7 +119,7 @@ const ROLES = ['voter', 'staging', 'learner'] as const;
 const readMember = objectWith<ReplicaMember>({
   id,
   role: memberOf(ROLES),
-  address: (value) => (typeof value === 'string' ? printable(value) : undefined),
+  address: (value) => (typeof value === 'string' ? sanitizeRemoteText(value) : undefined),
   isLeader: flag,
   isActive: lenient(flag),
   lastHeardMs: lenient(finite),
@@ -148,7 +152,7 @@ const readReport = objectWith<Omit<NodeReport, 'replica' | 'allowAdmin' | 'round
   interop: flag,
   work: lenient(memberOf(WORK_STATES)),
   incarnation: count,
-  host: (value) => (typeof value === 'string' ? printable(value.slice(0, MAX_HOST_LENGTH)) : undefined),
+  host: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_HOST_LENGTH)) : undefined),
   pid: lenient(count),
   uptimeMs: duration,
   timings: optional(keepingUnknownFields(readTimings)),
@@ -170,6 +174,6 @@ function readErrorCounts(value: unknown): Readonly<Record<string, number>> {
 }
 
 /** Replaces control characters, which could move the cursor of a terminal. */
-export function printable(text: string): string {
+export function sanitizeRemoteText(text: string): string {
   return text.slice(0, 1_024).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
 }
