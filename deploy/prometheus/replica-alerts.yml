@@ -44,6 +44,14 @@ groups:
           summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} is more than a minute behind'
           description: 'Reads on it fail. Look at its disk, and at its connection to the leader.'
 
+      - alert: GraftReplicaDiverged
+        expr: graft_replica_diverged_index > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} differs from other replicas'
+          description: 'Its log names the entry. Fix the code, and refill it: docs/operations/recovery.md, "A replica differs".'
+
       - alert: GraftReplicasCommitNothing
         expr: >-
           graft_replica_commit_index < (graft_replica_last_index offset 1m)

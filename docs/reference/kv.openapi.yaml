@@ -253,6 +253,7 @@ components:
             - HEADERS_TOO_LARGE # 431
             - INTERNAL # 500
             - NO_LEADER # 503
+            - NOT_LEADER # 503
             - NO_ANSWER # 503
             - NODE_CLOSED # 503
             - OUTCOME_UNKNOWN # 504

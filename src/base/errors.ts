@@ -35,6 +35,9 @@ export type GraftErrorCode =
   | 'OUTCOME_UNKNOWN'
   | 'COMMAND_TOO_LARGE'
   | 'COMMAND_UNREADABLE'
+  | 'MACHINE_TOO_OLD'
+  | 'REPLICA_DIVERGED'
+  | 'REPLICAS_DIFFER'
   | 'ENTRIES_LOST'
   | 'CHANGES_MISSED'
   // The members of a cluster of replicas.

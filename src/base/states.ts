@@ -99,6 +99,12 @@ export interface ReplicaStatus {
   readonly clusterId?: number | undefined;
   /** The stored format. A cluster of format 1 can be rolled back to release 03c27d7, until its members change. */
   readonly format?: 1 | 2 | undefined;
+  /** The version of the state machine that is in effect at that entry. Release 03c27d7 does not report it. */
+  readonly machineVersion?: number | undefined;
+  /** The last entry at which its checksums agreed with those of a majority. Release 03c27d7 does not report it. */
+  readonly verifiedIndex?: number | undefined;
+  /** An entry at which it differs from another replica, while no majority agrees with it. Otherwise absent. */
+  readonly divergedAtIndex?: number | undefined;
 }
 
 /** The states of the work under `lead()`. With several `lead()` calls, the earliest state in this list is reported. */

@@ -14,6 +14,7 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...withoutWork(nodes),
     ...notCounting(nodes),
     ...silentLearners(nodes),
+    ...diverged(nodes),
   ];
 }
 
@@ -116,6 +117,14 @@ function silentLearners(nodes: readonly NodeReport[]): readonly string[] {
   return (nodes.find(({ isLeader }) => isLeader)?.replica?.members ?? [])
     .filter(({ id, role, isActive }) => role !== 'voter' && !isActive && !nodes.some((node) => node.id === id))
     .map(({ id, role }) => `the ${role === 'learner' ? role : 'staging member'} ${id} is silent: start or remove it`);
+}
+
+function diverged(nodes: readonly NodeReport[]): readonly string[] {
+  return nodes.flatMap(({ id, replica }) =>
+    replica?.divergedAtIndex === undefined
+      ? []
+      : `${id} differs from other replicas at entry ${replica.divergedAtIndex}: see "A replica differs" in docs/operations/recovery.md`,
+  );
 }
 
 function listed(voters: readonly NodeId[] | undefined): string {

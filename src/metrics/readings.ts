@@ -132,6 +132,16 @@ const VALUES: readonly MetricReading[] = [
     help: 'Index of the last entry that this replica has applied.',
     read: ({ replica }) => replica?.appliedIndex,
   },
+  {
+    name: 'graft_replica_verified_index',
+    help: 'Index of the last entry at which the checksums of this replica agreed with a majority.',
+    read: ({ replica }) => replica?.verifiedIndex,
+  },
+  {
+    name: 'graft_replica_diverged_index',
+    help: 'Index of an entry at which this replica differs from others, while no majority agrees with it; otherwise 0.',
+    read: ({ replica }) => replica && (replica.divergedAtIndex ?? 0),
+  },
 ];
 
 /** An enum as a gauge: 1 for the current value and 0 for the others. */

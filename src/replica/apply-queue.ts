@@ -11,6 +11,8 @@ export interface ApplyQueueDeps {
   readonly group: RaftGroup;
   readonly log: ReplicaLog;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
+  /** Called after each entry and each restored snapshot, before the state changes again. Must not throw. */
+  readonly onApplied?: (index: LogIndex) => void;
   /** An entry could not be read or applied, or a snapshot could not be restored. Nothing is applied after that. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -208,6 +210,7 @@ export class ApplyQueue {
   #endEntry(index: LogIndex): void {
     this.#steps = undefined;
     this.#applied = index;
+    this.#deps.onApplied?.(index);
     if (this.#afterEntry.length > 0) for (const { run } of this.#afterEntry.splice(0)) run();
   }
 

@@ -9,6 +9,7 @@ import {
   numberIn,
   type OptionGroup,
   type OptionTable,
+  ofType,
   oneOf,
   orNull,
 } from '../base/options.js';
@@ -85,6 +86,16 @@ export interface ReplicationOptions {
    * Default `lease`.
    */
   readonly reads?: 'lease' | 'quorum' | undefined;
+  /**
+   * False to accept proposals only while this replica leads. Otherwise they reject with `NOT_LEADER`, and a command that
+   * it has appended is never sent on to the next leader. Reads are still forwarded. Default true.
+   */
+  readonly forward?: boolean | undefined;
+  /**
+   * False to keep this replica out of the comparison that finds diverged replicas. Only for a state machine whose results
+   * are meant to differ between replicas. Default true.
+   */
+  readonly compareChecksums?: boolean | undefined;
   /** As for `Node`. Default 5000. */
   readonly drainTimeoutMs?: number | undefined;
   /** Receives changes of leadership, and errors that no call could throw. */
@@ -123,6 +134,8 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
   readonly timeoutMs: number;
   readonly snapshotAfterBytes: number;
   readonly reads: 'lease' | 'quorum';
+  readonly forward: boolean;
+  readonly compareChecksums: boolean;
 }
 
 export const MAX_KEPT_SNAPSHOTS = 1_000;
@@ -143,6 +156,8 @@ const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   snapshotAfterBytes: numberIn(1, Number.POSITIVE_INFINITY, 'bytes, at least 1'),
   keepSnapshots: integerIn(1, MAX_KEPT_SNAPSHOTS),
   reads: oneOf('lease', 'quorum'),
+  forward: oneOf(true, false),
+  compareChecksums: oneOf(true, false),
   drainTimeoutMs: true,
   handler: true,
   logger: true,
@@ -174,6 +189,7 @@ export function parseReplicaOptions<Command, Result>(
     throw new GraftError('INVALID_OPTION', `machine is ${describe(machine)}: it has no method ${missing}()`);
   }
   checkSynchronous(machine, codec);
+  checkVersioning(machine);
   if (!['openChannel', 'openPeerChannel'].some((method) => typeof Object(rpc)[method] === 'function')) {
     const text =
       'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver or an HttpRpcDriver';
@@ -215,6 +231,8 @@ export function parseReplicaOptions<Command, Result>(
     timeoutMs,
     snapshotAfterBytes,
     reads,
+    forward: options.forward ?? true,
+    compareChecksums: options.compareChecksums ?? true,
   };
 }
 
@@ -288,6 +306,12 @@ function parseReplicaCluster(
   if (cluster.voters === undefined) throw refuse('has no voters, and join is not given');
   const { name, voters = [] } = parseCluster({ name: cluster.name, voters: cluster.voters });
   return { name, voters };
+}
+
+function checkVersioning({ machineVersion, stateChecksum }: StateMachine<never, unknown>): void {
+  if (machineVersion !== undefined) checkValue('machine.machineVersion', machineVersion, integerIn(1, 2 ** 32 - 1));
+  if (stateChecksum !== undefined)
+    checkValue('machine.stateChecksum', stateChecksum, ofType('function', 'give a method'));
 }
 
 /** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */

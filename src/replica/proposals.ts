@@ -7,6 +7,7 @@ import { ProposalQueue } from '../core/replication/recent-proposals.js';
 import { instantOf } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
+import type { ReplicaComparison } from './comparison.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, CommandOutcome, ProposalOutcome } from './replicated-state.js';
@@ -14,6 +15,9 @@ import type { AppliedProposal, CommandOutcome, ProposalOutcome } from './replica
 export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly reads: Reads;
+  readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
+  /** False if only the leader accepts proposals (rule 44, requests). */
+  readonly forward: boolean;
 }
 
 /** Commands that will share a proposal, and their callers. */
@@ -185,8 +189,15 @@ export class Proposals<Result> {
     // Checked on every attempt: this replica may have reconnected to a server with a smaller limit.
     const length = bytesOf(proposal.batch.commands);
     if (length > channel.maxDataBytes) return tooLarge(length, channel.maxDataBytes);
-    if (!group.elector.isLeader(instantOf(clock))) return forwardToLeader(this.#deps, proposal);
-    return this.#appender.accept(proposal.batch);
+    if (group.elector.isLeader(instantOf(clock))) return this.#appender.accept(proposal.batch);
+    if (this.#deps.forward) return forwardToLeader(this.#deps, proposal);
+    // A proposal that this replica has appended stays pending after this error, since the next leader may commit it.
+    const { leader, settings } = group.elector;
+    if (leader === undefined || leader === settings.id) return 'noLeader';
+    return new GraftError(
+      'NOT_LEADER',
+      `replica ${settings.id} does not forward proposals, and the leader is ${leader}: propose there`,
+    );
   }
 }
 
@@ -222,6 +233,7 @@ class ProposalAppender {
     if (this.#accepted.has(batch)) return 'sent';
     // The command waits for the next leader (rule 25, transfer).
     if (group.isTransferring) return 'noLeader';
+    if (this.#deps.comparison.awaitsVersions) return 'noLeader';
     if (group.replicator?.isFull || this.#unapplied.isFull(queue.applied)) return busy();
     this.#accepted.add({ origin: batch.origin, serial: batch.serial });
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
@@ -234,8 +246,8 @@ class ProposalAppender {
 
   #appendGroup(): void {
     if (this.#group.length === 0) return;
-    const { clock, group, loop } = this.#deps;
-    const payloads = encodeCommandBatches(this.#group, Math.floor(clock.wallMs()));
+    const { clock, group, loop, comparison } = this.#deps;
+    const payloads = encodeCommandBatches(this.#group, Math.floor(clock.wallMs()), comparison.takeReset());
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     this.#group = [];
     this.#groupBytes = 0;

@@ -3,7 +3,7 @@ import type { WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { type PostedRaftInput, type RaftEffect, RaftGroup, type RaftOutcome } from '../core/raft/raft-group.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
-import type { ReplicaMessage } from '../core/replication/messages.js';
+import type { Comparison, ReplicaMessage } from '../core/replication/messages.js';
 import { watchForStall } from '../node/log-writer.js';
 import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
@@ -12,6 +12,7 @@ import { untilAborted, within } from '../runtime/timeouts.js';
 import { administer } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
+import { ReplicaComparison } from './comparison.js';
 import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
 import { ReplicaPeers } from './peers.js';
@@ -52,6 +53,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
   readonly #state: ReplicatedState<Command, Result>;
+  readonly #comparison: ReplicaComparison;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
   readonly #hardStateWrites: HardStateWrite[] = [];
@@ -123,8 +125,20 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       group,
       receive: (message) => this.#receive(message),
     });
-    const state = new ReplicatedState(options.machine, options.codec, (proposal) => this.proposals.applied(proposal));
-    const queue = new ApplyQueue({ clock, group, log, state, onFailure });
+    const state = new ReplicatedState(
+      options.machine,
+      options.codec,
+      (proposal) => this.proposals.applied(proposal),
+      reporter.report,
+    );
+    const queue = new ApplyQueue({
+      clock,
+      group,
+      log,
+      state,
+      onFailure,
+      onApplied: (index) => this.#comparison.applied(index),
+    });
     const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs };
     this.#group = group;
     this.#peers = new ReplicaPeers({ ...deps, rpc, joinAddresses: options.joinAddresses });
@@ -135,7 +149,13 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#state = state;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
-    this.proposals = new Proposals({ ...deps, reads: this.reads });
+    this.#comparison = new ReplicaComparison({ ...deps, onFailure }, options.compareChecksums);
+    this.proposals = new Proposals({
+      ...deps,
+      reads: this.reads,
+      comparison: this.#comparison,
+      forward: options.forward,
+    });
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes);
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotSender = new SnapshotSender(deps);
@@ -156,6 +176,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       commitIndex: replicator?.commitIndex ?? appliedIndex,
       appliedIndex,
       ...this.#group.membership(this.now()),
+      ...this.#comparison.status,
     };
     const { voters, size } = this.elector.electorate;
     return { ...super.status(), voters, size, replica };
@@ -192,8 +213,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       case 'refusal':
         this.proposals.receive(message);
         return;
-      case 'readRequest':
       case 'readAnswer':
+        if (message.comparison === undefined) this.reads.receive(message);
+        else this.#onComparison(message.comparison);
+        return;
+      case 'readRequest':
       case 'readRound':
       case 'readRoundAnswer':
         this.reads.receive(message);
@@ -217,6 +241,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       default:
         this.loop.post({ kind: 'logMessage', message });
     }
+  }
+
+  #onComparison(message: Comparison): void {
+    const wasWaiting = this.#comparison.awaitsVersions;
+    this.#comparison.receive(message);
+    if (wasWaiting && !this.#comparison.awaitsVersions) this.proposals.leaderChanged();
   }
 
   logWritten(write: WriteNumber): void {
@@ -302,6 +332,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.leadershipTransfer.expired();
         return;
       case 'leaderChange':
+        void Promise.resolve().then(() => this.#comparison.leaderChanged());
         this.proposals.leaderChanged();
         this.reads.leaderChanged();
         this.members.leaderChanged();
@@ -353,7 +384,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   #restore({ snapshot }: LogContent): void {
-    if (snapshot !== undefined) void this.queue.replace(snapshot.index, () => this.#state.restore(snapshot.state));
+    if (snapshot !== undefined)
+      void this.queue.replace(snapshot.index, () => this.#state.restore(snapshot.state, snapshot.index));
   }
 
   // ---------------------------------------------------------------- shutdown
@@ -396,6 +428,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   #stopServing(): Promise<void> {
     this.#phase = 'stopped';
     this.proposals.close();
+    this.#comparison.close();
     this.reads.close();
     this.members.close();
     this.queue.close(

@@ -82,6 +82,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    * @returns the result of `apply` on this replica. Rejects with the error that `apply` throws.
    * @throws GraftError `NO_LEADER` or `BUSY` when the command will not be applied, so that it can be retried;
    *   `OUTCOME_UNKNOWN` when it may be applied later, or may have been; `COMMAND_TOO_LARGE`; `INVALID_VALUE`;
+   *   `NOT_LEADER` on a follower with `forward: false`;
    *   `NODE_CLOSED`; the reason of `options.signal` when that aborts, after which the command may be applied, too.
    */
   propose(command: Command, options?: Waiting): Promise<Result> {

@@ -3,7 +3,14 @@ import type { SeatList } from '../core/membership/seats.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
-import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, splitChunks } from '../wire/replica/codec.js';
+import {
+  decodeCommandBatch,
+  decodeStateHeader,
+  encodeStateHeader,
+  machineVersionIn,
+  splitChunks,
+} from '../wire/replica/codec.js';
+import { Checksums } from './checksums.js';
 import type { CommandCodec, StateMachine } from './state-machine.js';
 import { describeRefused, isThenable, tagOf, toBytes } from './state-machine.js';
 
@@ -33,6 +40,11 @@ interface RunningEntry<Result> {
 
 /** The state that all replicas share: the user's state machine, and what is needed to give it each command exactly once. */
 export class ReplicatedState<Command, Result> {
+  readonly checksums: Checksums;
+  /** The version that the state machine declares (rule 46, machine versions). */
+  readonly codeVersion: number;
+  readonly #declaresVersion: boolean;
+  #machineVersion = 1;
   readonly #machine: StateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
@@ -43,26 +55,46 @@ export class ReplicatedState<Command, Result> {
   /** The newest configuration in an entry. Snapshots include it, since they replace the entries (rule 28, snapshots). */
   #voters: SeatList | undefined;
 
-  /** @param onApplied receives the outcome of every entry that has commands. */
+  /**
+   * @param onApplied receives the outcome of every entry that has commands.
+   * @param report receives errors that stop nothing.
+   */
   constructor(
     machine: StateMachine<Command, Result>,
     codec: CommandCodec<Command>,
     onApplied: (proposal: AppliedProposal<Result>) => void,
+    report: (error: GraftError) => void = () => undefined,
   ) {
+    this.checksums = new Checksums(machine, report);
+    this.codeVersion = machine.machineVersion ?? 1;
+    this.#declaresVersion = machine.machineVersion !== undefined;
     this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
   }
 
+  /** The version in effect. It never exceeds {@link codeVersion}. */
+  get machineVersion(): number {
+    return this.#machineVersion;
+  }
+
+  get hasCommands(): boolean {
+    return this.#commandIndex > 0;
+  }
+
   /**
    * Applies the next entry. Yields between two commands whenever `mustPause` returns true.
    * @throws GraftError `COMMAND_UNREADABLE` when a command cannot be decoded. The replica has to stop then, since the
-   *   others have applied it.
+   *   others have applied it. Likewise `MACHINE_TOO_OLD`.
    */
   *apply({ index, payload, voters }: LogEntry, mustPause: () => boolean): Generator<void> {
     this.#voters = voters ?? this.#voters;
     if (payload.length === 0) return;
-    const { origin, serial, appliedIndex, timeMs, commands } = read({ decode: decodeCommandBatch }, payload, index);
+    const version = machineVersionIn(payload);
+    if (version !== undefined) return this.requireVersion(version, `entry ${index}`);
+    const batch = read({ decode: decodeCommandBatch }, payload, index);
+    const { origin, serial, appliedIndex, timeMs, commands } = batch;
+    if (batch.resetsChecksum === true) this.checksums.reset(index);
     const id = { origin, serial };
     const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
     // If the proposer has applied the earlier duplicate, it has the result already, and ignores this one.
@@ -84,6 +116,8 @@ export class ReplicatedState<Command, Result> {
       commandIndex: this.#commandIndex,
       recentProposals: this.#recent.all(),
       voters: this.#voters,
+      machineVersion: this.#machineVersion,
+      outcomes: this.checksums.outcomes,
     };
     const chunks = captureChunks(this.#machine);
     return (function* () {
@@ -92,17 +126,36 @@ export class ReplicatedState<Command, Result> {
     })();
   }
 
-  /** Replaces the state by one that was captured. Returns and throws as {@link restoreChunks} does. */
-  restore(state: Uint8Array): Promise<unknown> | undefined {
+  /**
+   * Replaces the state by one that was captured after the entry `index`. Returns and throws as {@link restoreChunks} does.
+   * @throws GraftError `MACHINE_TOO_OLD`, before anything has changed.
+   */
+  restore(state: Uint8Array, index: LogIndex = 0): Promise<unknown> | undefined {
     const chunks = splitChunks(state);
-    const { timeMs, commandIndex, recentProposals, voters } = decodeStateHeader(
-      chunks.next().value ?? new Uint8Array(),
-    );
+    const {
+      timeMs,
+      commandIndex,
+      recentProposals,
+      voters,
+      machineVersion = 1,
+      outcomes,
+    } = decodeStateHeader(chunks.next().value ?? new Uint8Array());
+    this.requireVersion(machineVersion, `the snapshot of entry ${index}`);
+    this.checksums.restore(outcomes, index);
     this.#timeMs = timeMs;
     this.#commandIndex = commandIndex;
     this.#voters = voters;
     this.#recent = new RecentProposals(recentProposals);
     return restoreChunks(this.#machine, chunks);
+  }
+
+  /** Puts a version into effect. @throws GraftError `MACHINE_TOO_OLD`. */
+  protected requireVersion(version: number, source: string): void {
+    if (version > this.codeVersion) {
+      const text = `${source} needs machineVersion ${version}, and this code has ${this.codeVersion}`;
+      throw new GraftError('MACHINE_TOO_OLD', `${text}. Nothing is lost: start the newer code on the same directory`);
+    }
+    this.#machineVersion = Math.max(this.#machineVersion, version);
   }
 
   /** Continues with the commands of an entry. Returns false if it has paused before the last one. */
@@ -119,11 +172,16 @@ export class ReplicatedState<Command, Result> {
     const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
     const command = read(this.#codec, given, entry);
     this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
+    const index = this.#commandIndex;
+    const timeMs = this.#timeMs;
+    const context = this.#declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
     try {
-      const result = this.#machine.apply(command, { index: this.#commandIndex, timeMs: this.#timeMs });
+      const result = this.#machine.apply(command, context);
       if (isThenable(result)) refuse(result);
+      this.checksums.add(false, result);
       return { kind: 'applied', result };
     } catch (error) {
+      this.checksums.add(true, error);
       return { kind: 'threw', error };
     }
   }

@@ -272,7 +272,7 @@ export class SnapshotReceiver {
     const { log, loop, queue, state } = this.#deps;
     const { term, index } = snapshot;
     await log.saveSnapshot(snapshot);
-    await queue.replace(index, () => state.restore(snapshot.state));
+    await queue.replace(index, () => state.restore(snapshot.state, index));
     loop.post({ kind: 'installed', last: { term, index }, voters: votersIn(snapshot.state) });
   }
 

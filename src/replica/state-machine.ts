@@ -12,6 +12,11 @@ export interface Entry {
    * `Date.now()`, which differs between replicas.
    */
   readonly timeMs: number;
+  /**
+   * The version that is in effect for this command. Below a version that has changed `apply`, behave as the older code
+   * does. Absent unless the machine declares {@link StateMachine.machineVersion}.
+   */
+  readonly machineVersion?: number | undefined;
 }
 
 /**
@@ -20,6 +25,19 @@ export interface Entry {
  * outside.
  */
 export interface StateMachine<Command, Result> {
+  /**
+   * The version of this code: an integer from 1, which is the default. Raise it when `apply` learns a command, or treats
+   * one differently. It takes effect once all members have it. From then on, code with a lower version stops with
+   * `MACHINE_TOO_OLD` before it applies anything more.
+   */
+  readonly machineVersion?: number | undefined;
+
+  /**
+   * Returns a number that is equal on replicas with equal states. It is called after every entry, so keep a running value
+   * instead of reading the whole state. Raise {@link machineVersion} when its formula changes.
+   */
+  stateChecksum?(): number;
+
   /**
    * Applies a command synchronously: a promise as the result is rejected. The replica that proposed it gets the result, or
    * the error that this throws. After an error the state must be unchanged.

@@ -8,3 +8,8 @@ test('a replica with other voters is not told to change them one at a time, whic
       'the list of the first start',
   ]);
 });
+
+test('a replica that differs from others is a problem', () => {
+  const replica = { id: 'a', voters: ['a'], replica: { counts: true, divergedAtIndex: 7 } };
+  expect(troublesOf([replica], ['a'])).toEqual([expect.stringContaining('a differs from other replicas at entry 7')]);
+});

@@ -27,6 +27,7 @@ const REPLICA_FLAGS = {
     help: 'lease; or quorum, which does not rely on clocks and costs a round trip',
     default: 'lease',
   },
+  'no-forward': { help: 'accept writes only while this node leads; otherwise respond 503 NOT_LEADER' },
   'keep-snapshots': { value: 'N', help: 'snapshot files to keep in DIR, for graft snapshot restore', default: '1' },
   'allow-step-down': NODE_FLAGS['allow-step-down'],
   'allow-admin': { help: 'let graft members change the members, and graft snapshot save take backups' },
@@ -152,6 +153,7 @@ function readReplicaFlags(flags: FlagValues) {
     priority: flags.count('priority', { min: 1, max: 255 }),
     keepSnapshots: flags.count('keep-snapshots', { min: 1, max: MAX_KEPT_SNAPSHOTS }),
     reads,
+    forward: !flags.switch('no-forward'),
   } as const;
 }
 

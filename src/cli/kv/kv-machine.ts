@@ -39,6 +39,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult> {
     return { outcome: isChanged ? 'changed' : 'noSuchKey', version: this.values.get(key)?.version };
   }
 
+  stateChecksum(): number {
+    return this.#map.stateChecksum();
+  }
+
   snapshot(): Iterable<Uint8Array> {
     return this.#map.snapshot();
   }

@@ -78,6 +78,8 @@ export interface CommandBatch extends RequestId {
   readonly timeMs: number;
   /** In the order in which they are applied. */
   readonly commands: readonly Uint8Array[];
+  /** Set by the leader: the checksum of outcomes begins again with this entry (rule 47, checksums). */
+  readonly resetsChecksum?: boolean | undefined;
 }
 
 /** Asks the leader to append commands. The only response is the entry itself, which every replica applies. */
@@ -125,6 +127,29 @@ export interface ReadRoundAnswer {
 export interface ReadAnswer extends RequestId {
   readonly kind: 'readAnswer';
   readonly index: LogIndex;
+  /** Travels in an answer to no request, which release 03c27d7 ignores. It would report a new kind of message. */
+  readonly comparison?: Comparison | undefined;
+}
+
+/** A replica's checksums after an entry (rule 47, checksums). */
+export interface Checksum {
+  readonly index: LogIndex;
+  readonly outcomes: number;
+  /** 0 if the state machine offers none. */
+  readonly state: number;
+}
+
+/** Asks a member for its machine version and its checksums at the listed indexes, or answers that. */
+export interface Comparison {
+  readonly from: NodeId;
+  readonly round: number;
+  readonly isAnswer: boolean;
+  /** The version of the sender's code (rule 46, machine versions). */
+  readonly machineVersion: number;
+  /** The entry with which the sender's checksum of outcomes began. */
+  readonly since: LogIndex;
+  /** In ascending order. An answer leaves out those that its sender does not have. */
+  readonly checksums: readonly Checksum[];
 }
 
 /**

@@ -1,3 +1,4 @@
+import { hashNumber, mixChecksum } from '../checksums.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 
 /** A change of a map. Without `value` the key is removed. */
@@ -25,6 +26,8 @@ export interface MapChange<Value> {
 export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolean> {
   readonly #values = new Map<string, VersionedValue<Value>>();
   readonly #changed: (change: MapChange<Value>) => void;
+  /** The exclusive or of {@link checksumOf} over all keys. */
+  #checksum = 0;
 
   /** @param changed receives each change, in order. Must not throw. */
   constructor(changed: (change: MapChange<Value>) => void) {
@@ -42,8 +45,16 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
     if (value === undefined) {
       if (!this.#values.delete(key)) return false;
     } else this.#values.set(key, { value: frozen(value), version: index });
+    const hash = hashKey(key);
+    if (before !== undefined) this.#checksum ^= checksumOf(hash, before.version);
+    if (value !== undefined) this.#checksum ^= checksumOf(hash, index);
     this.#changed({ key, value });
     return true;
+  }
+
+  /** Covers keys and versions. A version names the command that has set the value, which nothing can change afterwards. */
+  stateChecksum(): number {
+    return this.#checksum;
   }
 
   /** The values are frozen, so only the list of them is copied. */
@@ -55,16 +66,31 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
   restore(chunks: Iterable<Uint8Array>): void {
     const before = new Map(this.#values);
     this.#values.clear();
+    this.#checksum = 0;
     for (const chunk of chunks) {
       const values: readonly StoredValue<Value>[] = JSON.parse(new TextDecoder().decode(chunk));
       for (const [key, value, version] of values) {
         this.#values.set(key, { value: frozen(value), version });
+        this.#checksum ^= checksumOf(hashKey(key), version);
         if (before.get(key)?.version !== version) this.#changed({ key, value });
         before.delete(key);
       }
     }
     for (const key of before.keys()) this.#changed({ key, value: undefined });
   }
+}
+
+// Replicas of different releases compare these checksums, so the formulas must never change.
+
+/** FNV-1a. */
+function hashKey(key: string): number {
+  let hash = 0x811c_9dc5 | 0;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
+  return hash;
+}
+
+function checksumOf(keyHash: number, version: number): number {
+  return mixChecksum(keyHash, hashNumber(version));
 }
 
 type StoredValue<Value> = readonly [key: string, value: Value, version: number];

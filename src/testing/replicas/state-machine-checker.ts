@@ -86,6 +86,8 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
       by,
       inner,
       index: 0,
+      machineVersion: inner.machineVersion,
+      ...(inner.stateChecksum && { stateChecksum: inner.stateChecksum.bind(inner) }),
       apply: (command, entry) => this.#apply(checked, command, entry),
       snapshot: () => withIndex(checked.index, inner.snapshot()),
       restore: (chunks) => this.#restore(checked, [...chunks]),
@@ -145,7 +147,7 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
     checked.index = index;
     if (first === undefined) {
       const state = this.#stateOf(inner);
-      this.#applied.set(index, { by, copy, entry: { index, timeMs }, command, result, state });
+      this.#applied.set(index, { by, copy, entry: { ...entry }, command, result, state });
       this.lastIndex = Math.max(this.lastIndex, index);
       this.counts.commands += 1;
     } else if (command !== first.command) {

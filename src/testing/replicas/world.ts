@@ -25,7 +25,8 @@ export interface ReplicaView {
 export type ReplicaObservers = Observers<ReplicaEvent, ReplicaView>;
 
 /** Errors that no injected fault can cause. */
-const IMPOSSIBLE_ERRORS = /INTERNAL|ENTRIES_LOST|HANDLER_FAILED|SECOND_LEADER|STATE_MACHINE_FAILED/;
+const IMPOSSIBLE_ERRORS =
+  /INTERNAL|ENTRIES_LOST|HANDLER_FAILED|SECOND_LEADER|STATE_MACHINE_FAILED|REPLICA_DIVERGED|REPLICAS_DIFFER/;
 
 export const NO_IMPOSSIBLE_ERROR: InvariantOf<ReplicaEvent, ReplicaView> = {
   name: 'no impossible error',

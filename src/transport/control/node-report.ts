@@ -134,6 +134,9 @@ const readReplica = objectWith<ReplicaStatus>({
   lastIndex: count,
   commitIndex: count,
   appliedIndex: count,
+  machineVersion: lenient(count),
+  verifiedIndex: lenient(count),
+  divergedAtIndex: lenient(count),
 });
 
 const readReport = objectWith<Omit<NodeReport, 'replica' | 'allowAdmin' | 'roundTripMs'>>({

@@ -152,11 +152,16 @@ export function bytesOf(commands: readonly Uint8Array[]): number {
 }
 
 /** Encodes batches as the payloads of entries, with the leader's time. They share one block of memory. */
-export function encodeCommandBatches(batches: readonly CommandBatch[], timeMs: number): readonly Uint8Array[] {
+export function encodeCommandBatches(
+  batches: readonly CommandBatch[],
+  timeMs: number,
+  resetsFirst = false,
+): readonly Uint8Array[] {
   const writer = new WireWriter();
   writer.reserve(batches.reduce((sum, { commands }) => sum + bytesOf(commands) + FIELDS_BYTES, 0));
-  const ends = batches.map(({ origin, serial, appliedIndex, commands }) => {
-    return wire.writeCommandBatch(writer, { origin, serial, appliedIndex, timeMs, commands }).pos;
+  const ends = batches.map(({ origin, serial, appliedIndex, commands }, at) => {
+    const resetsChecksum = resetsFirst && at === 0;
+    return wire.writeCommandBatch(writer, { origin, serial, appliedIndex, timeMs, commands, resetsChecksum }).pos;
   });
   const { buffer, byteOffset } = writer.payload();
   return ends.map((end, at) => {
@@ -180,6 +185,28 @@ function fillEmptyBatch({ commands }: { readonly commands: Uint8Array[] }): void
   if (commands.length === 0) commands.push(new Uint8Array());
 }
 
+// ---------------------------------------------------------------- machine versions
+
+/** A tag with wire type 7, which protobuf does not have. Release 03c27d7 stops at it, and would skip a new field. */
+const VERSION_TAG = 0x7f;
+const VERSION_BYTES = 5;
+
+/**
+ * Encodes a machine version above 1 (rule 46, machine versions). It is the whole payload of the entry that raises the
+ * version, and precedes the header of later snapshots.
+ */
+export function encodeMachineVersion(version: number): Uint8Array {
+  const bytes = Buffer.alloc(VERSION_BYTES, VERSION_TAG);
+  bytes.writeUInt32BE(version, 1);
+  return bytes;
+}
+
+/** Returns the version at the start of a payload or a header, if there is one. */
+export function machineVersionIn(bytes: Uint8Array): number | undefined {
+  if (bytes[0] !== VERSION_TAG || bytes.length < VERSION_BYTES) return undefined;
+  return Buffer.from(bytes.subarray(0, VERSION_BYTES)).readUInt32BE(1);
+}
+
 // ---------------------------------------------------------------- snapshot state
 
 /** The library's own part of a snapshot. */
@@ -190,17 +217,25 @@ export interface StateHeader {
   readonly recentProposals: readonly RememberedProposal[];
   /** The latest configuration in the entries up to this point, if there is one. */
   readonly voters: SeatList | undefined;
+  /** The machine version in effect. Default 1. */
+  readonly machineVersion?: number | undefined;
+  /** The checksum of all outcomes from the entry `since` on. Absent in snapshots of release 03c27d7. */
+  readonly outcomes?: { readonly since: number; readonly value: number } | undefined;
 }
 
 /** Encodes the first chunk of a snapshot's state. */
-export function encodeStateHeader(header: StateHeader): Uint8Array {
+export function encodeStateHeader({ machineVersion = 1, ...header }: StateHeader): Uint8Array {
   const voters = header.voters && toWireList(header.voters);
-  return wire.writeStateHeader(new WireWriter(), { ...header, voters }).payload();
+  const fields = wire.writeStateHeader(new WireWriter(), { ...header, voters }).payload();
+  return machineVersion === 1 ? fields : Buffer.concat([encodeMachineVersion(machineVersion), fields]);
 }
 
 export function decodeStateHeader(chunk: Uint8Array): StateHeader {
-  const header = wire.checkStateHeader('state', wire.readStateHeader(new WireReader(chunk)));
-  return { ...header, voters: header.voters && fromWireList('state', header.voters) };
+  const machineVersion = machineVersionIn(chunk);
+  const fields = machineVersion === undefined ? chunk : chunk.subarray(VERSION_BYTES);
+  const header = wire.checkStateHeader('state', wire.readStateHeader(new WireReader(fields)));
+  const voters = header.voters && fromWireList('state', header.voters);
+  return { ...header, voters, ...(machineVersion !== undefined && { machineVersion }) };
 }
 
 /** Returns the latest configuration in the entries that a snapshot covers, if there is one. */

@@ -343,9 +343,11 @@ export function checkRestart(what: string, m: RawRestart) {
 
 export interface CommandBatch {
   origin: number; serial: number; appliedIndex: number; timeMs: number; commands: readonly Uint8Array[];
+  resetsChecksum?: boolean | undefined;
 }
 export interface RawCommandBatch {
   origin: WireInteger; serial: WireInteger; appliedIndex: WireInteger; timeMs: WireInteger; commands: Uint8Array[];
+  resetsChecksum: boolean;
 }
 export function writeCommandBatch(w: WireWriter, m: CommandBatch): WireWriter {
   if (m.origin) w.tag(8).integer(m.origin);
@@ -353,10 +355,11 @@ export function writeCommandBatch(w: WireWriter, m: CommandBatch): WireWriter {
   if (m.appliedIndex) w.tag(24).integer(m.appliedIndex);
   if (m.timeMs) w.tag(32).integer(m.timeMs);
   for (const each of m.commands) w.tag(42).bytes(each);
+  if (m.resetsChecksum) w.tag(64).bool(m.resetsChecksum);
   return w;
 }
 export function readCommandBatch(r: WireReader, m?: RawCommandBatch): RawCommandBatch {
-  m ??= { origin: 0, serial: 0, appliedIndex: 0, timeMs: 0, commands: [] };
+  m ??= { origin: 0, serial: 0, appliedIndex: 0, timeMs: 0, commands: [], resetsChecksum: false };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.origin = r.integer();
@@ -364,6 +367,7 @@ export function readCommandBatch(r: WireReader, m?: RawCommandBatch): RawCommand
     else if (tag === 24) m.appliedIndex = r.integer();
     else if (tag === 32) m.timeMs = r.integer();
     else if (tag === 42) m.commands.push(r.bytes());
+    else if (tag === 64) m.resetsChecksum = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -372,7 +376,7 @@ export function checkCommandBatch(what: string, m: RawCommandBatch) {
   return {
     origin: readInteger(what, 'Origin', m.origin), serial: readInteger(what, 'Serial', m.serial),
     appliedIndex: readInteger(what, 'AppliedIndex', m.appliedIndex), timeMs: readInteger(what, 'TimeMs', m.timeMs),
-    commands: m.commands,
+    commands: m.commands, ...(m.resetsChecksum ? { resetsChecksum: m.resetsChecksum } : undefined),
   };
 }
 
@@ -1047,21 +1051,25 @@ export function checkReadRoundAnswer(what: string, m: RawReadRoundAnswer) {
   };
 }
 
-export interface ReadAnswer { origin: number; serial: number; index: number }
-export interface RawReadAnswer { origin: WireInteger; serial: WireInteger; index: WireInteger }
+export interface ReadAnswer { origin: number; serial: number; index: number; comparison?: Comparison | undefined }
+export interface RawReadAnswer {
+  origin: WireInteger; serial: WireInteger; index: WireInteger; comparison: RawComparison | undefined;
+}
 export function writeReadAnswer(w: WireWriter, m: ReadAnswer): WireWriter {
   if (m.origin) w.tag(8).integer(m.origin);
   if (m.serial) w.tag(16).integer(m.serial);
   if (m.index) w.tag(24).integer(m.index);
+  if (m.comparison) writeComparison(w.begin(34), m.comparison).ldelim();
   return w;
 }
 export function readReadAnswer(r: WireReader, m?: RawReadAnswer): RawReadAnswer {
-  m ??= { origin: 0, serial: 0, index: 0 };
+  m ??= { origin: 0, serial: 0, index: 0, comparison: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.origin = r.integer();
     else if (tag === 16) m.serial = r.integer();
     else if (tag === 24) m.index = r.integer();
+    else if (tag === 34) m.comparison = r.nested(readComparison, m.comparison);
     else r.skipField(tag);
   }
   return m;
@@ -1070,6 +1078,71 @@ export function checkReadAnswer(what: string, m: RawReadAnswer) {
   return {
     kind: 'readAnswer' as const, origin: readInteger(what, 'Origin', m.origin),
     serial: readInteger(what, 'Serial', m.serial), index: readInteger(what, 'Index', m.index),
+    ...(m.comparison ? { comparison: checkComparison(what, m.comparison) } : undefined),
+  };
+}
+
+export interface Comparison {
+  from: string; round: number; isAnswer: boolean; machineVersion: number; since: number; checksums: readonly Checksum[];
+}
+export interface RawComparison {
+  from: string; round: WireInteger; isAnswer: boolean; machineVersion: WireInteger; since: WireInteger;
+  checksums: RawChecksum[];
+}
+export function writeComparison(w: WireWriter, m: Comparison): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.round) w.tag(16).integer(m.round);
+  if (m.isAnswer) w.tag(24).bool(m.isAnswer);
+  if (m.machineVersion) w.tag(32).integer(m.machineVersion);
+  if (m.since) w.tag(40).integer(m.since);
+  for (const each of m.checksums) writeChecksum(w.begin(50), each).ldelim();
+  return w;
+}
+export function readComparison(r: WireReader, m?: RawComparison): RawComparison {
+  m ??= { from: '', round: 0, isAnswer: false, machineVersion: 0, since: 0, checksums: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 16) m.round = r.integer();
+    else if (tag === 24) m.isAnswer = r.bool();
+    else if (tag === 32) m.machineVersion = r.integer();
+    else if (tag === 40) m.since = r.integer();
+    else if (tag === 50) m.checksums.push(r.nested(readChecksum, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkComparison(what: string, m: RawComparison) {
+  return {
+    from: readId(what, 'From', m.from), round: readInteger(what, 'Round', m.round), isAnswer: m.isAnswer,
+    machineVersion: readPositive(what, 'MachineVersion', m.machineVersion), since: readInteger(what, 'Since', m.since),
+    checksums: m.checksums.map((each) => checkChecksum(what, each)),
+  };
+}
+
+export interface Checksum { index: number; outcomes: number; state: number }
+export interface RawChecksum { index: WireInteger; outcomes: WireInteger; state: WireInteger }
+export function writeChecksum(w: WireWriter, m: Checksum): WireWriter {
+  if (m.index) w.tag(8).integer(m.index);
+  if (m.outcomes) w.tag(16).integer(m.outcomes);
+  if (m.state) w.tag(24).integer(m.state);
+  return w;
+}
+export function readChecksum(r: WireReader, m?: RawChecksum): RawChecksum {
+  m ??= { index: 0, outcomes: 0, state: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.index = r.integer();
+    else if (tag === 16) m.outcomes = r.integer();
+    else if (tag === 24) m.state = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkChecksum(what: string, m: RawChecksum) {
+  return {
+    index: readInteger(what, 'Index', m.index), outcomes: readInteger(what, 'Outcomes', m.outcomes),
+    state: readInteger(what, 'State', m.state),
   };
 }
 
@@ -1178,25 +1251,29 @@ export function checkSnapshotFile(what: string, m: RawSnapshotFile) {
 
 export interface StateHeader {
   timeMs: number; recentProposals: readonly RecentProposal[]; voters?: SeatList | undefined; commandIndex: number;
+  outcomes?: OutcomeChecksum | undefined;
 }
 export interface RawStateHeader {
   timeMs: WireInteger; recentProposals: RawRecentProposal[]; voters: RawSeatList | undefined; commandIndex: WireInteger;
+  outcomes: RawOutcomeChecksum | undefined;
 }
 export function writeStateHeader(w: WireWriter, m: StateHeader): WireWriter {
   if (m.timeMs) w.tag(8).integer(m.timeMs);
   for (const each of m.recentProposals) writeRecentProposal(w.begin(18), each).ldelim();
   if (m.voters) writeSeatList(w.begin(26), m.voters).ldelim();
   if (m.commandIndex) w.tag(32).integer(m.commandIndex);
+  if (m.outcomes) writeOutcomeChecksum(w.begin(66), m.outcomes).ldelim();
   return w;
 }
 export function readStateHeader(r: WireReader, m?: RawStateHeader): RawStateHeader {
-  m ??= { timeMs: 0, recentProposals: [], voters: undefined, commandIndex: 0 };
+  m ??= { timeMs: 0, recentProposals: [], voters: undefined, commandIndex: 0, outcomes: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.timeMs = r.integer();
     else if (tag === 18) m.recentProposals.push(r.nested(readRecentProposal, undefined));
     else if (tag === 26) m.voters = r.nested(readSeatList, m.voters);
     else if (tag === 32) m.commandIndex = r.integer();
+    else if (tag === 66) m.outcomes = r.nested(readOutcomeChecksum, m.outcomes);
     else r.skipField(tag);
   }
   return m;
@@ -1207,7 +1284,29 @@ export function checkStateHeader(what: string, m: RawStateHeader) {
     recentProposals: m.recentProposals.map((each) => checkRecentProposal(what, each)),
     voters: m.voters ? checkSeatList(what, m.voters) : undefined,
     commandIndex: readInteger(what, 'CommandIndex', m.commandIndex),
+    ...(m.outcomes ? { outcomes: checkOutcomeChecksum(what, m.outcomes) } : undefined),
   };
+}
+
+export interface OutcomeChecksum { since: number; value: number }
+export interface RawOutcomeChecksum { since: WireInteger; value: WireInteger }
+export function writeOutcomeChecksum(w: WireWriter, m: OutcomeChecksum): WireWriter {
+  if (m.since) w.tag(8).integer(m.since);
+  if (m.value) w.tag(16).integer(m.value);
+  return w;
+}
+export function readOutcomeChecksum(r: WireReader, m?: RawOutcomeChecksum): RawOutcomeChecksum {
+  m ??= { since: 0, value: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.since = r.integer();
+    else if (tag === 16) m.value = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkOutcomeChecksum(what: string, m: RawOutcomeChecksum) {
+  return { since: readInteger(what, 'Since', m.since), value: readInteger(what, 'Value', m.value) };
 }
 
 export interface RecentProposal { origin: number; serial: number; index: number }

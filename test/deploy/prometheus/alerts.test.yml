@@ -307,6 +307,16 @@ tests:
         eval_time: 7m
         exp_samples: [{ labels: '{cluster="three"}', value: 1 }]
 
+  - name: one replica differs from the others
+    interval: 15s
+    input_series:
+      - { series: 'graft_replica_diverged_index{cluster="x",id="a"}', values: '0x8' }
+      - { series: 'graft_replica_diverged_index{cluster="x",id="c"}', values: '0x2 41x5' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftReplicaDiverged",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{id="c"}', value: 1 }]
+
   - name: one replica stands still, and another one is always a moment behind
     interval: 15s
     input_series:

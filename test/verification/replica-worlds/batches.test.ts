@@ -90,7 +90,9 @@ test('a slow state machine gives messages a turn in the middle of an entry', asy
 
 /** Asks for a snapshot in the middle of ten commands. Returns the number of commands after a start from it. */
 async function commandsAfterSnapshotInEntry(): Promise<number> {
-  const { world, follower } = await start();
+  // The comparison would close the damaged replica before it is read.
+  const world = await SimulatedReplicas.start({ compareChecksums: false });
+  const follower = world.replicas.find((each) => each !== world.leader);
   const taken = new Promise((resolve) => {
     slowDown(follower, () => follower.clock.afterPendingInput(() => resolve(follower.replica.takeSnapshot())));
   });

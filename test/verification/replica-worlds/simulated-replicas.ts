@@ -36,6 +36,8 @@ export interface SimulatedReplica {
   readonly disk: SimulatedDisk;
   /** The codes of the errors that it has reported. */
   readonly errors: readonly string[];
+  /** Their messages. */
+  readonly messages: readonly string[];
   /** While true, each write of this machine fails. */
   isDiskFull: boolean;
   /** While true, no write of this machine ends. */
@@ -48,6 +50,8 @@ const LIMIT_MS = 20_000;
 /** Three whole replicas on a simulated clock and network, for stories that a test tells step by step. */
 export class SimulatedReplicas extends StoryWorld {
   readonly replicas: SimulatedReplica[] = [];
+  /** Makes the state machine of each process. Replace it to deploy other code. */
+  createMachine: (id: string) => Tally = () => new Tally();
   readonly #storages = new Map<string, SimulatedLogStorage>();
   #starts = 0;
   #more: Partial<ReplicationOptions> = {};
@@ -57,8 +61,13 @@ export class SimulatedReplicas extends StoryWorld {
     super(1, [1, 3], LIMIT_MS);
   }
 
-  static async start(more: Partial<ReplicationOptions> = {}, format: 1 | 2 = 2): Promise<SimulatedReplicas> {
+  static async start(
+    more: Partial<ReplicationOptions> = {},
+    format: 1 | 2 = 2,
+    createMachine?: (id: string) => Tally,
+  ): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
+    world.createMachine = createMachine ?? world.createMachine;
     world.#more = more;
     world.#format = format;
     const starting = VOTERS.map((id) => world.#start(id));
@@ -80,9 +89,14 @@ export class SimulatedReplicas extends StoryWorld {
     return await this.settled(this.#start(former.id));
   }
 
+  /** Restarts a replica with an empty disk. */
+  refill(former: SimulatedReplica): Promise<SimulatedReplica> {
+    return this.restart(former, () => this.#storages.delete(former.id));
+  }
+
   async #start(id: string): Promise<SimulatedReplica> {
     const clock = new NodeClock(this.clock);
-    const tally = new Tally();
+    const tally = this.createMachine(id);
     const rng = seededRng(10 + this.#starts);
     this.#starts += 1;
     const storage =
@@ -103,11 +117,16 @@ export class SimulatedReplicas extends StoryWorld {
     if (this.#format === 1) Object.assign(rpc, { format: undefined });
     const cluster = { name: 'tally', voters: VOTERS };
     const errors: string[] = [];
-    const handler = { asyncError: ({ code }: GraftError) => void errors.push(code) };
+    const messages: string[] = [];
+    const asyncError = ({ code, message }: GraftError): void => {
+      errors.push(code);
+      messages.push(message);
+    };
+    const handler = { asyncError };
     const options = { cluster, id, rpc, storage, clock, rng, handler, machine: tally, ...this.#more };
     const replica = await Replica.start<string, number, Tally>(options);
     const { disk } = storage;
-    const started = { id, replica, tally, clock, disk, errors, isDiskFull: false, isDiskHanging: false };
+    const started = { id, replica, tally, clock, disk, errors, messages, isDiskFull: false, isDiskHanging: false };
     this.replicas.push(started);
     return started;
   }

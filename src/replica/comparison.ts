@@ -1,0 +1,238 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { ReplicaStatus } from '../base/states.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { Checksum, Comparison } from '../core/replication/messages.js';
+import type { Clock, Timer } from '../runtime/clock.js';
+import { type MachineVersionDeps, MachineVersions } from './machine-versions.js';
+import type { ReplicaChannel } from './replica-channel.js';
+
+export interface ComparisonDeps extends MachineVersionDeps {
+  readonly clock: Pick<Clock, 'setTimer'>;
+  readonly channel: Pick<ReplicaChannel, 'send'>;
+  readonly reporter: { report(error: GraftError): void };
+  /** This replica differs from a majority, and must close. */
+  readonly onFailure: (error: GraftError) => void;
+}
+
+/** A question to all members, and their answers so far. */
+interface Round {
+  readonly question: Comparison;
+  readonly answers: Map<NodeId, Comparison>;
+}
+
+/** What one replica has at an index. */
+type Sample = Checksum & Pick<Comparison, 'from' | 'since' | 'machineVersion'>;
+
+const ROUND_MS = 1_000;
+/** The first round comes sooner: a replica that has stopped may just have been restarted with the same damage. */
+const FIRST_ROUND_MS = 100;
+
+/**
+ * Compares this replica with the others (docs/internals/replication.md, rule 47, checksums). While it has entries that are
+ * not verified, it asks all members once a second for their checksums at the same indexes. Each replica judges only itself.
+ */
+export class ReplicaComparison {
+  readonly #deps: ComparisonDeps;
+  readonly #isEnabled: boolean;
+  readonly #versions: MachineVersions;
+  #round: Round | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+  #applied: LogIndex = 0;
+  #verified: LogIndex = 0;
+  #divergedAt: LogIndex | undefined;
+  /** This replica's `since`, when a member turned out to have another one. */
+  #unmatchedSince: LogIndex | undefined;
+  /** Whether the round has begun with this replica's leadership. */
+  #isOpeningRound = false;
+
+  /** @param isEnabled false to exchange only machine versions. */
+  constructor(deps: ComparisonDeps, isEnabled: boolean) {
+    this.#deps = deps;
+    this.#isEnabled = isEnabled;
+    this.#versions = new MachineVersions(deps);
+  }
+
+  get status(): Pick<ReplicaStatus, 'machineVersion' | 'verifiedIndex' | 'divergedAtIndex'> {
+    const known = { machineVersion: this.#deps.state.machineVersion, verifiedIndex: this.#verified };
+    return this.#divergedAt === undefined ? known : { ...known, divergedAtIndex: this.#divergedAt };
+  }
+
+  /** Whether the first command of a cluster has to wait, for one round at most, so that it gets the members' version. */
+  get awaitsVersions(): boolean {
+    if (!this.#isOpeningRound || this.#deps.state.hasCommands) return false;
+    return this.#peers.some((peer) => this.#round?.answers.has(peer) !== true);
+  }
+
+  /** Whether the leader's next entry has to reset the checksum of outcomes, so that all members can be compared again. */
+  takeReset(): boolean {
+    const isNeeded = this.#unmatchedSince === this.#deps.state.checksums.since;
+    this.#unmatchedSince = undefined;
+    return isNeeded;
+  }
+
+  /** Called after each entry, and after a snapshot has been restored. */
+  applied(index: LogIndex): void {
+    this.#applied = index;
+    if (this.#isEnabled) this.#deps.state.checksums.record(index);
+    this.#schedule();
+  }
+
+  /** Call it outside a step of the loop, since it may append an entry. */
+  leaderChanged(): void {
+    if (!this.#versions.couldRaise || this.#isClosed) return;
+    this.#timer?.cancel();
+    this.#onTimer();
+    this.#isOpeningRound = true;
+  }
+
+  receive(message: Comparison): void {
+    const round = this.#round;
+    if (!message.isAnswer) {
+      const checksums = message.checksums.flatMap(({ index }) => this.#deps.state.checksums.at(index) ?? []);
+      this.#send(message.from, { ...this.#describe(checksums), round: message.round, isAnswer: true });
+      if (checksums.length > 0) this.#noteSince(message);
+    } else if (message.round === round?.question.round && !this.#isClosed) {
+      round.answers.set(message.from, message);
+      if (message.checksums.length > 0) this.#noteSince(message);
+      this.#evaluate(round);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  get #peers(): readonly NodeId[] {
+    return this.#deps.group.replicator?.configuration.peers ?? [];
+  }
+
+  get #isDue(): boolean {
+    return (this.#isEnabled && this.#applied > this.#verified) || this.#versions.couldRaise;
+  }
+
+  #schedule(): void {
+    if (this.#timer !== undefined || this.#isClosed || !this.#isDue) return;
+    this.#timer = this.#deps.clock.setTimer(this.#round === undefined ? FIRST_ROUND_MS : ROUND_MS, () =>
+      this.#onTimer(),
+    );
+  }
+
+  #onTimer(): void {
+    this.#timer = undefined;
+    this.#isOpeningRound = false;
+    if (this.#round !== undefined) this.#reportDisagreement(this.#round);
+    if (!this.#isDue) return;
+    const checksums = this.#deps.state.checksums.samplesAfter(this.#verified);
+    const question = { ...this.#describe(checksums), round: (this.#round?.question.round ?? 0) + 1, isAnswer: false };
+    this.#round = { question, answers: new Map() };
+    for (const peer of this.#peers) this.#send(peer, question);
+    // A single voter is a majority by itself.
+    this.#evaluate(this.#round);
+    this.#schedule();
+  }
+
+  #describe(checksums: readonly Checksum[]): Omit<Comparison, 'round' | 'isAnswer'> {
+    const { group, state } = this.#deps;
+    return {
+      from: group.elector.settings.id,
+      machineVersion: state.codeVersion,
+      since: state.checksums.since,
+      checksums,
+    };
+  }
+
+  #send(to: NodeId, comparison: Comparison): void {
+    this.#deps.channel.send(to, { kind: 'readAnswer', origin: 0, serial: 0, index: 0, comparison });
+  }
+
+  /** Call it only if the sender has an entry in common with this replica. Otherwise one of them may not have reached a reset. */
+  #noteSince({ since }: Comparison): void {
+    const own = this.#deps.state.checksums.since;
+    if (since !== own) this.#unmatchedSince = own;
+  }
+
+  #evaluate(round: Round): void {
+    this.#versions.raiseIfCommon(round.answers);
+    for (const [own, others] of samplesOf(round)) {
+      if (own.index <= this.#verified) continue;
+      if (this.#isMajority([own, ...others.filter((other) => relationOf(own, other) === 'equal')])) {
+        this.#verified = own.index;
+        this.#divergedAt = undefined;
+        continue;
+      }
+      const differing = others.filter((other) => differ(own, other));
+      const majority = differing
+        .map((one) => differing.filter((other) => relationOf(one, other) === 'equal'))
+        .find((agreeing) => this.#isMajority(agreeing));
+      if (majority === undefined) continue;
+      this.#stop(own, majority);
+      return;
+    }
+  }
+
+  #isMajority(samples: readonly Sample[]): boolean {
+    const voters = this.#deps.group.replicator?.configuration.newest?.seats ?? [];
+    return 2 * voters.filter(({ voter }) => samples.some(({ from }) => from === voter)).length > voters.length;
+  }
+
+  #stop(own: Sample, majority: readonly Sample[]): void {
+    this.close();
+    this.#divergedAt = own.index;
+    const advice = 'Run the same code as they do, move its directory away, and start it again to refill it';
+    const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${advice}`;
+    this.#deps.onFailure(new GraftError('REPLICA_DIVERGED', text));
+  }
+
+  /** At the end of a round, reports a difference that no majority has decided. */
+  #reportDisagreement(round: Round): void {
+    for (const [own, others] of samplesOf(round)) {
+      const differing = others.filter((other) => differ(own, other));
+      if (this.#divergedAt !== undefined || own.index <= this.#verified || differing.length === 0) continue;
+      this.#divergedAt = own.index;
+      const advice =
+        'Check that apply() is deterministic and that all run the same code, and refill those that are wrong';
+      const text = `${this.#explain(own, differing)}. No majority is known to agree, so it keeps serving. ${advice}`;
+      this.#deps.reporter.report(new GraftError('REPLICAS_DIFFER', text));
+    }
+  }
+
+  #explain(own: Sample, others: readonly Sample[]): string {
+    const what = others.some((other) => relationOf(own, other) === 'outcomesDiffer')
+      ? 'the outcome of a command on'
+      : 'the state of';
+    const ids = others.map(({ from }) => from).sort();
+    const earlier = own.index > this.#verified + 1 ? ` or before it, after entry ${this.#verified}` : '';
+    return `${what} replica ${own.from} differs from ${ids.join(', ')} at entry ${own.index}${earlier}`;
+  }
+}
+
+/** For each index of the question, returns this replica's sample and those of the members that have answered it. */
+function samplesOf({ question, answers }: Round): readonly (readonly [own: Sample, others: readonly Sample[]])[] {
+  const sample = ({ from, since, machineVersion }: Comparison, checksum: Checksum): Sample => ({
+    ...{ from, since, machineVersion },
+    ...checksum,
+  });
+  return question.checksums.map((own) => [
+    sample(question, own),
+    [...answers.values()].flatMap((answer) =>
+      answer.checksums.filter(({ index }) => index === own.index).map((checksum) => sample(answer, checksum)),
+    ),
+  ]);
+}
+
+/** The formula for the state may change with the machine version, so only equal versions compare it. */
+function relationOf(one: Sample, other: Sample): 'equal' | 'outcomesDiffer' | 'statesDiffer' | 'unknown' {
+  const hasOutcomes = one.since === other.since && one.since <= one.index;
+  const hasStates = one.state !== 0 && other.state !== 0 && one.machineVersion === other.machineVersion;
+  if (hasOutcomes && one.outcomes !== other.outcomes) return 'outcomesDiffer';
+  if (hasStates && one.state !== other.state) return 'statesDiffer';
+  return hasOutcomes || hasStates ? 'equal' : 'unknown';
+}
+
+function differ(one: Sample, other: Sample): boolean {
+  const relation = relationOf(one, other);
+  return relation === 'outcomesDiffer' || relation === 'statesDiffer';
+}
