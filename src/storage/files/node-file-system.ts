@@ -1,6 +1,7 @@
 import { constants, statSync } from 'node:fs';
 import nodeFs, { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { isError } from '../../base/errors.js';
 import type { LogFileHandle, SegmentFileSystem } from './file-system.js';
 import { errnoOf } from './file-system.js';
 
@@ -109,6 +110,8 @@ export async function makeDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory);
   } catch (error) {
-    if (errnoOf(error) !== 'EEXIST') throw error;
+    if (errnoOf(error) === 'EEXIST') return;
+    if (errnoOf(error) === 'ENOENT' && isError(error)) error.message += `; create or mount ${dirname(directory)} first`;
+    throw error;
   }
 }
