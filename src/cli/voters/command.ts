@@ -99,22 +99,25 @@ export const votersCommand: Command = {
 /** After these errors the voter can no longer contribute to a quorum, so the command exits. */
 const FATAL: ReadonlySet<GraftError['code']> = new Set(['VOTER_DISK_LOST', 'VOTER_REPLACED', 'DRIVER_CLOSED']);
 
+/** An ordinary join waits for a moment too, and resetting the voters would harm it. */
+const SUGGEST_RESET_AFTER_MS = 10_000;
+
 /** Logs which voters a first start is waiting for, whenever they change. Resolves when the wait is over. */
 async function reportWaiting(voter: Voter, ended: AbortSignal, log: (text: string) => void): Promise<void> {
   let reported = '';
-  while (!ended.aborted && voter.status().list === undefined) {
+  for (let waitedMs = 0; !ended.aborted && voter.status().list === undefined; waitedMs += POLL_MS) {
     await pause(POLL_MS, ended);
     const { list, waitsFor, membership } = voter.status();
+    if (ended.aborted || list !== undefined || waitsFor.length === 0) continue;
     const names = waitsFor.join(', ');
-    if (ended.aborted || list !== undefined || names === reported) continue;
-    reported = names;
-    if (names === '') continue;
-    log(
+    const advice =
+      waitedMs < SUGGEST_RESET_AFTER_MS ? '' : '. If they are lost for good, see graft voters begin-anew --help';
+    const text =
       membership === 'joining'
-        ? `is joining, and waits for ${names}: a majority of the voters must be running. If they are lost for good, see ` +
-            'graft voters begin-anew --help'
-        : `the first start waits for ${names}: all voters must be running once; after that a majority is enough`,
-    );
+        ? `is joining, and waits for ${names}: a majority of the voters must be running${advice}`
+        : `the first start waits for ${names}: all voters must be running once; after that a majority is enough`;
+    if (text !== reported) log(text);
+    reported = text;
   }
 }
 
