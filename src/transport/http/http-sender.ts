@@ -15,6 +15,9 @@ import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './pr
 /** How often idle connections are checked. Every server keeps an idle connection open for longer. */
 const KEEP_ALIVE_INTERVAL_MS = 1_000;
 
+/** A node that is not listed says hello ten times a second. */
+const UNANSWERED_UNTIL_REPORT = 30;
+
 interface SenderDeps extends HttpClientDeps {
   readonly context: DriverContext;
   readonly table: PeerTable;
@@ -154,16 +157,19 @@ function longTimeoutMs({ settings }: HttpClientDeps): number {
 /** An address in `join`. Any node may be there, or several, if it is the name of a headless service. */
 class JoinTarget {
   readonly #address: URL;
-  readonly #deps: HttpClientDeps;
+  readonly #deps: SenderDeps;
+  readonly #observer: PeerObserver;
   readonly #health: PeerHealth;
   /** The pending request to each machine. Messages for it are dropped meanwhile, and the replica repeats them. */
   readonly #inFlight = new Map<string, PeerConnections>();
+  #accepted = 0;
   #isResolving = false;
   #isClosed = false;
 
-  constructor(address: URL, deps: HttpClientDeps, observer: PeerObserver) {
+  constructor(address: URL, deps: SenderDeps, observer: PeerObserver) {
     this.#address = address;
     this.#deps = deps;
+    this.#observer = observer;
     this.#health = new PeerHealth({ id: undefined, base: address }, observer);
   }
 
@@ -182,6 +188,16 @@ class JoinTarget {
     await Promise.all([...this.#inFlight.values()].map((connections) => connections.destroy()));
   }
 
+  /** A member answers every hello. If no answer ever arrives, this node's own address is wrong. */
+  #onAccepted(): void {
+    const { table, settings, context } = this.#deps;
+    this.#accepted += 1;
+    if (this.#accepted !== UNANSWERED_UNTIL_REPORT || table.wasReached) return;
+    const own = (settings.address ?? settings.peers.get(context.id))?.href;
+    const text = `the join address ${this.#address.href} accepts this node's messages, but no member has reached it at ${own}`;
+    this.#observer.report(new GraftError('DRIVER_DISCONNECTED', `${text}: check its address, and any firewall`));
+  }
+
   async #post(address: URL, body: Buffer): Promise<void> {
     const connections = new PeerConnections({ id: undefined, address, backoff: new HandshakeBackoff() }, 1, this.#deps);
     this.#inFlight.set(address.href, connections);
@@ -189,6 +205,7 @@ class JoinTarget {
       const request = { path: CHANNEL_PATH, content: { type: CHANNEL_TYPE, body } };
       const { statusCode, text } = await connections.request(request, longTimeoutMs(this.#deps));
       if (statusCode === REJECTION_STATUS.notServing) throw new Error(`status ${statusCode}`);
+      if (statusCode === 202) this.#onAccepted();
       if (statusCode < 300) this.#health.succeeded();
       else this.#health.rejected(statusCode, describe(text.trim()));
     } catch (cause) {

@@ -197,9 +197,9 @@ export class RequestHandler {
       context.report(new GraftError('MALFORMED_MESSAGE', message));
       return { rejection: 'malformed', message };
     }
-    accept(response);
     // A name in `join` may lead to the sender itself.
-    if (from === context.id && request.headers[TO_HEADER] === undefined) return undefined;
+    if (from === context.id && request.headers[TO_HEADER] === undefined) return void response.writeHead(204).end();
+    accept(response);
     for (const payload of payloads) receiver(from, payload);
     return undefined;
   }

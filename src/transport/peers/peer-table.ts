@@ -97,6 +97,8 @@ export interface PeerTableOptions extends AddressPolicy {
 /** The peers of one driver: those of its options, the members of its replica, and guests. */
 export class PeerTable {
   links: PeerLinks | undefined;
+  /** Whether a request of any other node has arrived. */
+  wasReached = false;
   readonly #options: PeerTableOptions;
   readonly #peers = new Map<NodeId, Peer>();
   /** When each guest was last used, the least recent first. */
@@ -155,6 +157,7 @@ export class PeerTable {
 
   /** An authenticated request of `id` has arrived. Such a peer need not wait for a handshake backoff. */
   onRequestFrom(id: NodeId, announced: string | undefined): void {
+    this.wasReached = true;
     const peer = this.use(id);
     peer?.backoff.wake();
     if (this.isOpen && announced !== undefined && !peer?.has('announced', announced)) {

@@ -33,6 +33,17 @@ test('a node reaches a join address and is answered; with a wrong secret it is t
   expect(c.node.errors[0]?.message).toMatch(/^the join address .* status 401/);
 });
 
+test('a node whose messages are accepted, and that nobody reaches, reports its own address', async () => {
+  await using cluster = await HttpCluster.of(['a', 'b']);
+  await using a = await replica(cluster, 'a', {});
+  await using b = await replica(cluster, 'b', {});
+  await until(() => {
+    b.channel.sendToAddress?.(a.address, HELLO);
+    return b.node.errors.length > 0;
+  });
+  expect(b.node.errors[0]?.message).toContain(`no member has reached it at ${b.address}`);
+});
+
 test("with tls, a certificate that matches tls.members joins, and a person's does not", async () => {
   await using authority = await Authority.create();
   await using cluster = await HttpCluster.of(['kv-0', 'kv-1', 'alice'], 'https');
