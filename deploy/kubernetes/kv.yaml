@@ -40,7 +40,8 @@ metadata:
     app.kubernetes.io/name: graft-kv
 spec:
   serviceName: graft-kv-peers
-  # As many as --voters names.
+  # At least as many as --voters names. Further pods join by themselves. Before you scale down, remove them as members:
+  # see docs/operations/membership.md.
   replicas: 3
   # All at once: at the first start every voter has to be there before any is ready.
   podManagementPolicy: Parallel
@@ -90,8 +91,14 @@ spec:
           args:
             - --cluster=graft-kv
             - --id=$(POD_NAME)
+            # The founders, which need not change when the cluster grows.
             - --voters=graft-kv-0,graft-kv-1,graft-kv-2
             - --peers=graft-kv-0=http://graft-kv-0.graft-kv-peers:7400,graft-kv-1=http://graft-kv-1.graft-kv-peers:7400,graft-kv-2=http://graft-kv-2.graft-kv-peers:7400
+            - --address=http://$(POD_NAME).graft-kv-peers:7400
+            - --join=http://graft-kv-peers:7400
+            # A pod that was removed and scaled down comes back with the next scale-up, also on its old volume.
+            - --rejoin
+            - --allow-admin
             - --listen=0.0.0.0:7400
             - --secret-file=/etc/graft/peers
             - --dir=/var/lib/graft/log
@@ -103,6 +110,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # For graft commands in kubectl exec.
+            - name: GRAFT_CLUSTER
+              value: graft-kv
+            - name: GRAFT_ENDPOINTS
+              value: http://127.0.0.1:7400
           ports:
             - name: peers
               containerPort: 7400
@@ -168,7 +180,7 @@ kind: PodDisruptionBudget
 metadata:
   name: graft-kv
 spec:
-  # Of three voters, one may be drained or updated at a time.
+  # One voter may be drained or updated at a time.
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:

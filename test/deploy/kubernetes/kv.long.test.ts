@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import { Service } from 'kubernetes-models/v1';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { GraftProcess, graft } from '../../cli/graft-process.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
@@ -34,16 +34,19 @@ test('the manifests are valid, speak of the same pods and ports, and run graft k
   expect(await read('docker/kv.Dockerfile')).toContain('ENTRYPOINT ["graft", "kv"]');
 });
 
-test('a pod with a new volume shows in readiness, metrics and status until it counts again', {
-  timeout: 240_000,
-}, async () => {
+const ready = container.readinessProbe.httpGet.path;
+const headers = { authorization: 'Bearer the-secret-of-the-tokens' };
+
+/** Runs the manifest's arguments as processes, with local ports and folders. */
+async function podsOf(count: number) {
   const folder = await mkdtemp(join(tmpdir(), 'graft-kv-pods-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   for (const name of ['peers', 'tokens']) await writeFile(join(folder, name), `the-secret-of-the-${name}`);
-  await using ports = await ReservedPorts.reserve(9);
+  const ports = await ReservedPorts.reserve(3 * count);
   for (const port of ports.all) await ports.take(port);
   const address = (pod: number, port: string) =>
     `127.0.0.1:${ports.all[pod * 3 + ['7400', '7500', '8080'].indexOf(port)]}`;
+  const all = Array.from({ length: count }, (_, pod) => address(pod, '7400'));
   const podName = new RegExp(`${set.metadata.name}-(\\d)\\.${peers.metadata.name}:(\\d+)`, 'g');
   const argsOf = (pod: number) =>
     args.map((arg) =>
@@ -52,6 +55,8 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
         .replace('/var/lib/graft/log', join(folder, String(pod)))
         .replace('/etc/graft', folder)
         .replace(/0\.0\.0\.0:(\d+)/, (_, port) => address(pod, port))
+        // The name of the headless service stands for all pods.
+        .replace(`//${peers.metadata.name}:7400`, `//${all.join(',http://')}`)
         .replace(podName, (_, other, port) => address(Number(other), port)),
     );
   const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod)]);
@@ -60,8 +65,13 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
       const answer = await fetch(`http://${address(pod, '8080')}${path}`);
       expect(`${answer.status} ${await answer.text()}`).toMatch(pattern);
     }, LIMIT);
-  const ready = container.readinessProbe.httpGet.path;
-  const headers = { authorization: 'Bearer the-secret-of-the-tokens' };
+  return { folder, address, argsOf, start, shows };
+}
+
+test('a pod with a new volume shows in readiness, metrics and status until it counts again', {
+  timeout: 240_000,
+}, async () => {
+  const { folder, address, argsOf, start, shows } = await podsOf(3);
   const key = `http://${address(0, '7500')}/kv/k`;
 
   await using first = await start(0);
@@ -90,4 +100,43 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
   await shows(0, ready, /^200/);
   await shows(0, '/metrics', /^graft_replica_counts\S* 1$/m);
   expect(await (await fetch(key, { headers })).text()).toBe('kept');
+});
+
+test('3 to 5 by scaling alone; back with one command; and to 5 again, on a kept volume and a new one', {
+  timeout: 240_000,
+}, async () => {
+  const { folder, address, start, shows } = await podsOf(5);
+  const env = Object.fromEntries(
+    container.env.map(({ name, value = '' }) => [name, value.replace('127.0.0.1:7400', address(0, '7400'))]),
+  );
+  const exec = (...words: readonly string[]) => graft([...words, '--secret-file', join(folder, 'peers')], { env });
+  const voters = async () => JSON.parse((await exec('status', '--json')).stdout).voters;
+  const scaleUp = async (...ordinals: readonly number[]) => {
+    const pods = await Promise.all(ordinals.map(start));
+    for (const pod of pods) onTestFinished(() => pod[Symbol.asyncDispose]());
+    onTestFailed(() => console.error(pods.map(({ stderr }) => stderr).join('\n')));
+    for (const ordinal of ordinals) {
+      await shows(ordinal, ready, /^200/).catch(async (error) => {
+        throw new Error((await exec('status')).stdout, { cause: error });
+      });
+    }
+    return pods;
+  };
+
+  await scaleUp(0, 1, 2);
+  expect((await fetch(`http://${address(0, '7500')}/kv/k`, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
+  const added = await scaleUp(3, 4);
+  expect(await voters()).toHaveLength(5);
+
+  expect(await exec('members', 'remove', 'graft-kv-3', 'graft-kv-4')).toMatchObject({ code: 0 });
+  for (const pod of added) await pod.logs(/idles until it is stopped/);
+  await shows(3, ready, /^503 was removed/);
+  await shows(3, container.livenessProbe.httpGet.path, /^200/);
+  expect(await voters()).toHaveLength(3);
+  for (const pod of added) expect(await pod.end('SIGTERM')).toBe(0);
+
+  await rm(join(folder, '4'), { recursive: true });
+  await scaleUp(3, 4);
+  expect(await voters()).toHaveLength(5);
+  expect(await (await fetch(`http://${address(4, '7500')}/kv/k`, { headers })).text()).toBe('kept');
 });
