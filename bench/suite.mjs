@@ -6,6 +6,7 @@ import { durableVote } from './durable-vote.mjs';
 import { failover3, failover5, failoverFast } from './failover.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
+import { membership } from './membership.mjs';
 import { model } from './model.mjs';
 import { pairs } from './pairs.mjs';
 import { coldStart, handover, rollingRestart } from './planned.mjs';
@@ -38,6 +39,7 @@ export const BENCHMARKS = [
   replicas,
   replicaPairs,
   replicaRestart,
+  membership,
   pairs,
   core,
   idle,
