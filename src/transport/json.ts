@@ -31,7 +31,7 @@ export function numberWhere(isValid: (value: number) => boolean): JsonReader<num
   return (value) => (typeof value === 'number' && isValid(value) ? value : INVALID);
 }
 
-export function listOf<T>(read: JsonReader<T>, maxLength: number): JsonReader<readonly T[]> {
+export function arrayOf<T>(read: JsonReader<T>, maxLength: number): JsonReader<readonly T[]> {
   return (value) => {
     if (!Array.isArray(value) || value.length > maxLength) return INVALID;
     const items = value.map(read).filter((item): item is T => item !== INVALID);

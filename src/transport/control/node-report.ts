@@ -3,11 +3,11 @@ import { type ReplicaMember, type ReplicaStatus, type State, WORK_STATES, type W
 import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
 import {
+  arrayOf,
   INVALID,
   isRecord,
   type JsonReader,
   lenient,
-  listOf,
   matching,
   memberOf,
   numberWhere,
@@ -127,7 +127,7 @@ const readMember = objectWith<ReplicaMember>({
 });
 const readReplica = objectWith<ReplicaStatus>({
   role: lenient(memberOf([...ROLES, 'joining', 'removed'])),
-  members: lenient(listOf(readMember, 255)),
+  members: lenient(arrayOf(readMember, 255)),
   clusterId: lenient(count),
   format: lenient(memberOf([1, 2])),
   counts: flag,
