@@ -68,6 +68,11 @@ export class LeaderState {
     return this.rounds.newest - this.roundOf(id) > this.#doubtRounds;
   }
 
+  /** Whether the heartbeat `round` was sent less than a lease ago. */
+  isRecent(round: number, nowMs: number): boolean {
+    return round > 0 && nowMs - this.rounds.sentAtMs(round) < this.#settings.leaseMs;
+  }
+
   /** The age of the latest heartbeat that a member has acknowledged. Beyond a lease, it is estimated from the interval. */
   lastHeardMs(id: NodeId, nowMs: number): number | undefined {
     const { rounds } = this;

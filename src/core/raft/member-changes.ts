@@ -228,9 +228,10 @@ export class MemberChanges {
   }
 
   #promote(view: LeaderView): Roster | undefined {
-    const { list, heartbeats } = view;
+    const { list, heartbeats, nowMs } = view;
     for (const member of list.roster?.members.filter(isStaging) ?? []) {
-      if (!this.hasCaughtUp(member, view) || heartbeats.roundOf(member.id) < heartbeats.quorumRound) continue;
+      // A distant member may never answer a heartbeat before a quorum has answered the next one.
+      if (!this.hasCaughtUp(member, view) || !heartbeats.isRecent(heartbeats.roundOf(member.id), nowMs)) continue;
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
       if (this.findSilentVoters(next, view) === undefined) return next;
     }
@@ -267,7 +268,7 @@ export class MemberChanges {
   /** Rule 38: the new directory is alive and has the log, and the listed one is silent. */
   protected mayReplace(replacement: RosterMember, round: number, view: LeaderView): boolean {
     const { heartbeats } = view;
-    const isAlive = round > 0 && round >= heartbeats.quorumRound;
+    const isAlive = heartbeats.isRecent(round, view.nowMs);
     return this.hasCaughtUp(replacement, view) && isAlive && heartbeats.isSilent(replacement.id);
   }
 

@@ -196,6 +196,15 @@ export class Cluster extends StoryWorld {
     return { stop: () => void this.#rules.delete(rule), deliver };
   }
 
+  /** Lets the messages that match arrive later. */
+  delay(matches: (flight: Flight) => boolean, delayMs: number): void {
+    this.#rules.add((flight, deliver) => {
+      if (!matches(flight)) return false;
+      this.clock.setTimer(delayMs, deliver);
+      return true;
+    });
+  }
+
   /** Collects the messages that match, without changing their fate. */
   record(matches: (flight: Flight) => boolean): readonly Flight[] {
     const flights: Flight[] = [];
