@@ -32,6 +32,11 @@ export function findMember({ members }: Roster, id: NodeId): RosterMember | unde
   return members.find((member) => member.id === id);
 }
 
+/** Whether one of these ids is a member, or is remembered as a former one. */
+export function knowsAny(roster: Roster, ids: readonly NodeId[]): boolean {
+  return ids.some((id) => findMember(roster, id) !== undefined || roster.removed.includes(id));
+}
+
 /** Adds `member`, or puts it in the place of the one with its id. */
 export function withMember(roster: Roster, member: RosterMember): Roster {
   const { members, removed } = roster;

@@ -9,7 +9,7 @@ import type { Input } from '../election/inputs.js';
 import { Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
 import { Electorate } from '../membership/electorate.js';
 import type { ChangeRequest } from '../membership/messages.js';
-import { clusterIdOf, rosterOf } from '../membership/roster.js';
+import { clusterIdOf, knowsAny, rosterOf } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
 import { noticeOf } from '../replication/configuration-exchange.js';
 import type { LogIndex } from '../replication/log.js';
@@ -226,11 +226,28 @@ export class RaftGroup {
 
   /**
    * Whether a message comes from this replica's cluster (rule 40, founding). A notice says so by its configuration. One
-   * without a configuration in force, and any notice to an empty directory, may lead to an admission.
+   * without a configuration in force may lead to an admission.
    */
   admits(message: Message | ReplicaMessage): boolean {
     if (message.kind !== 'seatNotice') return (message.clusterId ?? 0) === this.clusterId;
-    return !message.voters?.isInForce || !this.#hasCluster || clusterIdOf(message.voters) === this.clusterId;
+    return !message.voters?.isInForce || this.#mayBelongTo(message.voters);
+  }
+
+  /**
+   * Hellos reach every cluster of one name. Where no cluster id tells them apart, the ids of the members have to: in an empty
+   * directory, and among the clusters that began in format 1.
+   */
+  #mayBelongTo(list: SeatList): boolean {
+    const { saved, founders } = this.#configuration;
+    const theirs = rosterOf(list);
+    if (this.#hasCluster && theirs.clusterId !== this.clusterId) return false;
+    if (!saved?.isInForce) {
+      // A recovery forgets the former members, which then join with empty directories (rule 43, recovery).
+      return this.#membership?.join === true || theirs.recoveredAtMs > 0 || knowsAny(theirs, founders.voters ?? []);
+    }
+    if (theirs.clusterId !== 0) return true;
+    const ours = rosterOf(saved);
+    return knowsAny(theirs, [...ours.members.map(({ id }) => id), ...ours.removed]);
   }
 
   get #hasCluster(): boolean {
@@ -367,7 +384,9 @@ export class RaftGroup {
       this.#emit([{ kind: 'sendLog', to: message.voter, message: noticeOf(replicator.configuration) }]);
       return;
     }
-    this.#stepReplicator({ kind: 'clusterSeen', nowMs: at.nowMs }, at);
+    const isUnrelated = message.kind === 'seatNotice';
+    const clusterId = isUnrelated ? clusterIdOf(message.voters) : (message.clusterId ?? 0);
+    this.#stepReplicator({ kind: 'clusterSeen', clusterId, isUnrelated, nowMs: at.nowMs }, at);
     // A single founder that has lost its disk may know nobody else.
     if (message.kind !== 'heartbeat') return;
     this.#emit([{ kind: 'sendLog', to: message.leader, message: this.#admission.helloOf(replicator) }]);

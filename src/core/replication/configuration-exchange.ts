@@ -5,6 +5,9 @@ import type { SeatList } from '../membership/seats.js';
 import type { SeatNotice } from './messages.js';
 import type { ReplicationState } from './replication-state.js';
 
+/** The limit for the other clusters of one name that a founder tells apart. With more, it founds none. */
+const MAX_CLUSTERS = 32;
+
 /**
  * Exchanges storage ids and stored configurations with the other replicas, until this one is a voter
  * (docs/internals/replication.md, rule 22, lost disk).
@@ -28,7 +31,10 @@ export class ConfigurationExchange {
   #announceAtMs = Number.NEGATIVE_INFINITY;
   /** How long to go on asking for an existing cluster. It is counted down by the announcements. */
   #foundAfterMs: number;
+  /** Set once a cluster has shown a configuration that this replica may belong to. */
   #hasSeenCluster = false;
+  /** The ids of the other clusters that were heard, and whether each has shown that it knows none of the founders. */
+  readonly #isUnrelated = new Map<number, boolean>();
 
   constructor(state: ReplicationState, foundAfterMs: number) {
     const { founders, written } = state.configuration;
@@ -64,15 +70,17 @@ export class ConfigurationExchange {
     this.#agree();
   }
 
-  onClusterSeen(): void {
-    this.#hasSeenCluster = true;
+  onClusterSeen(clusterId: number, isUnrelated: boolean): void {
+    const known = this.#isUnrelated.get(clusterId);
+    if (known === undefined && this.#isUnrelated.size >= MAX_CLUSTERS) this.#hasSeenCluster = true;
+    else this.#isUnrelated.set(clusterId, isUnrelated || known === true);
   }
 
   onNotice(notice: SeatNotice): void {
     const { configuration } = this.#state;
     const { written } = configuration;
     if (this.#others.includes(notice.voter)) this.#notices.set(notice.voter, notice);
-    if (notice.voters?.isInForce && notice.voters.roster !== undefined) this.onClusterSeen();
+    if (notice.voters?.isInForce && notice.voters.roster !== undefined) this.#hasSeenCluster = true;
     if (notice.voters?.isInForce && this.#trusts(notice, notice.voters)) {
       this.#state.saveConfiguration(notice.voters);
     } else if (written?.isInForce) {
@@ -107,7 +115,7 @@ export class ConfigurationExchange {
 
   /** A founder that has lost its disk must join its cluster, and not begin a second one (rule 40, founding). */
   protected mayFound(): boolean {
-    return !this.#hasSeenCluster && this.#foundAfterMs === 0;
+    return !this.#hasSeenCluster && this.#foundAfterMs === 0 && ![...this.#isUnrelated.values()].includes(false);
   }
 
   /** Stores a proposal, unless it is older than the previous one. */

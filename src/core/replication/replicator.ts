@@ -32,8 +32,8 @@ export type ReplicatorInput = { readonly nowMs: number } & (
   | { readonly kind: 'compact'; readonly upTo: LogIndex }
   /** Appends a configuration of format 2. Check {@link Replicator.mayChangeConfiguration} first. */
   | { readonly kind: 'reconfigure'; readonly voters: SeatList }
-  /** A cluster of this name exists, so this replica must not found one (rule 40, founding). */
-  | { readonly kind: 'clusterSeen' }
+  /** A cluster of this name exists. Unless it knows none of the founders, they must not found one (rule 40, founding). */
+  | { readonly kind: 'clusterSeen'; readonly clusterId: number; readonly isUnrelated: boolean }
   /** The election needs its term and vote to be durable. */
   | { readonly kind: 'saveHardState' }
   /** Leadership has changed, or the deadline has come. Harmless at any other time. */
@@ -206,7 +206,7 @@ export class Replicator {
         this.#sender?.reconfigure(input.voters, input.nowMs);
         break;
       case 'clusterSeen':
-        this.#exchange.onClusterSeen();
+        this.#exchange.onClusterSeen(input.clusterId, input.isUnrelated);
         break;
       case 'saveHardState':
         this.#state.saveHardState();
