@@ -47,6 +47,11 @@ export type GraftErrorCode =
   | 'UPGRADE_NEEDED'
   | 'MEMBER_REMOVED'
   | 'CLUSTER_MISMATCH'
+  // Backups and recovery.
+  | 'BACKUP_CORRUPT'
+  | 'DIRECTORY_NOT_EMPTY'
+  | 'MAJORITY_LOST'
+  | 'CLUSTER_REPLACED'
   // The transport.
   | 'DRIVER_IN_USE'
   | 'DRIVER_FAILED'

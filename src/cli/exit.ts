@@ -50,6 +50,7 @@ const ERRORS_BY_EXIT: readonly (readonly [exit: number, codes: readonly GraftErr
   [EXIT.log, ['LOG_WRITE_FAILED', 'ENTRIES_LOST', 'VOTER_DISK_LOST', 'VOTER_REPLACED']],
   [EXIT.log, ['MACHINE_TOO_OLD', 'REPLICA_DIVERGED']],
   [EXIT.unanswered, ['NO_ANSWER', 'OUTCOME_UNKNOWN']],
+  [EXIT.log, ['BACKUP_CORRUPT', 'DIRECTORY_NOT_EMPTY', 'CLUSTER_REPLACED']],
 ];
 
 export function exitCodeOf(error: unknown): number {

@@ -30,7 +30,15 @@ const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['kv', async () => (await import('./kv/command.js')).kvCommand],
   ['members', async () => (await import('./commands/members.js')).membersCommand],
+  ['snapshot', async () => (await import('./commands/recovery.js')).snapshotCommand],
+  ['force-new-cluster', async () => (await import('./commands/recovery.js')).forceNewClusterCommand],
   ['demo', async () => (await import('./demo/command.js')).demoCommand],
+]);
+
+const SNAPSHOT_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+  ['snapshot save', async () => (await import('./commands/recovery.js')).saveSnapshotCommand],
+  ['snapshot verify', async () => (await import('./commands/recovery.js')).verifySnapshotCommand],
+  ['snapshot restore', async () => (await import('./commands/recovery.js')).restoreSnapshotCommand],
 ]);
 
 /** `graft voters`, and the `--pool` forms of the other commands. */
@@ -50,7 +58,7 @@ const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
 /** Finds the command that the arguments name, and its own arguments. */
 async function findCommand([name = '', ...args]: readonly string[]): Promise<FoundCommand> {
   const longName = `${name} ${args[0] ?? ''}`;
-  const subcommand = POOL_COMMANDS.get(longName);
+  const subcommand = POOL_COMMANDS.get(longName) ?? SNAPSHOT_COMMANDS.get(longName);
   if (subcommand !== undefined) return { name: longName, command: await subcommand(), args: args.slice(1) };
   const [own] = split(args, true);
   const poolForm = name === 'voters' || selectsPool(own) ? POOL_COMMANDS.get(name) : undefined;
@@ -153,7 +161,7 @@ function split(args: readonly string[], takesProgram: boolean): readonly [readon
 
 async function help(): Promise<string> {
   const commands = await Promise.all(
-    [...COMMANDS].map(async ([name, load]) => `  ${name.padEnd(10)} ${(await load()).summary}`),
+    [...COMMANDS].map(async ([name, load]) => `  ${name.padEnd(17)} ${(await load()).summary}`),
   );
   return [
     'graft: leader election and replicated state, over NATS or HTTP',

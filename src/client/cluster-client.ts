@@ -15,6 +15,7 @@ import type { Arrival, AskFailure, Inquirer, Question } from '../transport/contr
 import { isRefusal, type NodeRefusal, type NodeReport, readArrival } from '../transport/control/node-report.js';
 import type { ControlError } from '../transport/control/protocol.js';
 import { AdminClient } from './admin-client.js';
+import { downloadSnapshot, type RemoteSnapshot, type SnapshotRequest } from './backups.js';
 import { type ClusterMembers, RemoteMembers } from './cluster-members.js';
 import { type ClusterStatus, Round } from './cluster-status.js';
 import { StallWatch } from './problems.js';
@@ -174,6 +175,15 @@ export class ClusterClient {
     }
     if (leader === successor) throw new GraftError('INVALID_OPTION', `to is ${describe(to)}, which leads already`);
     return await this.#stepDown(leader, successor, limitMs, signal);
+  }
+
+  /**
+   * Downloads a backup from a replica whose driver has `allowAdmin`. It is what `Replica.snapshot` returns there.
+   * @throws GraftError `ADMIN_OFF`; `NO_ANSWER`; `DRIVER_FAILED`; as `Replica.snapshot` does. The stream throws too, and
+   *   never ends early without an error.
+   */
+  snapshot(request: SnapshotRequest = {}): Promise<RemoteSnapshot> {
+    return downloadSnapshot(this.#admin, request);
   }
 
   /** Closes the connections that the inquirer opened. */

@@ -3,6 +3,7 @@
  * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
  */
 
+export type { BackupProgress, SnapshotStream } from '../base/backups.js';
 export type { ReplicaMember, ReplicaRole, ReplicaStatus, State } from '../base/states.js';
 export type { Timings } from '../base/timings.js';
 export type {
@@ -13,6 +14,7 @@ export type {
 } from '../core/tuning/advise-timings.js';
 export type { Measured, Spread } from '../core/tuning/measured.js';
 export type { NodeReport } from '../transport/control/node-report.js';
+export type { RemoteSnapshot, SnapshotRequest } from './backups.js';
 export {
   type CallLimit,
   ClusterClient,

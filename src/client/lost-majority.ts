@@ -10,7 +10,10 @@ const RUNBOOK = 'docs/operations/recovery.md';
  * which only the operator can know.
  */
 export function lostMajority(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
-  const survivors = nodes.filter(({ replica }) => (replica?.lastIndex ?? 0) > 0).map(({ id }) => id);
+  // A new directory may have received entries from the last leader, and still cannot vote.
+  const survivors = nodes
+    .filter(({ replica }) => (replica?.lastIndex ?? 0) > 0 && replica?.role !== 'joining')
+    .map(({ id }) => id);
   // At a first start, all directories are empty.
   if (voters === undefined || survivors.length === 0 || nodes.some(({ isLeader }) => isLeader)) return [];
   const absent = voters.filter((voter) => !survivors.includes(voter));

@@ -205,6 +205,8 @@ export interface LeaderWatchOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
+  /** Returns the end of the message, which depends on the product. */
+  readonly advice: () => string;
 }
 
 /** A missing leader is reported after this time, or after three election timeouts if that is longer. */
@@ -278,7 +280,7 @@ export class LeaderWatch {
       new GraftError(
         'NO_LEADER',
         `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
-          `must run, reach each other, and have one among them that may lead${this.#ownReason()}`,
+          `must run, reach each other, and have one among them that may lead${this.#ownReason()}${this.#options.advice()}`,
       ),
     );
   }

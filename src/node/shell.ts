@@ -129,7 +129,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.#measurements = new Measurements(elector);
     this.delay = new EventLoopDelay({ leaseMs, inThread: publisher !== undefined, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
-    this.#leaderWatch = new LeaderWatch({ settings, eligibility: this.eligibility, clock, timers, report });
+    const advice = (): string => this.noLeaderAdvice();
+    this.#leaderWatch = new LeaderWatch({ settings, eligibility: this.eligibility, clock, timers, report, advice });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
     this.#warmUps = host.warmUps('election', {
@@ -154,6 +155,11 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   protected closeDriver(): Promise<unknown> {
     return this.#options.rpc.close();
+  }
+
+  /** Ends the report that there has been no leader for long. */
+  protected noLeaderAdvice(): string {
+    return '';
   }
 
   /** Called after the effects of each input. */

@@ -1,17 +1,12 @@
+import type { BackupProgress, SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { ClusterName } from '../base/names.js';
 import { type OptionTable, ofType, oneOf } from '../base/options.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import { encodeSnapshotFile } from '../storage/segments/snapshot-format.js';
-import { frameChunks } from '../wire/replica/codec.js';
+import { decodeStateHeader, encodeStateHeader, formatOf, frameChunks } from '../wire/replica/codec.js';
 import type { Reads } from './reads.js';
 import { captureSnapshot, collect, inTurns, type SnapshotDeps } from './snapshots.js';
-
-/** How much of a backup has been transferred. */
-export interface BackupProgress {
-  readonly bytes: number;
-  readonly totalBytes: number;
-}
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {
@@ -19,18 +14,6 @@ export interface SnapshotOptions extends Waiting {
   readonly stale?: boolean | undefined;
   /** Called after each part of the stream has been consumed. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
-}
-
-/** The bytes of a backup. Pass it to `pipeline()` or `writeFile()`, or read it with `for await`. */
-export interface SnapshotStream extends AsyncIterable<Uint8Array> {
-  /** The length of the whole stream. */
-  readonly bytes: number;
-  /** The last log entry that the backup includes. */
-  readonly index: number;
-  /** The term of that entry. */
-  readonly term: number;
-  /** For a stale backup, how many later entries the replica has in its log. They may be acknowledged writes. Otherwise 0. */
-  readonly unappliedEntries: number;
 }
 
 export const SNAPSHOT_OPTIONS: WaitingGroups = {
@@ -94,9 +77,15 @@ export class Backups {
     const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
     if (captured === undefined) throw this.#noState();
     const { term, index } = captured;
+    const founding = group.replicator?.configuration.saved;
     const unappliedEntries = stale === true ? Math.max(0, (group.replicator?.position.index ?? 0) - index) : 0;
-    const state = frameChunks(await inTurns(clock, collect(captured.chunks), signal));
-    const pieces = await inTurns(clock, encodeSnapshotFile({ cluster, term, index, state }), signal);
+    const [first = new Uint8Array(), ...chunks] = await inTurns(clock, collect(captured.chunks), signal);
+    const header = decodeStateHeader(first);
+    // The configuration of the first start is in no entry, so the state does not have it.
+    const voters = header.voters ?? founding;
+    const state = frameChunks([encodeStateHeader({ ...header, voters }), ...chunks]);
+    const file = { cluster, version: formatOf(voters), term, index, state };
+    const pieces = await inTurns(clock, encodeSnapshotFile(file), signal);
     const totalBytes = pieces.reduce((sum, { length }) => sum + length, 0);
     return {
       ...{ bytes: totalBytes, index, term, unappliedEntries },

@@ -8,6 +8,7 @@
  * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
  */
 
+export type { BackupProgress, SnapshotStream } from '../base/backups.js';
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
 export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
@@ -27,11 +28,20 @@ export type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from '.
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
-export type { BackupProgress, SnapshotOptions, SnapshotStream } from './backups.js';
+export type { SnapshotOptions } from './backups.js';
 export type { MapChange } from './map/map-machine.js';
 export { ReplicatedMap } from './map/replicated-map.js';
 export { mapScheduleStore } from './map/schedule-store.js';
 export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './members.js';
 export type { ReplicaOptions, ReplicationOptions } from './options.js';
+export {
+  type ForceNewClusterOptions,
+  forceNewCluster,
+  type Recovery,
+  type RestoreSnapshotOptions,
+  restoreSnapshot,
+  type VerifiedSnapshot,
+  verifySnapshot,
+} from './recovery.js';
 export { Replica } from './replica.js';
 export type { CommandCodec, Entry, StateMachine } from './state-machine.js';

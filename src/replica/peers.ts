@@ -74,8 +74,10 @@ export class ReplicaPeers {
 
   /** Sends a hello to all members, to all nodes whose address is known, and to the `join` targets. */
   sayHello(hello: SeatNotice): void {
-    const { channel, joinAddresses } = this.#deps;
-    const ids = this.#peers.map(({ id }) => id);
+    const { group, channel, joinAddresses } = this.#deps;
+    // A recovered cluster has one member, and has to ask those of the old one (rule 43, recovery).
+    const former = (group.isYielding && group.replicator?.configuration.founders.voters) || [];
+    const ids = [...this.#peers.map(({ id }) => id), ...former.filter((id) => id !== hello.voter)];
     const others = [...this.#announced].filter(([id]) => !ids.includes(id)).map(([, address]) => address);
     channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others])]);
   }

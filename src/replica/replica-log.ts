@@ -5,6 +5,8 @@ import type { Rng } from '../base/random.js';
 import type { ConfigurationEntry } from '../core/membership/configuration.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
+import { isUnfinishedRestore } from '../core/raft/recovery.js';
+import { REPLACED_TEXT } from '../core/raft/succession.js';
 import type { LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
 import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type { Timers } from '../runtime/clock.js';
@@ -72,7 +74,7 @@ export class ReplicaLog {
     let failure: GraftError | undefined;
     const isCurrent = (): boolean => opened !== undefined && failure === undefined;
     const log = await storage.open({
-      createStorageId: () => 1 + Math.floor(rng.next() * (2 ** 48 - 1)),
+      createStorageId: () => drawStorageId(rng),
       written: (upTo) => isCurrent() && this.#listener?.logWritten(upTo),
       failed: (error) => {
         const wasCurrent = isCurrent();
@@ -81,6 +83,7 @@ export class ReplicaLog {
       },
     });
     try {
+      if (log.voters?.roster?.isReplaced === true) throw new GraftError('CLUSTER_REPLACED', REPLACED_TEXT);
       checkVoters(log.voters, voters);
       const content = await readContent(log);
       if (failure !== undefined) throw failure;
@@ -214,6 +217,11 @@ export class ReplicaLog {
   }
 }
 
+/** Draws a storage id, which is never 0. A recovery draws its cluster id in the same way. */
+export function drawStorageId(rng: Rng): number {
+  return 1 + Math.floor(rng.next() * (2 ** 48 - 1));
+}
+
 /** Wraps an unexpected error as `INTERNAL`. `what` says what it has prevented. */
 export function toGraftError(cause: unknown, what: string): GraftError {
   return cause instanceof GraftError ? cause : new GraftError('INTERNAL', `${what}: ${causeText(cause)}`, { cause });
@@ -233,7 +241,11 @@ function checkVoters(stored: SeatList | undefined, configured: readonly NodeId[]
 }
 
 /** Reads the snapshot, the terms of all entries, and the configurations in them. */
-async function readContent(stored: StoredLog): Promise<LogContent> {
+export async function readContent(stored: StoredLog): Promise<LogContent> {
+  if (isUnfinishedRestore(stored)) {
+    const text = 'the log is that of a restore which was interrupted, and has no state';
+    throw new GraftError('LOG_CORRUPT', `${text}: run graft snapshot restore, or restoreSnapshot(), again`);
+  }
   const snapshot = await stored.readSnapshot();
   const positions: LogPosition[] = [];
   const inLog: ConfigurationEntry[] = [];

@@ -1,7 +1,9 @@
 import { GraftError } from '../base/errors.js';
 import type { WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
+import { RECOVERY_ADVICE } from '../core/raft/majority-watch.js';
 import { type PostedRaftInput, type RaftEffect, RaftGroup, type RaftOutcome } from '../core/raft/raft-group.js';
+import { REPLACED_TEXT } from '../core/raft/succession.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
 import type { Comparison, ReplicaMessage } from '../core/replication/messages.js';
 import { watchForStall } from '../node/log-writer.js';
@@ -199,6 +201,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.reporter.log('info', `the members are ${ids.join(', ')}, as the log says, and not ${given.join(', ')}`);
   }
 
+  protected override noLeaderAdvice(): string {
+    const hasEntries = (this.#group.replicator?.position.index ?? 0) > 0;
+    return hasEntries ? `. If a majority is lost for good, ${RECOVERY_ADVICE}` : '';
+  }
+
   // ---------------------------------------------------------------- inputs
 
   /** Accepts messages until the channel closes: a leader that is closing serves the others until its work has ended. */
@@ -306,6 +313,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'removed':
         this.#onRemoved();
+        return;
+      case 'replaced':
+        this.#fail(new GraftError('CLUSTER_REPLACED', REPLACED_TEXT));
         return;
       case 'committed':
         this.queue.commit(effect.upTo);

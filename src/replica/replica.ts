@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import type { SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ElectionNode } from '../node/election-node.js';
@@ -9,7 +10,7 @@ import type { ScheduledJob, ScheduleOptions } from '../runtime/schedule/options.
 import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
-import { SNAPSHOT_OPTIONS, type SnapshotOptions, type SnapshotStream } from './backups.js';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';

@@ -1,5 +1,7 @@
 import { causeText, GraftError } from '../base/errors.js';
+import type { Term } from '../base/messages.js';
 import type { SeatList } from '../core/membership/seats.js';
+import { commandIndexAfter, isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
@@ -11,7 +13,7 @@ import {
   splitChunks,
 } from '../wire/replica/codec.js';
 import { Checksums } from './checksums.js';
-import type { CommandCodec, StateMachine } from './state-machine.js';
+import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
 import { describeRefused, isThenable, tagOf, toBytes } from './state-machine.js';
 
 export type CommandOutcome<Result> =
@@ -87,7 +89,9 @@ export class ReplicatedState<Command, Result> {
    * @throws GraftError `COMMAND_UNREADABLE` when a command cannot be decoded. The replica has to stop then, since the
    *   others have applied it. Likewise `MACHINE_TOO_OLD`.
    */
-  *apply({ index, payload, voters }: LogEntry, mustPause: () => boolean): Generator<void> {
+  *apply(entry: LogEntry, mustPause: () => boolean): Generator<void> {
+    const { index, payload, voters } = entry;
+    if (isRecoveryEntry(entry)) this.recover(entry.term);
     this.#voters = voters ?? this.#voters;
     if (payload.length === 0) return;
     const version = machineVersionIn(payload);
@@ -158,6 +162,22 @@ export class ReplicatedState<Command, Result> {
     this.#machineVersion = Math.max(this.#machineVersion, version);
   }
 
+  /**
+   * Moves the command index past those of all commands that the recovery may have lost (rule 43, recovery).
+   * @throws GraftError `STATE_MACHINE_FAILED`.
+   */
+  protected recover(term: Term): void {
+    this.#commandIndex = Math.max(this.#commandIndex + 1, commandIndexAfter(term));
+    this.#timeMs = Math.max(this.#timeMs, term);
+    try {
+      const returned: unknown = this.#machine.recovered?.(this.#context());
+      if (isThenable(returned)) throw new TypeError(`it returned ${describeRefused(returned)}, and must not be async`);
+    } catch (cause) {
+      const text = `recovered() of the state machine failed: ${causeText(cause)}. The log is kept: start a version that works`;
+      throw new GraftError('STATE_MACHINE_FAILED', text, { cause });
+    }
+  }
+
   /** Continues with the commands of an entry. Returns false if it has paused before the last one. */
   #runUntil(mustPause: () => boolean, { commands, outcome, index }: RunningEntry<Result>): boolean {
     for (let bytes = commands[outcome.length]; bytes !== undefined; bytes = commands[outcome.length]) {
@@ -167,16 +187,19 @@ export class ReplicatedState<Command, Result> {
     return true;
   }
 
+  #context(): Entry {
+    const index = this.#commandIndex;
+    const timeMs = this.#timeMs;
+    return this.#declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
+  }
+
   #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {
     // The same bytes may still be sent to a follower.
     const given = this.#codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
     const command = read(this.#codec, given, entry);
     this.#commandIndex = Math.max(this.#commandIndex + 1, entry);
-    const index = this.#commandIndex;
-    const timeMs = this.#timeMs;
-    const context = this.#declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
     try {
-      const result = this.#machine.apply(command, context);
+      const result = this.#machine.apply(command, this.#context());
       if (isThenable(result)) refuse(result);
       this.checksums.add(false, result);
       return { kind: 'applied', result };

@@ -56,6 +56,14 @@ export interface StateMachine<Command, Result> {
    * may be async: commands, reads and snapshots wait for its promise. If it throws or rejects, the replica closes.
    */
   restore(chunks: Iterable<Uint8Array>): void;
+
+  /**
+   * Called in log order, on every replica, where `restoreSnapshot` or `forceNewCluster` has begun a new cluster. Commands
+   * that clients have seen may be missing before this point. `entry.index` is greater than theirs, so give it to every
+   * version number that clients hold. Like `apply`, it must be synchronous and deterministic. If it throws, the replica
+   * closes.
+   */
+  recovered?(entry: Entry): void;
 }
 
 /** Turns commands into bytes and back. */

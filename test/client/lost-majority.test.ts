@@ -12,6 +12,13 @@ test('two empty directories of three are a lost majority, and the advice names t
   ]);
 });
 
+test('a new directory is no survivor, even if the last leader has sent it entries', () => {
+  const filled = { ...empty('c'), replica: { counts: false, lastIndex: 9, role: 'joining' } };
+  expect(lostMajority([empty('a'), whole('b'), filled], VOTERS)).toEqual([
+    expect.stringMatching(/of a, c are .* on b /),
+  ]);
+});
+
 test('voters that do not respond may only be down, so starting them comes first', () => {
   expect(lostMajority([whole('a'), empty('b')], VOTERS)).toEqual([
     expect.stringMatching(/^no majority has its log: start c\. If .* for good, .*force-new-cluster/),

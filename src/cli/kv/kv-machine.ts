@@ -43,6 +43,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult> {
     return this.#map.stateChecksum();
   }
 
+  recovered(entry: Entry): void {
+    this.#map.recovered(entry);
+  }
+
   snapshot(): Iterable<Uint8Array> {
     return this.#map.snapshot();
   }

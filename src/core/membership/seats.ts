@@ -31,6 +31,8 @@ export interface Roster {
   readonly removed: readonly NodeId[];
   /** Whether an id has been added or removed since the cluster was founded. */
   readonly isChanged: boolean;
+  /** Set in the last record of a replica whose cluster a recovery has replaced (rule 43, recovery). */
+  readonly isReplaced?: boolean | undefined;
 }
 
 /** A configuration of the cluster: all voters with their storage ids. */

@@ -19,7 +19,9 @@ import type { ReplicatorEffect } from '../replication/replication-state.js';
 import { REPLICATOR_PARTS, Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.js';
 import { Admission, type AdmissionEffect, type MembershipOptions } from './admission.js';
 import { type Candidate, candidateOf, decodeCandidate, encodeCandidate, isVoterOf, mayVoteFor } from './candidate.js';
+import { type MajorityReport, MajorityWatch } from './majority-watch.js';
 import { type ChangeEffect, describeMembers, type LeaderView, MemberChanges } from './member-changes.js';
+import { Succession, YIELDING_TEXT } from './succession.js';
 
 /** Everything that can happen to a {@link RaftGroup}. */
 export type RaftInput = Instant &
@@ -48,6 +50,9 @@ export type RaftEffect =
   | ReplicatorEffect
   | AdmissionEffect
   | ChangeEffect
+  | MajorityReport
+  /** A recovery has replaced this cluster. The replica must stop (rule 43, recovery). */
+  | { readonly kind: 'replaced' }
   /** For tracing: this election message waits until term and vote are durable. */
   | { readonly kind: 'held'; readonly message: Message }
   /** No successor has caught up in time for a `transfer`. This replica remains the leader. */
@@ -114,6 +119,7 @@ const NO_EFFECTS: readonly RaftEffect[] = Object.freeze([]);
  *      ├──────── Replicator      the log, commits and the sequence of writes; recreated when the log is reopened
  *      ├──────── Configuration   the members and their storage ids, which both of them read
  *      ├──────── Admission       asks the leader whether this replica is a member
+ *      ├──────── Succession      after a recovery: decides which of two clusters with one name goes on
  *      └──────── MemberChanges   while this replica leads: decides on the next configuration
  * ```
  *
@@ -130,6 +136,9 @@ export class RaftGroup {
   readonly #parts: RaftParts;
   readonly #membership: MembershipOptions | undefined;
   readonly #admission: Admission | undefined;
+  readonly #succession: Succession;
+  readonly #majority = new MajorityWatch();
+  #isReplaced = false;
   #replicator: Replicator | undefined;
   /** That of the replicator, or of the last one while the log is closed. */
   #configuration: Configuration;
@@ -167,6 +176,7 @@ export class RaftGroup {
     this.#parts = parts;
     this.#membership = membership;
     this.#admission = membership && parts.admission(membership, options.incarnation);
+    this.#succession = new Succession(options.settings.timings.electionTimeoutMaxMs);
     this.#replicator = this.#createReplicator(log);
     this.#configuration = this.#replicator.configuration;
   }
@@ -191,6 +201,11 @@ export class RaftGroup {
   /** The id that all messages of this replica must carry (rule 40, founding). */
   get clusterId(): number {
     return this.#configuration.clusterId;
+  }
+
+  /** Whether this replica was recovered, and is still asking whether its old cluster works (rule 43, recovery). */
+  get isYielding(): boolean {
+    return this.#succession.isYielding;
   }
 
   /** Whether this replica can take part in changes of members (rule 45, formats). */
@@ -268,6 +283,7 @@ export class RaftGroup {
     // Each half may have changed something that the other one depends on.
     this.#syncConfiguration(input);
     if (this.#admission !== undefined) this.#advanceMembership(this.#admission, input);
+    this.#advanceRecovery(input);
     if (this.#transfer !== undefined) this.#advanceTransfer(this.#transfer, input);
     this.#syncCanLead(input);
     if (this.#persisting !== undefined) this.#finishPersist(this.#persisting, input);
@@ -279,6 +295,7 @@ export class RaftGroup {
       this.#logDeadlineMs,
       this.#transferDeadlineMs(input),
       helloAtMs,
+      this.#replicator === undefined ? Number.POSITIVE_INFINITY : this.#succession.nextDeadlineMs,
     );
     return { effects, nextDeadlineMs };
   }
@@ -338,6 +355,7 @@ export class RaftGroup {
         this.#logDeadlineMs = Number.POSITIVE_INFINITY;
         return;
       case 'logReopened':
+        if (this.#isReplaced) return;
         this.#replicator = this.#createReplicator(input.log);
         this.#configuration = this.#replicator.configuration;
         this.#stepReplicator({ kind: 'tick', nowMs }, input);
@@ -373,15 +391,8 @@ export class RaftGroup {
     const replicator = this.#replicator;
     // A presence goes to all processes with one id, and so also from a new directory to the one that it replaces.
     if (replicator === undefined || message.kind === 'presence') return;
-    const sender = senderNamedIn(message);
     if (this.#hasCluster || this.#admission === undefined) {
-      const id = message.kind === 'seatNotice' ? clusterIdOf(message.voters) : (message.clusterId ?? 0);
-      const text =
-        `${sender ?? 'a replica'} belongs to another cluster named ${this.elector.settings.membership.name} (id ${id}, and ` +
-        `this one has ${this.clusterId}): its messages are ignored. Stop it, or start it with an empty directory to join this one`;
-      this.#emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', text }]);
-      if (message.kind !== 'seatNotice' || message.hello === undefined) return;
-      this.#emit([{ kind: 'sendLog', to: message.voter, message: noticeOf(replicator.configuration) }]);
+      this.#onOtherCluster(message, replicator, at);
       return;
     }
     const isUnrelated = message.kind === 'seatNotice';
@@ -392,10 +403,43 @@ export class RaftGroup {
     this.#emit([{ kind: 'sendLog', to: message.leader, message: this.#admission.helloOf(replicator) }]);
   }
 
+  /** Handles a message of a second cluster with this name. Unless one of the two was recovered, it is only reported. */
+  #onOtherCluster(message: Message | ReplicaMessage, replicator: Replicator, { nowMs }: Instant): void {
+    const hasLeader = this.elector.leader !== undefined;
+    const verdict = this.#succession.onForeign(message, replicator, hasLeader, nowMs);
+    if (verdict.kind === 'replaced') {
+      // Without a replicator, nothing more is committed, acknowledged or written while the replica closes.
+      this.#isReplaced = true;
+      this.#replicator = undefined;
+      this.#logDeadlineMs = Number.POSITIVE_INFINITY;
+      this.#emit([{ kind: 'write', write: Number.MAX_SAFE_INTEGER, records: [verdict.record] }, { kind: 'replaced' }]);
+      return;
+    }
+    const sender = senderNamedIn(message);
+    const id = message.kind === 'seatNotice' ? clusterIdOf(message.voters) : (message.clusterId ?? 0);
+    const text =
+      `${sender ?? 'a replica'} belongs to another cluster named ${this.elector.settings.membership.name} (id ${id}, and ` +
+      `this one has ${this.clusterId}): its messages are ignored. Stop it, or start it with an empty directory to join this one`;
+    this.#emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', text: this.isYielding ? YIELDING_TEXT : text }]);
+    const isHello = message.kind === 'seatNotice' && message.hello !== undefined;
+    if (sender === undefined || (!isHello && verdict.kind !== 'notify')) return;
+    this.#emit([{ kind: 'sendLog', to: sender, message: { ...noticeOf(replicator.configuration), hasLeader } }]);
+  }
+
+  #advanceRecovery({ nowMs }: Instant): void {
+    const replicator = this.#replicator;
+    if (replicator === undefined) return;
+    const hello = this.#succession.tick(replicator, nowMs) ? this.#admission?.helloOf(replicator) : undefined;
+    if (hello !== undefined) this.#emit([{ kind: 'hello', message: hello }]);
+    const report = this.#majority.tick(replicator, this.elector.leader !== undefined, nowMs);
+    if (report !== undefined) this.#emit([report]);
+  }
+
   #onNotice(notice: SeatNotice, at: Instant): void {
     const replicator = this.#replicator;
     // A hello to a `join` target may come back to its sender.
     if (replicator === undefined || notice.voter === this.elector.settings.id) return;
+    this.#majority.onNotice(notice, replicator, at.nowMs);
     this.#stepReplicator({ kind: 'logMessage', message: notice, nowMs: at.nowMs }, at);
     if (this.#admission === undefined) return;
     const effect = this.#admission.onAnswer(notice, replicator, at.nowMs);
@@ -534,7 +578,7 @@ export class RaftGroup {
     this.#persisting = undefined;
     if (replicator === undefined) {
       const text = 'term and vote were not written: the log is closed after a failed write';
-      this.#emit([{ kind: 'report', code: 'LOG_WRITE_FAILED', text }]);
+      if (!this.#isReplaced) this.#emit([{ kind: 'report', code: 'LOG_WRITE_FAILED', text }]);
       this.#stepElector({ kind: 'persistFailed', nowMs, wallMs });
     } else {
       this.#emit(held);
@@ -564,17 +608,19 @@ export class RaftGroup {
    * - its log is closed after a failed write, since it could use an index twice in one term (rule 18);
    * - its disk is stalled, since it would apply nothing;
    * - it is not a voter (rule 36, everybody answers);
+   * - it was recovered, and its old cluster may still work (rule 43, recovery);
    * - its work has failed. It then still leads for as long as a successor needs its entries (rule 25, transfer).
    */
   #syncCanLead({ nowMs, wallMs }: Instant): void {
     const replicator = this.#replicator;
-    const isLogFit = replicator?.configuration.isVoter === true && !replicator.isDiskStalled;
+    const isLogFit = replicator?.configuration.isVoter === true && !replicator.isDiskStalled && !this.isYielding;
     const canLead = isLogFit && (this.#canWork || this.#isNeeded || this.#transfer !== undefined);
     if (canLead === this.#canLead) return;
     this.#canLead = canLead;
     this.#stepElector({ kind: 'canLead', canLead, nowMs, wallMs });
-    // A single founder has just waited for an election timeout, and has nobody to compete with.
-    const isFounder = this.#configuration.hasRoles && this.elector.term === 0 && this.elector.electorate.size === 1;
+    // A single founder, also that of a recovery, has just waited for an election timeout, and has nobody to compete with.
+    const isFounder =
+      this.#configuration.saved?.roster?.recoveredAtMs === this.elector.term && this.elector.electorate.size === 1;
     if (canLead && isFounder) this.#stepElector({ kind: 'campaign', nowMs, wallMs });
   }
 

@@ -56,6 +56,8 @@ export interface SeatNotice {
   readonly address?: string | undefined;
   readonly hello?: Hello | undefined;
   readonly answer?: HelloAnswer | undefined;
+  /** In a notice to another cluster of the same name: whether the sender's has a leader (rule 43, recovery). */
+  readonly hasLeader?: boolean | undefined;
 }
 
 /** The messages of a `Replicator`. */

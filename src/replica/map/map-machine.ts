@@ -57,6 +57,15 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolea
     return this.#checksum;
   }
 
+  /** A client may have seen a later version of any key, which was lost. Its version must not appear to go back. */
+  recovered({ index }: Entry): void {
+    this.#checksum = 0;
+    for (const [key, { value }] of this.#values) {
+      this.#values.set(key, { value, version: index });
+      this.#checksum ^= checksumOf(hashKey(key), index);
+    }
+  }
+
   /** The values are frozen, so only the list of them is copied. */
   snapshot(): Iterable<Uint8Array> {
     return chunksOf([...this.#values]);

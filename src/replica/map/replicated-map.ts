@@ -1,9 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { AsyncQueue } from '../../runtime/async-queue.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { SnapshotOptions, SnapshotStream } from '../backups.js';
+import type { SnapshotOptions } from '../backups.js';
 import { JsonCheck, jsonCodec } from '../json-codec.js';
 import type { ReplicationOptions } from '../options.js';
 import { Replica } from '../replica.js';

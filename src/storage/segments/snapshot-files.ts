@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import type { LogSnapshot } from '../../core/replication/log.js';
+import { formatOf, votersIn } from '../../wire/replica/codec.js';
 import { replaceFile } from '../files/durable-writes.js';
 import type { LogFileHandle } from '../files/file-system.js';
 import { readIfThere } from '../files/file-system.js';
@@ -59,7 +60,13 @@ export class SnapshotFiles {
     if (older !== undefined && older.index >= snapshot.index) return;
     const { fs, directory, owner } = this.#log;
     const { term, index, state } = snapshot;
-    const encoding = encodeSnapshotFile({ cluster: owner.cluster, term, index, state: [state] });
+    const encoding = encodeSnapshotFile({
+      cluster: owner.cluster,
+      version: versionOf(state),
+      term,
+      index,
+      state: [state],
+    });
     let step = encoding.next();
     while (step.done !== true) step = encoding.next();
     const handle = await replaceFile(fs, {
@@ -96,6 +103,15 @@ async function namesIn({ fs, directory }: LogDirectory): Promise<string[]> {
 async function removeSurplus(log: SnapshotDirectory): Promise<void> {
   const { fs, directory, keepSnapshots = 1 } = log;
   for (const name of (await namesIn(log)).slice(0, -keepSnapshots)) await fs.rm(join(directory, name), { force: true });
+}
+
+/** A storage takes any bytes as a state, so there may be no header. */
+function versionOf(state: Uint8Array): 1 | 2 {
+  try {
+    return formatOf(votersIn(state));
+  } catch {
+    return 1;
+  }
 }
 
 function placeOf({ term, index, state }: LogSnapshot): SnapshotPlace {

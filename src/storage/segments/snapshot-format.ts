@@ -7,21 +7,22 @@ import { frameOnlyBatch, readBatches, statedLength } from '../wal/batch-file.js'
 
 // The bytes of a snapshot file. A backup has the same format (docs/internals/replication.md, rule 42, backups).
 
-/** The newest version of the format, and the only one so far. */
-const VERSION = 1;
+/** The newest version. A file has the format of the configuration in its state (rule 45, formats). */
+const VERSION = 2;
 /** The protobuf tag of `SnapshotFile.State`. */
 const STATE_TAG = 42;
 
 /** A snapshot whose state is in several pieces, so that a large one need not be copied. */
 export interface SnapshotParts extends LogPosition {
   readonly cluster: string;
+  readonly version: 1 | 2;
   readonly state: readonly Uint8Array[];
 }
 
 /** Returns the pieces of the file, in order. Yields after each piece that it has added to the checksum. */
 export function encodeSnapshotFile(snapshot: SnapshotParts): Generator<void, readonly Uint8Array[]> {
-  const { cluster, term, index, state } = snapshot;
-  const fields = { version: VERSION, cluster, lastTerm: term, lastIndex: index, state: new Uint8Array() };
+  const { cluster, version, term, index, state } = snapshot;
+  const fields = { version, cluster, lastTerm: term, lastIndex: index, state: new Uint8Array() };
   const writer = writeSnapshotFile(new WireWriter(), fields);
   writer.tag(STATE_TAG).integer(state.reduce((sum, { length }) => sum + length, 0));
   return frameOnlyBatch([writer.payload(), ...state]);

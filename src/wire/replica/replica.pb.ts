@@ -182,9 +182,11 @@ export function checkSeatList(what: string, m: RawSeatList) {
 
 export interface Roster {
   clusterId: number; recoveredAtMs: number; members: readonly Member[]; removed: readonly string[]; isChanged: boolean;
+  isReplaced?: boolean | undefined;
 }
 export interface RawRoster {
   clusterId: WireInteger; recoveredAtMs: WireInteger; members: RawMember[]; removed: string[]; isChanged: boolean;
+  isReplaced: boolean;
 }
 export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   if (m.clusterId) w.tag(8).integer(m.clusterId);
@@ -192,10 +194,11 @@ export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   for (const each of m.members) writeMember(w.begin(26), each).ldelim();
   for (const each of m.removed) w.tag(34).string(each);
   if (m.isChanged) w.tag(40).bool(m.isChanged);
+  if (m.isReplaced) w.tag(48).bool(m.isReplaced);
   return w;
 }
 export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
-  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false };
+  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.clusterId = r.integer();
@@ -203,6 +206,7 @@ export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
     else if (tag === 26) m.members.push(r.nested(readMember, undefined));
     else if (tag === 34) m.removed.push(r.text());
     else if (tag === 40) m.isChanged = r.bool();
+    else if (tag === 48) m.isReplaced = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -213,6 +217,7 @@ export function checkRoster(what: string, m: RawRoster) {
     recoveredAtMs: readInteger(what, 'RecoveredAtMs', m.recoveredAtMs),
     members: m.members.map((each) => checkMember(what, each)),
     removed: m.removed.map((each) => readId(what, 'Removed', each)), isChanged: m.isChanged,
+    ...(m.isReplaced ? { isReplaced: m.isReplaced } : undefined),
   };
 }
 
@@ -640,10 +645,11 @@ export function checkMismatch(what: string, m: RawMismatch) {
 export interface SeatNotice {
   voter: string; storageId: number; voters?: SeatList | undefined; format?: number | undefined;
   address?: string | undefined; hello?: Hello | undefined; answer?: HelloAnswer | undefined;
+  hasLeader?: boolean | undefined;
 }
 export interface RawSeatNotice {
   voter: string; storageId: WireInteger; voters: RawSeatList | undefined; format: number; address: string;
-  hello: RawHello | undefined; answer: RawHelloAnswer | undefined;
+  hello: RawHello | undefined; answer: RawHelloAnswer | undefined; hasLeader: boolean;
 }
 export function writeSeatNotice(w: WireWriter, m: SeatNotice): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
@@ -653,10 +659,14 @@ export function writeSeatNotice(w: WireWriter, m: SeatNotice): WireWriter {
   if (m.address) w.tag(42).string(m.address);
   if (m.hello) writeHello(w.begin(50), m.hello).ldelim();
   if (m.answer) writeHelloAnswer(w.begin(58), m.answer).ldelim();
+  if (m.hasLeader) w.tag(64).bool(m.hasLeader);
   return w;
 }
 export function readSeatNotice(r: WireReader, m?: RawSeatNotice): RawSeatNotice {
-  m ??= { voter: '', storageId: 0, voters: undefined, format: 0, address: '', hello: undefined, answer: undefined };
+  m ??= {
+    voter: '', storageId: 0, voters: undefined, format: 0, address: '', hello: undefined, answer: undefined,
+    hasLeader: false,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.voter = r.text();
@@ -666,6 +676,7 @@ export function readSeatNotice(r: WireReader, m?: RawSeatNotice): RawSeatNotice 
     else if (tag === 42) m.address = r.text();
     else if (tag === 50) m.hello = r.nested(readHello, m.hello);
     else if (tag === 58) m.answer = r.nested(readHelloAnswer, m.answer);
+    else if (tag === 64) m.hasLeader = r.bool();
     else r.skipField(tag);
   }
   return m;
@@ -678,6 +689,7 @@ export function checkSeatNotice(what: string, m: RawSeatNotice) {
     ...(m.address ? { address: m.address } : undefined),
     ...(m.hello ? { hello: checkHello(what, m.hello) } : undefined),
     ...(m.answer ? { answer: checkHelloAnswer(what, m.answer) } : undefined),
+    ...(m.hasLeader ? { hasLeader: m.hasLeader } : undefined),
   };
 }
 

@@ -1,0 +1,67 @@
+import type { BackupProgress, SnapshotStream } from '../base/backups.js';
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.js';
+import { ABORT_SIGNAL } from '../runtime/timeouts.js';
+import { isRecord } from '../transport/json.js';
+import type { AdminClient } from './admin-client.js';
+
+/** The options of `ClusterClient.snapshot`. */
+export interface SnapshotRequest {
+  /** The member to ask. Default: the leader, or any that allows it. */
+  readonly from?: string | undefined;
+  /** True to take what that member has applied, without asking a leader. Default false. */
+  readonly stale?: boolean | undefined;
+  /** Called after each part of the stream has been consumed. */
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
+  /** The timeout in milliseconds for preparing the backup, and then for each part. Default 60 000. */
+  readonly limitMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A backup that is being downloaded. Read it once, and begin within 30 s. */
+export interface RemoteSnapshot extends SnapshotStream {
+  /** The member that it comes from. */
+  readonly id: NodeId;
+}
+
+export const SNAPSHOT_LIMIT_MS = 60_000;
+
+const OPTIONS: OptionTable<SnapshotRequest> = {
+  from: true,
+  stale: oneOf(true, false),
+  onProgress: ofType('function', 'give a function'),
+  limitMs: true,
+  signal: ABORT_SIGNAL,
+};
+
+/** See `ClusterClient.snapshot`. */
+export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequest): Promise<RemoteSnapshot> {
+  checkOptions(request, { call: 'snapshot', prefix: '', names: OPTIONS });
+  const { from, stale, onProgress, limitMs = SNAPSHOT_LIMIT_MS, signal } = request;
+  const { id, result, stream } = await admin.request({ op: 'snapshot', args: { stale }, from, limitMs, signal });
+  const numberIn = (field: string): number => {
+    const value = isRecord(result) ? result[field] : undefined;
+    if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+    throw new GraftError(
+      'MALFORMED_MESSAGE',
+      `the response of ${id} to a request for a backup lacks the field ${field}`,
+    );
+  };
+  const totalBytes = numberIn('bytes');
+  return {
+    ...{ id, bytes: totalBytes, index: numberIn('index'), term: numberIn('term') },
+    unappliedEntries: numberIn('unappliedEntries'),
+    async *[Symbol.asyncIterator]() {
+      let bytes = 0;
+      for await (const part of stream ?? []) {
+        bytes += part.length;
+        if (bytes > totalBytes) break;
+        yield part;
+        onProgress?.({ bytes, totalBytes });
+      }
+      if (bytes === totalBytes) return;
+      throw new GraftError('BACKUP_CORRUPT', `${id} has sent ${bytes} bytes of a backup of ${totalBytes}: try again`);
+    },
+  };
+}

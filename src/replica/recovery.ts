@@ -1,0 +1,253 @@
+import { readFile, realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { causeText, GraftError } from '../base/errors.js';
+import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
+import { checkOptions, type OptionTable, ofType, required } from '../base/options.js';
+import type { Rng } from '../base/random.js';
+import { rosterOf } from '../core/membership/roster.js';
+import type { SeatList } from '../core/membership/seats.js';
+import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
+import type { LogSnapshot } from '../core/replication/log.js';
+import { type Clock, systemClock } from '../runtime/clock.js';
+import { CLOCK, RNG } from '../runtime/host.js';
+import { logFailure } from '../storage/files/file-system.js';
+import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import { FileLock } from '../storage/lock/lock.js';
+import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
+import type { LogOwner, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
+import { decodeSnapshotFile } from '../storage/segments/snapshot-format.js';
+import { votersIn } from '../wire/replica/codec.js';
+import { parseStorage } from './options.js';
+import { drawStorageId, readContent } from './replica-log.js';
+
+// Operations on a closed log that make it the only member of a new cluster (docs/internals/replication.md, rule 43,
+// recovery). What is written is decided in core/raft/recovery.ts.
+
+/** The options of {@link forceNewCluster}. */
+export interface ForceNewClusterOptions {
+  /** The directory of a replica that is not running. */
+  readonly directory?: string | undefined;
+  /** A storage of your own, in place of `directory`. */
+  readonly storage?: LogStorage | undefined;
+  /** The id of the replica. Required with `storage`; a directory knows it. */
+  readonly id?: string | undefined;
+  /** The name of the cluster. Required with `storage`; a directory knows it. */
+  readonly name?: string | undefined;
+  /** The clock, for simulations. Default: the clock of this machine. */
+  readonly clock?: Clock | undefined;
+  /** The source of randomness, for simulations. Default: `Math.random`. */
+  readonly rng?: Rng | undefined;
+}
+
+/** The options of {@link restoreSnapshot}. */
+export interface RestoreSnapshotOptions extends ForceNewClusterOptions {
+  /** The path of a backup or of a snapshot file from a replica's directory, or its bytes. */
+  readonly file: string | Uint8Array;
+  /** An empty directory. It is made if it is missing, but its parent must exist. */
+  readonly directory?: string | undefined;
+  /** The id of the first member of the new cluster. */
+  readonly id: string;
+  /** The name of the new cluster. Default: the name in the backup. */
+  readonly name?: string | undefined;
+}
+
+/** The new cluster that a recovery has made. */
+export interface Recovery {
+  readonly name: ClusterName;
+  /** Its only member. */
+  readonly id: NodeId;
+  readonly clusterId: number;
+  /** The last log entry that was kept from the old cluster. */
+  readonly lastIndex: number;
+  /** All fencing tokens of the new cluster are greater than this. */
+  readonly term: number;
+  /** The members of the old cluster, as far as the log or backup knows them. Stop them, and empty their directories. */
+  readonly formerMembers: readonly NodeId[];
+}
+
+/** The description of an intact backup. */
+export interface VerifiedSnapshot {
+  /** The name of the cluster that it was taken from. */
+  readonly name: ClusterName;
+  readonly bytes: number;
+  /** The last log entry that it includes. */
+  readonly index: number;
+  /** The term of that entry. */
+  readonly term: number;
+  /** The members of that cluster. Empty if the file does not list them. */
+  readonly members: readonly NodeId[];
+}
+
+const FORCE_OPTIONS: OptionTable<ForceNewClusterOptions> = {
+  directory: ofType('string', 'give a path'),
+  storage: true,
+  id: true,
+  name: true,
+  clock: CLOCK,
+  rng: RNG,
+};
+const RESTORE_OPTIONS: OptionTable<RestoreSnapshotOptions> = {
+  ...FORCE_OPTIONS,
+  file: required({
+    accepts: (value) => typeof value === 'string' || ArrayBuffer.isView(value),
+    advice: 'give the path of a backup, or its bytes',
+  }),
+};
+
+/**
+ * Checks the length and the checksum of a backup, given as a path or as bytes.
+ * @throws GraftError `BACKUP_CORRUPT`; `LOG_READ_FAILED` if the file cannot be read.
+ */
+export async function verifySnapshot(file: string | Uint8Array): Promise<VerifiedSnapshot> {
+  const { name, bytes, snapshot, list } = await readBackup(file);
+  return { name, bytes, index: snapshot.index, term: snapshot.term, members: idsIn(list) };
+}
+
+/**
+ * Verifies a backup and puts it into an empty directory, as a new cluster whose only member is `id`. Start that replica as
+ * usual, and let the others join it with empty directories. After a crash, call it again.
+ * @throws GraftError as {@link verifySnapshot}; `DIRECTORY_NOT_EMPTY`; `LOG_*`; `INVALID_*`.
+ */
+export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<Recovery> {
+  checkOptions(options, { call: 'restoreSnapshot', prefix: '', names: RESTORE_OPTIONS });
+  const id = parseNodeId(options.id);
+  const { name, snapshot, list } = await readBackup(options.file);
+  const owner = { cluster: parseClusterName(options.name ?? name, 'name'), id };
+  await using log = await RecoveringLog.open(options, owner);
+  await log.assertEmpty(snapshot);
+  // The entry comes first. A crash then leaves a log that cannot be started, instead of a snapshot of the old cluster
+  // with no sign of the recovery.
+  const recovery = await log.appendRecovery({ last: snapshot, isRestarted: true, lists: [list] });
+  await log.stored.saveSnapshot(snapshot);
+  return recovery;
+}
+
+/**
+ * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
+ * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
+ * directories. After a crash, call it again.
+ * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`.
+ */
+export async function forceNewCluster(options: ForceNewClusterOptions): Promise<Recovery> {
+  checkOptions(options, { call: 'forceNewCluster', prefix: '', names: FORCE_OPTIONS });
+  const { directory, storage } = options;
+  if (directory === undefined && storage === undefined) {
+    throw new GraftError('MISSING_LOG', "directory is undefined: give the path of a surviving replica's directory");
+  }
+  const found = directory === undefined ? undefined : await ownerOf(directory);
+  const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
+  await using log = await RecoveringLog.open(options, { cluster, id: parseNodeId(options.id ?? found?.id) });
+  const { log: view, voters, snapshotVoters, votersInLog } = await readContent(log.stored);
+  const last = view.positions.at(-1) ?? view.base;
+  if (last.index === 0) {
+    const text = `${log.name} has no entries, so there is nothing to recover`;
+    throw new GraftError('LOG_READ_FAILED', `${text}: use the directory of a survivor, or restore a backup`);
+  }
+  const lists = [voters, snapshotVoters, votersInLog.at(-1)?.voters];
+  return await log.appendRecovery({ last, isRestarted: view.isRestarted, lists });
+}
+
+async function readBackup(file: string | Uint8Array) {
+  const what = typeof file === 'string' ? `backup ${file}` : 'the backup';
+  const unreadable = (error: unknown): never => {
+    throw logFailure('LOG_READ_FAILED', `${what} cannot be read`, error);
+  };
+  const bytes = typeof file === 'string' ? await readFile(file).catch(unreadable) : file;
+  const decoded = decodeSnapshotFile(bytes);
+  if (decoded.kind === 'corrupt') {
+    throw new GraftError('BACKUP_CORRUPT', `${what} is corrupt: ${decoded.reason}. Copy it again, or use another one`);
+  }
+  try {
+    if (decoded.kind === 'unknown') throw new Error(decoded.reason);
+    const { cluster, snapshot } = decoded;
+    return { name: parseClusterName(cluster), bytes: bytes.length, snapshot, list: votersIn(snapshot.state) };
+  } catch (cause) {
+    const text = `${what} is not a snapshot that this release can read: ${causeText(cause)}`;
+    throw new GraftError('BACKUP_CORRUPT', `${text}. Check the path, or use the release that wrote it`, { cause });
+  }
+}
+
+/** Reads the owner under the lock, since the files of a running replica can look corrupt. Creates no log. */
+async function ownerOf(directory: string): Promise<LogOwner> {
+  try {
+    const path = await realpath(directory);
+    const lock = await FileLock.acquire(join(path, LOCKED_NAME));
+    return (await inspectLog(nodeFileSystem(process.platform), path).finally(() => lock.release())).owner;
+  } catch (error) {
+    throw logFailure('LOG_READ_FAILED', `the log in ${directory} could not be opened`, error);
+  }
+}
+
+function idsIn(list: SeatList | undefined): readonly NodeId[] {
+  return list === undefined ? [] : rosterOf(list).members.map(({ id }) => id);
+}
+
+/** A log that is open for one write. */
+class RecoveringLog implements AsyncDisposable {
+  readonly stored: StoredLog;
+  readonly #options: ForceNewClusterOptions;
+  readonly #owner: LogOwner;
+  /** Resolves when the write has ended, with the error if it has failed. */
+  readonly #written: Promise<GraftError | undefined>;
+
+  static async open(options: ForceNewClusterOptions, owner: LogOwner): Promise<RecoveringLog> {
+    const { directory, storage, rng = { next: Math.random } } = options;
+    // Older snapshots are backups, and must outlive a recovery.
+    const keepSnapshots = storage === undefined ? Number.POSITIVE_INFINITY : undefined;
+    const parsed = parseStorage({ directory, storage, keepSnapshots }, owner);
+    if (parsed.format !== 2) {
+      const text = 'storage does not declare format 2, so it could drop the id of the new cluster';
+      throw new GraftError('INVALID_OPTION', `${text}: set format: 2 once it passes describeLogStorage`);
+    }
+    let end = (_error: GraftError | undefined): void => undefined;
+    const written = new Promise<GraftError | undefined>((resolve) => (end = resolve));
+    const ports = { createStorageId: () => drawStorageId(rng), written: () => end(undefined), failed: end };
+    return new RecoveringLog(await parsed.open(ports), options, owner, written);
+  }
+
+  private constructor(
+    stored: StoredLog,
+    options: ForceNewClusterOptions,
+    owner: LogOwner,
+    written: Promise<GraftError | undefined>,
+  ) {
+    this.stored = stored;
+    this.#options = options;
+    this.#owner = owner;
+    this.#written = written;
+  }
+
+  get name(): string {
+    const { directory } = this.#options;
+    return directory === undefined ? 'the storage' : `directory ${directory}`;
+  }
+
+  /** Also accepts what an earlier restore has left, if that was interrupted or had the same snapshot, and never ran. */
+  async assertEmpty(snapshot: LogSnapshot): Promise<void> {
+    const { stored } = this;
+    const present = await stored.readSnapshot();
+    if ((present === undefined && stored.nextIndex === 1) || isUnfinishedRestore(stored)) return;
+    const isSame = present?.index === snapshot.index && Buffer.compare(present.state, snapshot.state) === 0;
+    const hasOnlyRecovery = stored.firstIndex === snapshot.index + 1 && stored.nextIndex === snapshot.index + 2;
+    if (isSame && hasOnlyRecovery && stored.voters?.roster?.recoveredAtMs === stored.hardState.term) return;
+    const text = `${this.name} already has a log, which may hold newer writes than the backup`;
+    throw new GraftError('DIRECTORY_NOT_EMPTY', `${text}: move it away, or recover it with graft force-new-cluster`);
+  }
+
+  async appendRecovery(plan: Pick<RecoveryPlan, 'last' | 'isRestarted' | 'lists'>): Promise<Recovery> {
+    const { clock = systemClock, rng = { next: Math.random } } = this.#options;
+    const { cluster: name, id } = this.#owner;
+    const { storageId, hardState } = this.stored;
+    const clusterId = drawStorageId(rng);
+    const own = { voter: id, storageId };
+    const { records, term, former } = recoveryRecords({ ...plan, own, hardState, clusterId, wallMs: clock.wallMs() });
+    this.stored.write(1, records);
+    const failure = await this.#written;
+    if (failure !== undefined) throw failure;
+    return { name, id, clusterId, lastIndex: plan.last.index, term, formerMembers: idsIn(former) };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stored.close();
+  }
+}
