@@ -1,3 +1,4 @@
+import { backup } from './backup.mjs';
 import { balance } from './balance.mjs';
 import { blocks } from './blocks.mjs';
 import { codec } from './codec.mjs';
@@ -40,6 +41,7 @@ export const BENCHMARKS = [
   replicaPairs,
   replicaRestart,
   membership,
+  backup,
   pairs,
   core,
   idle,
