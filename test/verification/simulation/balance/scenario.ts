@@ -122,6 +122,8 @@ class BalanceWorld {
     const sick = await service.start({ shards: this.#shards, isSick: true });
     await service.clock.advance(service.settleMs + 20_000);
     await service.stop(sick);
+    // The shards that failed there are left out of the balance for one more settling delay.
+    await service.clock.advance(service.settleMs);
     const share = Math.ceil(this.#good / (service.instances.length + 1));
     // Each of those shards starts twice: there, and back on a healthy instance.
     return { withinMs: 2 * this.#plan.drainMs + HANDOVER_MS, moves: 2 * (2 * share + 5) };
