@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs, ServiceCluster } from './pool/service.mjs';
 
-const FULL = { shards: 64, drainMs: 2_000, few: 4, many: 6, readyMs: 3_000, restMs: 7_000, natsDownMs: 4_000 };
+const FULL = { shards: 64, drainMs: 2_000, few: 4, many: 6, readyMs: 3_000, restMs: 2_000, natsDownMs: 4_000 };
 const TINY = { shards: 6, drainMs: 10, few: 2, many: 3, readyMs: 0, restMs: 0, natsDownMs: 0 };
 
-/** Plays a service with slow work through the events of its life, on both backends at once. */
+/** Plays a service with slow work through the events of its life, on both backends. */
 export const balance = {
   name: 'balance',
   about:
@@ -19,12 +19,12 @@ export const balance = {
       'A shard is without work from its abort to its next start, so every planned move costs at least one drain.',
       'Floors count the drains, the settling delay, the outage and, after a crash, one promiseMs from the last renewal.',
     ];
-    const played = await Promise.allSettled(
-      backends.map((backend) => play({ library: library.folder, ...sizes, ...backend }, { progress, notes })),
-    );
-    const failed = played.find(({ status }) => status === 'rejected');
-    if (failed !== undefined) throw failed.reason;
-    return { rows: played.flatMap(({ value }) => value), notes };
+    const rows = [];
+    // One after the other: ten processes that join at once would keep a small machine too busy to renew leases.
+    for (const backend of backends) {
+      rows.push(...(await play({ library: library.folder, ...sizes, ...backend }, { progress, notes })));
+    }
+    return { rows, notes };
   },
 };
 
