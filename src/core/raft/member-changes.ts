@@ -7,7 +7,7 @@ import type { LeaderState } from '../election/leader-state.js';
 import { memberAt } from '../membership/configuration.js';
 import type { ChangeAnswer, ChangeOutcome, ChangeRequest, Hello, HelloVerdict } from '../membership/messages.js';
 import { planChange } from '../membership/plan-change.js';
-import { findMember, listOf, MAX_MEMBERS, RESERVED, rosterOf, withMember } from '../membership/roster.js';
+import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.js';
 import type { Roster, RosterMember, SeatList } from '../membership/seats.js';
 import type { LogIndex } from '../replication/log.js';
 import type { SeatNotice } from '../replication/messages.js';
@@ -255,9 +255,12 @@ export class MemberChanges {
     return findMember(next, own)?.role !== 'voter';
   }
 
-  /** Rule 39: a removal lasts. */
+  /**
+   * Rule 39: a removal lasts. A directory with entries may also have been added by a configuration that was never
+   * committed, so it counts as removed only if its id may have been forgotten.
+   */
   protected mayBeAdded(id: NodeId, { rejoin, wasMember }: Hello, { removed }: Roster): boolean {
-    return rejoin || !(wasMember || removed.includes(id));
+    return rejoin || !(removed.includes(id) || (wasMember && removed.length >= MAX_REMOVED));
   }
 
   /** Rule 38: swapping a voter's directory in one step would take one vote and give another. */
