@@ -2,6 +2,7 @@ import { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { ReplicaConfiguration } from './configurations.js';
+import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
@@ -35,9 +36,11 @@ export function checkReplicas(
 ): CheckedReplicas {
   const beganMs = performance.now();
   const cluster =
-    configuration.election === undefined
-      ? new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }))
-      : new RaftCluster(configuration, Group);
+    configuration.members !== undefined
+      ? new MemberCluster(configuration, configuration.members, Group)
+      : configuration.election === undefined
+        ? new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }))
+        : new RaftCluster(configuration, Group);
   let mostCommitted = 0;
   const { violation, ...exploration } = explore(cluster, {
     ...(mostStates === undefined ? {} : { states: mostStates }),
@@ -56,8 +59,10 @@ export function checkReplicas(
     lines.push(cluster.describe(state, step));
     state = cluster.stateAfter(state, step);
   }
-  // Every leader appends an entry of its own, and each proposal is one more.
-  const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
+  // Every leader appends an entry of its own, and each proposal or change is one more.
+  const { members, terms, proposals } = configuration;
+  const isWhole =
+    mostCommitted >= (members === undefined ? terms + proposals : members.changingLeaders + members.changes);
   const missing = [
     ...(isWhole ? [] : ['a commit of all entries']),
     ...(configuration.snapshots === 0 || (cluster instanceof ReplicaCluster && cluster.hasInstalled)

@@ -1,3 +1,15 @@
+import type { ReplicaRole } from '../../../src/base/states.js';
+
+/** The limits for the changes of members. */
+export interface MemberBounds {
+  /** The roles of `a`, `b` and so on at the start. */
+  readonly roles: readonly ReplicaRole[];
+  /** The number of requests to remove a voter or promote a learner. */
+  readonly changes: number;
+  /** How many leaders get such requests. A run ends when one more is elected. */
+  readonly changingLeaders: number;
+}
+
 /** The limits within which every run of three replicators is tried. */
 export interface ReplicaConfiguration {
   readonly name: string;
@@ -24,6 +36,8 @@ export interface ReplicaConfiguration {
     /** Whether finishing a write is a step of its own. Otherwise it is part of the step that began the write. */
     readonly slowWrites: boolean;
   };
+  /** If given, whole RaftGroups are explored with changes of members, in the steps of `MemberCluster`. */
+  readonly members?: MemberBounds;
 }
 
 export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
@@ -130,6 +144,26 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'message',
     election: { campaigns: 1, transfers: 1, preVote: false, slowWrites: false },
+  },
+  {
+    name: 'raft-removals',
+    purpose: 'two of three leaders remove voters from four, each unaware of the other',
+    terms: 3,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    members: { roles: ['voter', 'voter', 'voter', 'voter'], changes: 2, changingLeaders: 2 },
+  },
+  {
+    name: 'raft-promotion',
+    purpose: 'a learner is promoted or a voter removed, while the leader changes and a machine restarts',
+    terms: 2,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'exchange',
+    members: { roles: ['voter', 'voter', 'learner'], changes: 2, changingLeaders: 2 },
   },
 ];
 

@@ -1,7 +1,15 @@
 import type { Message } from '../../../../src/base/messages.js';
 import type { Sending } from '../../../../src/core/election/effects.js';
 import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
-import { RaftGroup, type RaftInput, type RaftOutcome } from '../../../../src/core/raft/raft-group.js';
+import {
+  RAFT_PARTS,
+  RaftGroup,
+  type RaftGroupOptions,
+  type RaftInput,
+  type RaftOutcome,
+} from '../../../../src/core/raft/raft-group.js';
+import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
+import { REPLICATOR_PARTS } from '../../../../src/core/replication/replicator.js';
 
 // RaftGroups that each lack one rule.
 
@@ -38,5 +46,19 @@ export class VotesBeforeTheWrite extends RaftGroup {
 export class TransfersAtOnce extends RaftGroup {
   protected override isCaughtUp(): boolean {
     return true;
+  }
+}
+
+class WaitsOnlyForTheLastChange extends EntrySender {
+  protected override mayChangeConfiguration(): boolean {
+    return !this.state.configuration.isChanging;
+  }
+}
+
+/** Without a part of rule 34 (one voter at a time): a leader does not wait for an entry of its own term. */
+export class ChangesBeforeItsFirstCommit extends RaftGroup {
+  constructor(options: RaftGroupOptions) {
+    const replicator = Object.freeze({ ...REPLICATOR_PARTS, sender: (state) => new WaitsOnlyForTheLastChange(state) });
+    super(options, Object.freeze({ ...RAFT_PARTS, replicator }));
   }
 }
