@@ -1,5 +1,6 @@
 import assert from 'node:assert';
 import { parseNodeId } from '../../base/names.js';
+import { listOf } from '../../core/membership/roster.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { SuiteRunner } from '../driver-suite/suite.js';
 import { seededRng } from '../random.js';
@@ -124,6 +125,32 @@ export const STORAGE_CASES: readonly StorageCase[] = [
       assert.equal(first?.voters, undefined);
       assert.deepEqual(second?.voters, voters);
       await next.log.close();
+    },
+  },
+  {
+    title: 'a storage that declares format 2 keeps the roster of a configuration, in entries and beside them',
+    async run(subject) {
+      const { format } = subject.storage;
+      assert.ok(format === undefined || format === 2, `format is ${format}: give 2, or leave it out`);
+      if (format === undefined) return;
+      const members = [
+        { id: voter, storageId: 2 ** 47, role: 'voter', address: 'http://b:7400' },
+        { id: parseNodeId('c'), storageId: 0, role: 'staging', address: 'http://c:7400' },
+        { id: parseNodeId('d'), storageId: 4, role: 'learner', address: 'http://d:7400' },
+      ] as const;
+      const removed = [parseNodeId('a')];
+      const voters = listOf(2, { clusterId: 2 ** 47, recoveredAtMs: 2 ** 41, members, removed, isChanged: true });
+      let user = await LogUser.open(subject.storage);
+      await user.write(
+        { kind: 'entry', index: 1, term: 1, payload: new Uint8Array(), voters },
+        { kind: 'voters', ...voters },
+      );
+      user = await reopened(user, subject);
+      assert.deepEqual((await user.entries())[0]?.voters, voters);
+      await user.log.dropPrefix(1);
+      user = await reopened(user, subject);
+      assert.deepEqual(user.log.voters, voters);
+      await user.log.close();
     },
   },
   {

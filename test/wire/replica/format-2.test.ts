@@ -1,0 +1,65 @@
+// Configurations of format 2, and the messages about members (docs/internals/replication.md, rule 45, formats).
+import { expect, test } from 'vitest';
+import { parseNodeId } from '../../../src/base/names.js';
+import { listOf } from '../../../src/core/membership/roster.js';
+import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
+import { WireReader } from '../../../src/wire/protobuf.js';
+import { decodeReplicaMessage, encodeReplicaMessage, toWireEntry } from '../../../src/wire/replica/codec.js';
+import { readReplicaMessage } from '../../../src/wire/replica/replica.pb.js';
+
+const [a, b, c] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
+const VOTER = { id: a, storageId: 1, role: 'voter', address: 'http://a' } as const;
+const LEARNER = { id: b, storageId: 0, role: 'learner', address: undefined } as const;
+const ROSTER = { clusterId: 2 ** 48 - 1, recoveredAtMs: 5, members: [VOTER, LEARNER], removed: [c], isChanged: true };
+const NOTICE = { kind: 'seatNotice', voter: a, storageId: 1, voters: listOf(7, ROSTER), format: 2 } as const;
+const ID = { origin: 3, serial: 4, version: 7, clusterId: 9 };
+
+test.each<ReplicaMessage>([
+  { ...NOTICE, hello: { incarnation: 1, toldVersion: 2, role: 'learner', join: true, rejoin: false, wasMember: true } },
+  {
+    ...NOTICE,
+    address: 'http://a',
+    answer: { incarnation: 1, verdict: 'upgradeNeeded', addresses: [{ id: b, address: 'x' }] },
+  },
+  { kind: 'changeRequest', from: a, action: 'remove', ids: [b, c], role: 'voter', address: 'http://b', ...ID },
+  {
+    ...{ kind: 'changeAnswer', outcome: 'oldRelease', ids: [b], ...ID },
+    members: [
+      {
+        id: a,
+        role: 'staging',
+        address: 'x',
+        isLeader: false,
+        isActive: true,
+        lastHeardMs: 0,
+        entriesBehind: undefined,
+      },
+    ],
+  },
+])('a $kind is read as it was written', (message) => {
+  expect(decodeReplicaMessage(encodeReplicaMessage(message))).toEqual(message);
+});
+
+test('a reader that skips the roster finds one seat without an id, which release 03c27d7 refuses', () => {
+  const { fields } = readReplicaMessage(new WireReader(encodeReplicaMessage(NOTICE)));
+  expect(fields.voters.seats).toEqual([{ voter: '', storageId: 0 }]);
+});
+
+test('only an entry with a configuration of format 2 has version 2', () => {
+  const { roster, ...format1 } = NOTICE.voters;
+  const entries = [undefined, format1, { ...format1, roster }].map((voters) => ({
+    index: 1,
+    term: 1,
+    payload: new Uint8Array(),
+    voters,
+  }));
+  expect(entries.map((entry) => toWireEntry(entry).version)).toEqual([1, 1, 2]);
+});
+
+test.each([
+  [{ voters: listOf(1, { ...ROSTER, members: [LEARNER] }) }, /a voter among them/],
+  [{ voters: listOf(1, { ...ROSTER, members: [VOTER, VOTER] }) }, /each id once/],
+  [{ address: 'x'.repeat(513) }, /the length of Address is 513/],
+])('a notice that could not come from a replica is malformed: %#', (wrong, reason) => {
+  expect(() => decodeReplicaMessage(encodeReplicaMessage({ ...NOTICE, ...wrong }))).toThrow(reason);
+});
