@@ -41,7 +41,7 @@ describe.each(['subjects', 'addresses'] as const)('on a transport with %s', (tra
     await cluster.write('last', c);
   });
 
-  test('H43: a leader that is removed hands over first, and no write fails (RemoveLeader, remove_leader)', async () => {
+  test('H46: a leader that is removed hands over first, and no write fails (RemoveLeader, remove_leader)', async () => {
     const cluster = new Cluster(transport);
     const [a, b, c] = await cluster.found('abc');
     const stop = keepWriting(cluster, c);
@@ -155,7 +155,7 @@ test('H64: the leader of two leaves, and the other one goes on alone (replace_le
   expect([b.roles, a.status.state, a.codes]).toEqual(['b', 'CLOSED', []]);
 });
 
-test('H44: an entry that lacked a quorum commits when a removal makes the quorum smaller (CommitAfterRemoveNode)', async () => {
+test('H64: an entry that lacked a quorum commits when a removal makes the quorum smaller (CommitAfterRemoveNode)', async () => {
   const cluster = new Cluster();
   const [a, b] = await cluster.found('ab');
   cluster.drop((flight) => flight.to === b && isLog(flight));
