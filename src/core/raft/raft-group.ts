@@ -9,7 +9,7 @@ import type { Input } from '../election/inputs.js';
 import { Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
 import { Electorate } from '../membership/electorate.js';
 import type { ChangeRequest } from '../membership/messages.js';
-import { clusterIdOf, knowsAny, rosterOf } from '../membership/roster.js';
+import { clusterIdOf, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
 import { noticeOf } from '../replication/configuration-exchange.js';
 import type { LogIndex } from '../replication/log.js';
@@ -146,6 +146,8 @@ export class RaftGroup {
   #changes: MemberChanges | undefined;
   /** The last term whose leader has said that it can change members. */
   #termWithRoles: Term | undefined;
+  /** The members of other clusters that have this one's name and, like it, the cluster id 0 (rule 45, formats). */
+  #neighbours: readonly NodeId[] = [];
   #electionDeadlineMs = Number.POSITIVE_INFINITY;
   #logDeadlineMs = Number.POSITIVE_INFINITY;
   #effects = NO_EFFECTS;
@@ -244,8 +246,20 @@ export class RaftGroup {
    * without a configuration in force may lead to an admission.
    */
   admits(message: Message | ReplicaMessage): boolean {
-    if (message.kind !== 'seatNotice') return (message.clusterId ?? 0) === this.clusterId;
-    return !message.voters?.isInForce || this.#mayBelongTo(message.voters);
+    if (message.kind === 'seatNotice') return !message.voters?.isInForce || this.#mayBelongTo(message.voters);
+    return (message.clusterId ?? 0) === this.clusterId && !this.#isFromNeighbour(message);
+  }
+
+  /** Such a leader would otherwise pass for a member that this replica has not learned of yet (rule 36). */
+  #isFromNeighbour(message: Message | ReplicaMessage): boolean {
+    const sender = this.#neighbours.length === 0 ? undefined : senderNamedIn(message);
+    return sender !== undefined && this.#neighbours.includes(sender) && !this.#configuration.peers.includes(sender);
+  }
+
+  #noteNeighbours({ voters }: SeatNotice): void {
+    if (voters === undefined || !this.#hasCluster || clusterIdOf(voters) !== this.clusterId) return;
+    const ids = rosterOf(voters).members.map(({ id }) => id);
+    this.#neighbours = [...new Set([...ids, ...this.#neighbours])].slice(0, 2 * MAX_MEMBERS);
   }
 
   /**
@@ -391,6 +405,7 @@ export class RaftGroup {
     const replicator = this.#replicator;
     // A presence goes to all processes with one id, and so also from a new directory to the one that it replaces.
     if (replicator === undefined || message.kind === 'presence') return;
+    if (message.kind === 'seatNotice') this.#noteNeighbours(message);
     if (this.#hasCluster || this.#admission === undefined) {
       this.#onOtherCluster(message, replicator, at);
       return;

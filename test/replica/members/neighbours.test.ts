@@ -30,6 +30,18 @@ test('two clusters of format 1 with one name and other voters keep their members
   expect(upgraded.filter(({ isLeader }) => isLeader)).toHaveLength(2);
 });
 
+test('a change of members in one of two such clusters does not capture the other', async () => {
+  const cluster = new Cluster();
+  const founded = [...(await cluster.found('abc', () => ({ isOld: true }))), ...(await startAll(cluster, 'xyz', true))];
+  await cluster.run(3_000);
+  const [a, , , x] = await upgrade(cluster, founded);
+  expect(a.status.term).toBeGreaterThan(x.status.term);
+  await cluster.settled(a.members.add('d'));
+  await cluster.run(500);
+  expect(await cluster.outcome(x.map.set('theirs', true))).toBe('done');
+  expect([a.map.peek('theirs'), x.map.peek('theirs')]).toEqual([undefined, true]);
+});
+
 test.each([1, 2])(
   'founders without join stay out of a cluster of format %i that has none of their ids',
   async (format) => {
