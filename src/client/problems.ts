@@ -4,8 +4,9 @@ import { lostMajority } from './lost-majority.js';
 
 /** Describes the signs of a misconfigured or broken cluster that one round of responses shows. */
 export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
+  const lost = lostMajority(nodes, voters);
   return [
-    ...lostMajority(nodes, voters),
+    ...lost,
     ...sharedIds(nodes),
     ...sharedTerms(nodes),
     ...differingVoters(nodes, voters),

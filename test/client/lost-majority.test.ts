@@ -1,6 +1,7 @@
 // Rule 43, recovery: what `graft status` says when too few voters have their log.
 import { expect, test } from 'vitest';
 import { lostMajority } from '../../src/client/lost-majority.js';
+import { troublesOf } from '../../src/client/problems.js';
 
 const VOTERS = ['a', 'b', 'c'];
 const whole = (id: string) => ({ id, isLeader: false, replica: { counts: true, lastIndex: 9 } });
@@ -17,6 +18,11 @@ test('a new directory is no survivor, even if the last leader has sent it entrie
   expect(lostMajority([empty('a'), whole('b'), filled], VOTERS)).toEqual([
     expect.stringMatching(/of a, c are .* on b /),
   ]);
+});
+
+test('no other advice contradicts it', () => {
+  const nodes = [empty('a'), whole('b'), empty('c')];
+  expect(troublesOf(nodes, VOTERS)).toEqual(lostMajority(nodes, VOTERS));
 });
 
 test('voters that do not respond may only be down, so starting them comes first', () => {
