@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePort } from '../scripts/free-port.mjs';
+import { eventually } from './membership/clusters.mjs';
 import { median } from './statistics.mjs';
 
 const IDS = ['a', 'b', 'c'];
@@ -154,18 +155,11 @@ class ThreeMembers {
   }
 
   async untilAllCommit() {
-    const endMs = performance.now() + TIMEOUT_MS;
     for (const at of IDS.keys()) {
-      for (;;) {
-        try {
-          await this.assertVoter(at);
-          await this.put(at, 'probe', 'x');
-          break;
-        } catch (error) {
-          if (performance.now() > endMs) throw error;
-          await sleep(20);
-        }
-      }
+      await eventually(async () => {
+        await this.assertVoter(at);
+        return await this.put(at, 'probe', 'x');
+      });
     }
   }
 
