@@ -21,10 +21,10 @@ export interface NodeView {
   readonly uptimeMs: number;
   readonly roundTripMs: number;
   /** The state of its log; null if it is not a replica. */
-  readonly replica: ReplicaView | null;
+  readonly replica: LogStateView | null;
 }
 
-export interface ReplicaView {
+export interface LogStateView {
   readonly counts: boolean;
   readonly commitIndex: number;
   readonly appliedIndex: number;
