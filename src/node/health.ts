@@ -201,6 +201,8 @@ export class TimingsWatch {
 
 export interface LeaderWatchOptions {
   readonly settings: Settings;
+  /** The voters of a replica change. */
+  readonly elector: Pick<Elector, 'electorate'>;
   readonly eligibility: Eligibility;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -220,8 +222,6 @@ const ELECTIONS_PER_TIMEOUT = 3;
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
   readonly #timeoutMs: number;
-  /** Empty if the cluster has a size and no list of voters. */
-  readonly #otherVoters: readonly NodeId[];
   /** The voters from which a message has arrived since the leader was lost. */
   readonly #reachable = new Set<NodeId>();
   /** Undefined while a leader is known, and after the report. */
@@ -234,8 +234,6 @@ export class LeaderWatch {
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
-    const { id, membership } = options.settings;
-    this.#otherVoters = membership.voters?.filter((voter) => voter !== id) ?? [];
     this.#timeoutMs = Math.max(
       NO_LEADER_TIMEOUT_MS,
       ELECTIONS_PER_TIMEOUT * options.settings.timings.electionTimeoutMaxMs,
@@ -283,6 +281,12 @@ export class LeaderWatch {
           `must run, reach each other, and have one among them that may lead${this.#ownReason()}${this.#options.advice()}`,
       ),
     );
+  }
+
+  /** Empty if the cluster has a size and no list of voters. */
+  get #otherVoters(): readonly NodeId[] {
+    const { elector, settings } = this.#options;
+    return elector.electorate.voters?.filter((voter) => voter !== settings.id) ?? [];
   }
 
   #silentVoters(): string {

@@ -130,7 +130,15 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.delay = new EventLoopDelay({ leaseMs, inThread: publisher !== undefined, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
     const advice = (): string => this.noLeaderAdvice();
-    this.#leaderWatch = new LeaderWatch({ settings, eligibility: this.eligibility, clock, timers, report, advice });
+    this.#leaderWatch = new LeaderWatch({
+      settings,
+      elector,
+      eligibility: this.eligibility,
+      clock,
+      timers,
+      report,
+      advice,
+    });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
     this.#warmUps = host.warmUps('election', {

@@ -226,6 +226,14 @@ test('H68: a restart of the new member or of the leader does not stall a join', 
   await cluster.until(() => again.role === 'voter');
 });
 
+test('the report of a missing leader names the current voters that are silent', async () => {
+  const cluster = new Cluster();
+  const [a] = await cluster.found('a');
+  (await cluster.join('b')).kill();
+  await cluster.until(() => a.codes.includes('NO_LEADER'), 40_000);
+  expect(a.errors.find(({ code }) => code === 'NO_LEADER')?.message).toContain('no message arrived from b');
+});
+
 describe('founding', () => {
   test('H69: all founders lose their disks, and join the members that came later', async () => {
     const cluster = new Cluster();
