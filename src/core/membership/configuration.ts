@@ -31,6 +31,7 @@ interface Derived {
   readonly electorate: Electorate;
   readonly peers: readonly NodeId[];
   readonly otherVoters: readonly NodeId[];
+  readonly ownMember: RosterMember | undefined;
 }
 
 /**
@@ -111,8 +112,7 @@ export class Configuration {
 
   /** This replica in the configuration in effect; undefined unless that has its directory. */
   get ownMember(): RosterMember | undefined {
-    const { newest } = this;
-    return newest && memberAt(newest, this.own);
+    return this.#derived.ownMember;
   }
 
   /** Whether the log has a configuration that is not known to be committed. */
@@ -191,7 +191,7 @@ export class Configuration {
     const isOther = (id: NodeId): boolean => id !== this.own.voter;
     const otherVoters = (electorate.voters ?? []).filter(isOther);
     const peers = list?.roster?.members.map(({ id }) => id).filter(isOther) ?? otherVoters;
-    return { list, electorate, peers, otherVoters };
+    return { list, electorate, peers, otherVoters, ownMember: list && memberAt(list, this.own) };
   }
 }
 
