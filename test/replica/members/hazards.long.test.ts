@@ -1,4 +1,4 @@
-// Changes of members under faults (docs/internals/hazards.md). mutants.test.ts has the hazards that one condition prevents.
+// Changes of members under faults (docs/internals/hazards.md). mutants.long.test.ts has further hazards.
 // The names in brackets are the scenarios of etcd-io/raft and hashicorp/raft that a test restates.
 import { describe, expect, test } from 'vitest';
 import { Cluster, codeOf, type Flight, isLog, type Member } from './cluster.js';
