@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReplicatedMap } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { STEADY } from '../../client/inquirers.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { HttpCluster } from '../../transport/http/http-cluster.js';
@@ -31,13 +32,13 @@ const TRANSPORTS = {
   },
 };
 
-test.each(['HTTP', 'NATS'] as const)('over %s, a follower with allowAdmin takes every change', async (name) => {
+test.each(['HTTP', 'NATS'] as const)('over %s, the one member with allowAdmin takes every change', async (name) => {
   const { driver, target, flags } = await TRANSPORTS[name]();
   const folder = await scratchDirectory();
   const start = async (id: string, allowAdmin: boolean, options: object) => {
     const map = await ReplicatedMap.start({
       ...{ id, cluster: { name: 'flags' }, directory: join(folder, id), rpc: await driver(id, allowAdmin) },
-      ...{ handler: { asyncError: () => undefined }, ...options },
+      ...{ timings: STEADY, handler: { asyncError: () => undefined }, ...options },
     });
     onTestFinished(() => map.close());
   };
@@ -58,7 +59,7 @@ test.each(['HTTP', 'NATS'] as const)('over %s, a follower with allowAdmin takes 
   await until('a voter, b voter');
   await start('c', false, { join: target, role: 'learner' });
   await until('a voter, b voter, c learner');
-  expect((await members()).stdout).toMatch(/^flags: a leads\n.*◌ +c +learner /s);
+  expect((await members()).stdout).toMatch(/^flags: [ab] leads\n.*◌ +c +learner /s);
 
   expect(await rolesAfter('promote', 'c')).toBe('a voter, b voter, c voter');
   expect(await rolesAfter('demote', 'c')).toBe('a voter, b voter, c learner');
