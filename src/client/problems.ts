@@ -13,7 +13,8 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...unlisted(nodes, voters),
     ...differingTimings(nodes),
     ...withoutWork(nodes),
-    ...notCounting(nodes),
+    // The advice for new directories, to keep all replicas running, does not help without a majority.
+    ...(lost.length > 0 ? [] : notCounting(nodes)),
     ...silentLearners(nodes),
     ...diverged(nodes),
   ];
