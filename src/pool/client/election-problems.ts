@@ -10,7 +10,7 @@ import {
 import { compareNames } from '../../core/pool/shards.js';
 
 /** The maximum number of problems in an overview. */
-export const MAX_PROBLEMS = 100;
+const MAX_PROBLEMS = 100;
 
 export interface MemberOverview {
   readonly member: NodeId;

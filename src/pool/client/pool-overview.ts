@@ -238,7 +238,7 @@ export function foreignVotersOf(reports: readonly Report[]): readonly NodeId[] {
 }
 
 /** Describes foreign voters and clones, with the remedy. */
-export function conflictsOf(reports: readonly Report[]): readonly string[] {
+function conflictsOf(reports: readonly Report[]): readonly string[] {
   const foreign = foreignVotersOf(reports);
   const clones = reports
     .filter(({ isDuplicate }) => isDuplicate)
@@ -253,7 +253,7 @@ export function conflictsOf(reports: readonly Report[]): readonly string[] {
 }
 
 /** At most one problem, since the members usually all report the same. */
-export function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
+function bucketTroubleOf(reports: readonly MemberReport[]): readonly string[] {
   const [reported] = reports.flatMap(({ trouble }) => trouble ?? []).sort();
   if (reported !== undefined) return [reported];
   // Members only report a second bucket after `promiseMs`, so compare their buckets here too.
@@ -274,7 +274,7 @@ export interface VoterLag {
 }
 
 /** Each leader that a lagging voter does not know can tolerate one failure fewer. */
-export function notInStepOf(
+function notInStepOf(
   reports: readonly Report[],
   spreads: readonly SpreadOverview[],
   quorum: number,
@@ -321,7 +321,7 @@ export function spreadsOf(reports: readonly PoolReport[], quorum: number): reado
 }
 
 /** The equivalent of {@link spreadsOf} on JetStream. */
-export function spreadsOfMembers(
+function spreadsOfMembers(
   reports: readonly MemberReport[],
   elections: readonly { readonly election: ElectionName; readonly session: Session | undefined }[],
 ): readonly SpreadOverview[] {

@@ -268,11 +268,6 @@ export class Pool implements AsyncDisposable {
    */
   lead(election: string, work: Work, options?: LeadOptions): Promise<void>;
   /**
-   * Does the same as for numbered shards, with a list of names. {@link Pool.setShards} changes the list. A shard goes
-   * only to instances that list it, so they need not change their lists at the same time.
-   */
-  lead(shards: NamedShards, work: NamedShardWork, options?: LeadOptions): Promise<void>;
-  /**
    * Takes part in one election per shard, and leads a fair share of them: `shards` divided by the number of instances,
    * rounded up or down (rule P12, fair share). `work` runs once for each shard that this instance leads. When an
    * instance joins or leaves, only as many shards move as necessary.
@@ -283,6 +278,11 @@ export class Pool implements AsyncDisposable {
    *   releases all its shards.
    */
   lead(shards: Shards, work: ShardWork, options?: LeadOptions): Promise<void>;
+  /**
+   * Does the same as for numbered shards, with a list of names. {@link Pool.setShards} changes the list. A shard goes
+   * only to instances that list it, so they need not change their lists at the same time.
+   */
+  lead(shards: NamedShards, work: NamedShardWork, options?: LeadOptions): Promise<void>;
   async lead(
     wanted: string | Shards | NamedShards,
     work: ShardWork | NamedShardWork,

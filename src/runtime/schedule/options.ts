@@ -90,7 +90,7 @@ export const SCHEDULE_STORE: OptionRule = withMethods(
   'give a ScheduleStore, with read() and replace(): see docs/guide/schedules.md',
 );
 
-export const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
+const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
   store: SCHEDULE_STORE,
   timezone: ofType('string', "give an IANA time zone, such as 'Europe/Berlin'"),
   missed: oneOf('all', 'latest', 'skip'),

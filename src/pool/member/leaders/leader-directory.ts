@@ -5,7 +5,7 @@ import { onAbort, untilAborted } from '../../../runtime/timeouts.js';
 import type { FoundLeader, LeaderHint, LeaderSource } from './leader-source.js';
 
 /** The maximum number of elections that a member follows. Beyond it, the least recently used unwatched one is dropped. */
-export const MAX_FOLLOWED = 10_000;
+const MAX_FOLLOWED = 10_000;
 /** How long an election is followed after the last `leaderOf`. */
 const FOLLOW_MS = 60_000;
 
