@@ -37,18 +37,21 @@ const CHUNKS = {
   'chunks/metrics': /^metrics\//,
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
   'thread/user/threaded-node': /^thread\/(?!worker\/)/,
+  'chunks/testing': /^testing\//,
+  // Only the demo loads the simulated network.
+  'chunks/cli': /^cli\/(?!main|demo)/,
 };
 
 // `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.
 ensureDependencies();
 // A file that was deleted from src/ must not stay in the package.
 rmSync(dist, { recursive: true, force: true });
-writePage();
+await writePage();
 await writeDeclarations();
 await bundle([...ENTRIES, ...PROGRAMS], {
   dir: dist,
   format: 'esm',
-  codeSplitting: chunksFor([...ENTRIES, ...PROGRAMS]),
+  codeSplitting: sharedChunks(),
 });
 await bundle([GUARD], { dir: dist, format: 'esm' });
 // For `require` in tools that cannot load ES modules (Jest), and for TypeScript projects that compile to CommonJS.
@@ -58,14 +61,15 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  codeSplitting: chunksFor(ENTRIES),
+  codeSplitting: sharedChunks(),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
 
-/** The dashboard's page is served to the browser file by file. */
-function writePage() {
-  compile('tsconfig.page.json');
+/** The server of the dashboard serves the files of this folder, and the two modules that the page shares with the command. */
+async function writePage() {
   const page = 'cli/dashboard/page';
+  const entries = [`${page}/main`, `${page}/pool/main`, 'cli/dashboard/page-protocol', 'cli/text/time-text'];
+  await bundle(entries, { dir: dist, format: 'esm', chunkFileNames: `${page}/[name].js` });
   cpSync(join(source, page), join(dist, page), { recursive: true, filter: (path) => !path.endsWith('.ts') });
 }
 
@@ -131,28 +135,40 @@ async function bundle(entries, output) {
     preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) => name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
-    plugins: [relocateUrls(output.dir)],
+    plugins: [relocateUrls(output.dir), dropCommandFacades()],
   });
   await build.write({
-    ...output,
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
+    ...output,
     minifyInternalExports: false,
     comments: false,
   });
 }
 
-/** Code that only one entry point uses stays in the file of that entry point. */
-function chunksFor(entries) {
+/** A layer that only one entry point uses stays in the file of that entry point. */
+function sharedChunks() {
   const groups = Object.entries(CHUNKS).map(([name, paths], index) => ({
     name,
     priority: Object.keys(CHUNKS).length - index,
-    minShareCount: name.startsWith('thread/') ? 1 : 2,
-    test(id) {
-      const path = withSlashes(relative(source, id));
-      return paths.test(path) && !entries.includes(path.replace(/\.ts$/, ''));
-    },
+    minShareCount: /^thread|cli$/.test(name) ? 1 : 2,
+    test: (id) => paths.test(withSlashes(relative(source, id))),
   }));
   return { groups };
+}
+
+/** Each command that is imported on demand would get a file that only re-exports it from the CLI's chunk. */
+function dropCommandFacades() {
+  return {
+    name: 'drop-command-facades',
+    generateBundle(_, chunks) {
+      const cli = chunks['chunks/cli.js'];
+      for (const [file, { code }] of Object.entries(chunks)) {
+        if (!/^export \{ \w+(?:, \w+)* \} from "\.\/cli\.js";\s*$/.test(code)) continue;
+        cli.code = cli.code.replaceAll(`import("./${posix.basename(file)}")`, 'import("./cli.js")');
+        delete chunks[file];
+      }
+    },
+  };
 }
 
 /**
