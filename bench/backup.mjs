@@ -55,7 +55,13 @@ async function measure(system, tiny) {
   system.start();
   await system.untilAllCommit();
   const keys = Array.from({ length: tiny ? 2 : 1_000 }, (_, at) => `large/${at}`);
-  for (const key of keys) await system.put(0, key, randomBytes((VALUE_BYTES * 3) / 4).toString('base64'));
+  const fill = async () => {
+    for (let key = keys.pop(); key !== undefined; key = keys.pop()) {
+      const value = randomBytes((VALUE_BYTES * 3) / 4).toString('base64');
+      await eventually(() => system.put(0, key, value));
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, fill));
   await system.untilAllCommit();
 
   const termBefore = await system.term();
