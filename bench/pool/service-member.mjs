@@ -8,6 +8,8 @@ const { id, library, natsUrl, backend, promiseMs, shards, drainMs } = JSON.parse
 const load = (file) => import(pathToFileURL(join(library, file)).href);
 const { Pool } = await load('pool/index.js');
 const { NatsRpcDriver } = await load('transport/nats/index.js');
+// The driver would load its client while joining, and five instances that do so at once can delay a renewal.
+await import('nats');
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 process.on('disconnect', () => process.exit());
 
