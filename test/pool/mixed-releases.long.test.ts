@@ -64,3 +64,23 @@ describe.each([
     expect(service.violation).toBeUndefined();
   });
 });
+
+test.each([
+  ['old old old', true, 0],
+  ['old new new', true, 2],
+  ['new new new', false, 2],
+])('named shards on the voters %s: an old one is reported: %s, and %i shards are led', async (voters, isOld, led) => {
+  const service = new Service({ seed: 1, backend: 'voters', shards: 1, drainMs: 0, badShards: 0 });
+  await service.startBackend(voters.split(' ').map(libraryOf));
+  const { pool } = await service.start();
+  const errors: unknown[] = [];
+  pool.on('asyncError', ({ code, message }) => errors.push({ code, message }));
+  const names = ['acme', 'bolt'];
+  void pool.lead({ name: 'tenant', shards: names }, () => undefined);
+  await service.clock.advance(5_000);
+  const message = expect.stringMatching(/voter v\d is too old for shards with names.*upgrade the voters/);
+  expect(errors).toEqual(isOld ? [{ code: 'INVALID_OPTION', message }] : []);
+  expect(names.filter((name) => pool.isLeader(`tenant.${name}`))).toHaveLength(led);
+  // Numbered shards are unaffected.
+  expect(service.spread).toEqual([1]);
+});
