@@ -100,6 +100,8 @@ export class GroupLedger {
    * before the next attempt fails.
    */
   readonly #failingUntilMs = new Map<ShardKey, number>();
+  /** For each of those shards, the only session that has refused it; `0` if several have. */
+  readonly #soleRefusers = new Map<ShardKey, Session>();
   #firstJoinMs = Number.POSITIVE_INFINITY;
   #gatherUntilMs = Number.POSITIVE_INFINITY;
   /** Each member's surplus by band, and until when that holds if nothing changes. */
@@ -154,9 +156,9 @@ export class GroupLedger {
     return this.#failingUntilMs.has(key);
   }
 
-  /** Whether a member other than `session` refuses the shard. */
+  /** Whether a member other than `session` refuses the shard, or did so a moment ago: backoffs often end together. */
   isRefusedElsewhere(key: ShardKey, session: Session): boolean {
-    return (this.#refusals.get(key) ?? 0) > (this.#sharers.get(session)?.refused.has(key) === true ? 1 : 0);
+    return (this.#soleRefusers.get(key) ?? session) !== session;
   }
 
   /**
@@ -178,6 +180,7 @@ export class GroupLedger {
     const refused = new Set(offer.refused?.map(shardKeyOf));
     this.#countRefusals(known?.refused ?? [], -1, nowMs);
     this.#countRefusals(refused, 1, nowMs);
+    for (const key of refused) this.#soleRefusers.set(key, this.isRefusedElsewhere(key, session) ? 0 : session);
     const formerList = known?.list;
     if (known === undefined) {
       this.#sharers.set(session, { ...given, refused, place: placeInOrder(this.group, member) });
@@ -233,8 +236,12 @@ export class GroupLedger {
   #expireFailures(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [key, untilMs] of this.#failingUntilMs) {
-      if (nowMs >= untilMs) this.#failingUntilMs.delete(key);
-      else nextMs = Math.min(nextMs, untilMs);
+      if (nowMs < untilMs) {
+        nextMs = Math.min(nextMs, untilMs);
+      } else {
+        this.#failingUntilMs.delete(key);
+        this.#soleRefusers.delete(key);
+      }
     }
     return nextMs;
   }

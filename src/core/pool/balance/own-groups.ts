@@ -148,7 +148,7 @@ export class OwnGroup {
 
   /**
    * Takes the shard no more until {@link accept}. If this member leads it, its work has failed.
-   * @param isFailingElsewhere whether another member refuses it too. The fault then lies with the shard.
+   * @param isFailingElsewhere whether another member has refused it too. The fault then lies with the shard.
    */
   refuse(key: ShardKey, nowMs: number, isFailingElsewhere: boolean): void {
     this.#refused.add(key);

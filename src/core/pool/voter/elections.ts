@@ -30,7 +30,7 @@ export interface UnmetGroups {
 export interface InvitedSession {
   readonly election: ElectionName;
   readonly session: Session;
-  /** Whether this is a shard that another member refuses. */
+  /** Whether this is a shard that another member refuses, or did a moment ago. */
   readonly isFailing: boolean;
 }
 

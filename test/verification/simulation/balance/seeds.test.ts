@@ -13,3 +13,7 @@ test.each(seeds)('seed %i: shards are balanced in time, with few moves', async (
 test('a shard that comes back from a failing instance is taken at once by the one that gave it up', async () => {
   expect((await runScenario(BALANCE_SCENARIO, 59, { keep: [0] })).breach).toBeUndefined();
 });
+
+test('an instance is not paused for shards whose backoff has just ended on all the others', async () => {
+  expect((await runScenario(BALANCE_SCENARIO, 352, { keep: [0] })).breach).toBeUndefined();
+});
