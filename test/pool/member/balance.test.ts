@@ -106,6 +106,20 @@ test.each([1, 2, 3, 4])(
   },
 );
 
+test('on JetStream, drain() right after a presence notice moves only the shards of that instance', async () => {
+  const service = new Service({ seed: 1, backend: 'jetstream', shards: 13, drainMs: 10, badShards: 0 });
+  for (let index = 0; index < 2; index++) await service.start();
+  const { pool } = await service.start();
+  await service.clock.advance(service.settleMs + 2_000);
+  const [, , moves] = service.spread;
+  // A further group makes it send a notice.
+  void pool.lead({ name: 'other', shards: 1 }, () => undefined);
+  await service.clock.advance(5);
+  await service.settled(pool.drain());
+  await service.clock.advance(1_000);
+  expect([service.starts - 13, service.spread.toSorted()]).toEqual([moves, [0, 6, 7]]);
+});
+
 test('maxMoves of 0 is rejected', async () => {
   const service = new Service({ seed: 1, backend: 'voters', shards: 1, drainMs: 0, badShards: 0 });
   const { pool } = await service.start();

@@ -77,6 +77,11 @@ export class BucketElections {
     return this.#shares.hasNews;
   }
 
+  /** Whether that news is that this member gives up its share of a group. */
+  get hasWithdrawn(): boolean {
+    return this.#shares.hasWithdrawn;
+  }
+
   /** The groups for a presence notice. */
   announceGroups(): readonly ShardCount[] | undefined {
     return this.#shares.announce();

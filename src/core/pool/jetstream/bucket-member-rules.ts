@@ -291,6 +291,8 @@ export class BucketMemberRules {
     const isSilent = needsSession && !this.#elections.hasGroups;
     const { hasNews } = this.#elections;
     if (hasNews) this.#presentMs = Math.min(this.#presentMs, this.#presentedMs + this.#everyMs * NEWS_AFTER);
+    // If its releases arrived first, the others would count the freed shards as a surplus and hand over their own.
+    if (hasNews && this.#elections.hasWithdrawn) this.#presentMs = at.nowMs;
     if (at.nowMs >= this.#presentMs) this.#announcePresence(at, { mustSend: hasNews || !isSilent });
     this.#deadline.atLatest(this.#presentMs);
     this.#announce(bucket, at);

@@ -46,6 +46,8 @@ export class BucketShares {
   #offers: readonly ShardOffer[] = [];
   /** The offers in the last notice, as JSON. */
   #announced = '[]';
+  /** The groups in which the last notice asked for a share. */
+  #sharedGroups: readonly ElectionName[] = [];
   #hasNewcomer = false;
   #handOverMs = Number.NEGATIVE_INFINITY;
   /** No turn starts before this, since no member could claim a shard until then. */
@@ -64,9 +66,16 @@ export class BucketShares {
     return this.#hasNewcomer || JSON.stringify(this.#openOffers()) !== this.#announced;
   }
 
+  /** Whether this member has left a group or begun to drain since its last notice. */
+  get hasWithdrawn(): boolean {
+    const shared = new Set(sharedGroupsOf(this.#offers));
+    return this.#sharedGroups.some((group) => !shared.has(group));
+  }
+
   announce(): readonly ShardCount[] | undefined {
     const offers = this.#openOffers();
     this.#announced = JSON.stringify(offers);
+    this.#sharedGroups = sharedGroupsOf(offers);
     this.#hasNewcomer = false;
     if (offers.length === 0) return undefined;
     return offers.map((offer) => {
@@ -235,4 +244,8 @@ export class BucketShares {
     if (elections.length > 0) this.#handOverMs = nowMs + HAND_OVER_EVERY_MS;
     return elections;
   }
+}
+
+function sharedGroupsOf(offers: readonly ShardOffer[]): readonly ElectionName[] {
+  return offers.filter(({ isDraining }) => isDraining !== true).map(({ group }) => group);
 }

@@ -17,3 +17,7 @@ test('a shard that comes back from a failing instance is taken at once by the on
 test('an instance is not paused for shards whose backoff has just ended on all the others', async () => {
   expect((await runScenario(BALANCE_SCENARIO, 352, { keep: [0] })).breach).toBeUndefined();
 });
+
+test('an instance that closes right after a presence notice moves only its own shards', async () => {
+  expect((await runScenario(BALANCE_SCENARIO, 381)).breach).toBeUndefined();
+});
