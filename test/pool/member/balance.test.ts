@@ -62,6 +62,21 @@ describe.each(['voters', 'jetstream'] as const)('on %s', (backend) => {
     expect(service.starts - 24).toBe(8);
   });
 
+  test('an instance whose leases have all expired has its share back after the settling delay and two drains', async () => {
+    const service = await serviceOf(1);
+    const [{ clock } = await service.start()] = service.instances;
+    await service.clock.advance(service.settleMs);
+    for (let index = 0; index < 2; index++) await service.start();
+    await service.clock.advance(1_000);
+    clock.pause();
+    await service.clock.advance(service.promiseMs * 1.3);
+    clock.resume();
+    await service.clock.advance(20);
+    expect(service.spread).toEqual([0, 12, 12]);
+    // Voters learn of the first drain's end with one heartbeat, and advise the others with the next.
+    expect(await service.untilBalanced()).toBeLessThan(service.settleMs + 2 * 2_000 + 300);
+  });
+
   test('while instances disagree on the count, each shard is divided among those that have it', async () => {
     const service = await serviceOf(2, { shards: 12, drainMs: 10 });
     await service.start({ shards: 24 });

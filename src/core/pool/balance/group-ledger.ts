@@ -325,6 +325,11 @@ export class GroupLedger {
     return { share, movable };
   }
 
+  /** When the last result of {@link surplusOf} may change by itself, because a member settles or a failure expires. */
+  get recountMs(): number {
+    return this.#countedUntilMs;
+  }
+
   #countSurpluses(nowMs: number): void {
     this.#surpluses = new Map();
     this.#countedUntilMs = this.#expireFailures(nowMs);
