@@ -15,7 +15,7 @@ export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'repo
   /** The other voters, whose broadcasts this replica gets. See {@link ReplicaChannel.setVoters}. */
   readonly peers: readonly NodeId[];
   /** Supplies the id that outgoing messages carry, and says whether hellos are of interest. */
-  readonly group?: Pick<RaftGroup, 'clusterId' | 'knowsRoles'>;
+  readonly group?: Pick<RaftGroup, 'replicator' | 'clusterId' | 'knowsRoles'>;
   readonly clock: Pick<Clock, 'afterPendingInput' | 'setTimer'>;
   /** Must not throw. */
   readonly receive: (message: ReplicaMessage) => void;
@@ -163,7 +163,7 @@ export class ReplicaChannel {
     const channel = this.#channel;
     if (channel === undefined) return;
     const maxBytes = channel.longestPayload ?? Number.POSITIVE_INFINITY;
-    const shared = channel.sendToAll && this.#mayBroadcast ? sharedBy(this.#voters, requests) : undefined;
+    const shared = channel.sendToAll && this.#reachesAllVoters() ? sharedBy(this.#voters, requests) : undefined;
     if (shared !== undefined) for (const payload of this.#encode(shared, maxBytes)) channel.sendToAll?.(payload);
     let encoded: { readonly request: AppendRequest; readonly payloads: readonly Uint8Array[] } | undefined;
     for (const [to, request] of requests) {
@@ -173,6 +173,15 @@ export class ReplicaChannel {
       }
       for (const payload of encoded.payloads) channel.send(to, payload);
     }
+  }
+
+  /**
+   * Whether to broadcast. A voter does not subscribe before it knows of its promotion and of this leader, and so seems silent.
+   * If the other voters are down, it gets the same probes as they do, for ever.
+   */
+  #reachesAllVoters(): boolean {
+    const replicator = this.#options.group?.replicator;
+    return this.#mayBroadcast && !this.#voters.some((id) => replicator?.progressOf(id)?.isSilent);
   }
 
   /** Encodes a request as one message, or as several with a part of its entries each. */

@@ -144,7 +144,7 @@ export class Replicator {
   }
 
   /** What this leader knows about a follower's log. */
-  progressOf(id: NodeId): Readonly<Pick<Progress, 'storageId' | 'matchIndex' | 'format'>> | undefined {
+  progressOf(id: NodeId): Readonly<Pick<Progress, 'storageId' | 'matchIndex' | 'format' | 'isSilent'>> | undefined {
     return this.#sender?.follower(id);
   }
 

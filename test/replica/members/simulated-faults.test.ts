@@ -12,3 +12,19 @@ test('a replica whose admission was lost with its leader joins again, though it 
   await cluster.until(() => d.role === 'voter' || d.role === 'removed');
   expect([d.role, d.codes]).toEqual(['voter', []]);
 });
+
+test('a voter that has missed its promotion gets the log from a new leader, while the third voter is dead', async () => {
+  const cluster = new Cluster('subjects');
+  const [a, b] = await cluster.found('ab');
+  const isPromoted = (): boolean => a.roles === 'a b c';
+  const reconnect = cluster.drop((flight) => isLog(flight) && flight.to.id === 'c' && isPromoted());
+  const c = await cluster.start('c', { join: true });
+  await cluster.until(isPromoted);
+  await cluster.write('second');
+  await cluster.run(200);
+  a.kill();
+  reconnect();
+  expect(c.role).toBe('staging');
+  await cluster.write('third', b);
+  expect(c.role).toBe('voter');
+});
