@@ -143,5 +143,8 @@ export function mixChecksum(checksum: number, bits: number): number {
 
 /** Hashes the integer part, and 32 bits of the fraction. */
 export function hashNumber(value: number): number {
-  return mixChecksum(mixChecksum(mixChecksum(5, value | 0), (value / 2 ** 32) | 0), ((value % 1) * 2 ** 32) | 0);
+  return mixChecksum(
+    mixChecksum(mixChecksum(5, value | 0), (value / 2 ** 32) | 0),
+    ((value - Math.trunc(value)) * 2 ** 32) | 0,
+  );
 }

@@ -4,7 +4,7 @@ import type { Rng } from '../../base/random.js';
 import type { ReplicationOptions } from '../../replica/options.js';
 import type { Replica } from '../../replica/replica.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { LogStorage } from '../../storage/segments/log-storage.js';
+import type { LogOwner, LogStorage } from '../../storage/segments/log-storage.js';
 import { timePassed } from '../clock/simulated-clock.js';
 import { openSimulatedLog } from '../disk/simulated-log-storage.js';
 import type { Note } from '../engine/coverage.js';
@@ -40,7 +40,6 @@ export interface Workload<Runs extends ReplicaProgram> {
 }
 
 export const REPLICA_CLUSTER_NAME = 'world';
-const CLIENTS_PER_REPLICA = 2;
 /** How often a client starts three operations at once, so that their commands share a log entry. */
 const BURST_PROBABILITY = 0.1;
 const MAX_THINK_TIME_MS = 300;
@@ -53,6 +52,8 @@ const VOTER_POLL_MS = 50;
 export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Runs, ReplicaPlan, ReplicaEvent> {
   /** Whether a replica on the current disk has been a voter. It stays true while the process is down. */
   isVoter = false;
+  /** False for a spare or a retired machine, which nothing starts and nobody waits for. */
+  isInService = true;
   readonly #workload: Workload<Runs>;
   #hasLostDisk = false;
 
@@ -63,6 +64,24 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
   ) {
     super(plan, deps);
     this.#workload = workload;
+  }
+
+  override get isReady(): boolean {
+    return super.isReady || !this.isInService;
+  }
+
+  override start(): void {
+    if (this.isInService) super.start();
+  }
+
+  /** The log on this machine's disk, for an operator's tool while no process runs. It has no delays and no faults. */
+  get offlineStorage(): LogStorage {
+    const fs = this.drive.mount(async (_step, apply) => apply());
+    return { format: 2, open: (ports) => openSimulatedLog({ fs, owner: this.#owner }, ports) };
+  }
+
+  get #owner(): LogOwner {
+    return { cluster: parseClusterName(REPLICA_CLUSTER_NAME), id: parseNodeId(this.id) };
   }
 
   /** Kills the process, and replaces the disk with an empty one. */
@@ -90,7 +109,7 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
   }
 
   protected async run(process: SimulatedProcess<Runs>): Promise<void> {
-    const { machines, reads, snapshotAfterBytes, worksAlone = this.id } = this.deps.plan;
+    const { machines, reads, snapshotAfterBytes, clientsPerReplica, worksAlone = this.id } = this.deps.plan;
     const { clock, driver, rng, isAlive } = process;
     const program = await this.#workload.startReplica({
       cluster: { name: REPLICA_CLUSTER_NAME, voters: machines.map(({ id }) => id) },
@@ -109,7 +128,7 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
     if (worksAlone !== this.id) {
       program.replica.lead(() => Promise.reject(new Error('the work has failed'))).catch(() => undefined);
     }
-    const clients = Array.from({ length: CLIENTS_PER_REPLICA }, () => this.#runClient(program, process));
+    const clients = Array.from({ length: clientsPerReplica }, () => this.#runClient(program, process));
     await Promise.all([this.#awaitPromotion(program, clock), ...clients]);
   }
 
@@ -136,8 +155,9 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
       if (step.startsWith('sync')) await delay(this.deps.plan.maxSyncMs);
       await passage(step, apply);
     });
-    const owner = { cluster: parseClusterName(REPLICA_CLUSTER_NAME), id: parseNodeId(this.id) };
+    const owner = this.#owner;
     return {
+      format: this.deps.plan.format === 2 ? 2 : undefined,
       async open(ports) {
         const log = await openSimulatedLog({ fs, owner }, ports).catch((cause: unknown) => {
           // As `DirectoryLogStorage` does, so that the process is restarted.

@@ -21,6 +21,9 @@ export type ReplicaFault =
 
 export interface ReplicaPlan extends PlanOf<ReplicaFault> {
   readonly machines: readonly { readonly id: string; readonly rate: number }[];
+  /** The newest format that the storages declare (rule 45, formats). */
+  readonly format: 1 | 2;
+  readonly clientsPerReplica: number;
   readonly disk: DiskPlan;
   /** The maximum duration of a sync, unless the disk stalls. All other steps of a write take no time. */
   readonly maxSyncMs: number;
@@ -58,16 +61,17 @@ interface Incident {
   readonly forMs: number;
 }
 
-const FAULT_PHASE_MS = 12_000;
+export const REPLICA_FAULT_PHASE_MS = 12_000;
 
-export function drawReplicaPlan(seed: number): ReplicaPlan {
+/** @param givenIds the machines. Default: three, and sometimes five. */
+export function drawReplicaPlan(seed: number, givenIds?: readonly string[]): ReplicaPlan {
   const random = new PlanRandom(seededRng(seed));
   const details = new PlanRandom(derivedRng(seed, 'replica details'));
-  const ids = ['a', 'b', 'c', 'd', 'e'].slice(0, random.chance(0.9) ? 3 : 5);
+  const ids = givenIds ?? ['a', 'b', 'c', 'd', 'e'].slice(0, random.chance(0.9) ? 3 : 5);
   const loss = random.chance(0.5) ? 0 : random.upTo(0.1);
   const reads = seed % 4 === 0 ? 'quorum' : 'lease';
   const incidents: Incident[] = [];
-  for (let atMs = random.upTo(1_000); atMs < FAULT_PHASE_MS; atMs += random.upTo(1_000)) {
+  for (let atMs = random.upTo(1_000); atMs < REPLICA_FAULT_PHASE_MS; atMs += random.upTo(1_000)) {
     incidents.push({ atMs, kind: random.weighted(WEIGHTS), whom: random.pick(ids), forMs: random.upTo(3_000) });
   }
   const snapshotAfterBytes = random.between(30_000, 130_000);
@@ -75,6 +79,8 @@ export function drawReplicaPlan(seed: number): ReplicaPlan {
   return {
     seed,
     machines: ids.map((id) => ({ id, rate: details.between(0.97, 1.03) })),
+    format: 2,
+    clientsPerReplica: 2,
     snapshotAfterBytes,
     disk: { stepMs: 0, failure: 0 },
     maxSyncMs: random.chance(0.5) ? 8 : 300,
@@ -94,7 +100,7 @@ function scheduleOf(
   const crash = (whom: Whom, how: Death): ReplicaFault => ({ kind: 'crash', whom, how, forMs: random.upTo(2_000) });
   const faultsOf = ({ atMs, kind, whom, forMs }: Incident): readonly ReplicaFault[] => {
     const untilNext = (...kinds: readonly string[]): number =>
-      (incidents.find((each) => each.atMs > atMs && kinds.includes(each.kind))?.atMs ?? FAULT_PHASE_MS) - atMs;
+      (incidents.find((each) => each.atMs > atMs && kinds.includes(each.kind))?.atMs ?? REPLICA_FAULT_PHASE_MS) - atMs;
     switch (kind) {
       case 'kill':
       case 'powerCut':

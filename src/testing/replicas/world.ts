@@ -88,13 +88,18 @@ export abstract class ReplicaWorld<Runs extends ReplicaProgram>
     await playback.injectFaults();
     await playback.wait(COOL_DOWN_MS);
     this.hasClients = false;
+    await this.converge(playback);
+    this.end();
+  }
+
+  /** Waits until every replica has been read, and verifies the result. */
+  protected async converge(playback: Playback<ReplicaFault>): Promise<void> {
     const unread = new Set(this.machines.map(({ id }) => id));
     for (const machine of this.machines) void this.#readEventually(machine).then(() => unread.delete(machine.id));
     await playback.wait(MAX_RECOVERY_MS, () => unread.size === 0 && this.hasConverged);
     if (unread.size === 0) this.verify();
     else
       this.fail(RECOVERS, `${[...unread].join(', ')} could not be read for ${MAX_RECOVERY_MS} ms after the last fault`);
-    this.end();
   }
 
   protected get view(): ReplicaView {
@@ -126,16 +131,20 @@ export abstract class ReplicaWorld<Runs extends ReplicaProgram>
     return undefined;
   }
 
+  /** A quorum must keep every committed entry, and one replica must stay able to campaign. */
+  protected mayLoseDisk(id: string): boolean {
+    return this.machines.every(({ isVoter }) => isVoter) && id !== this.plan.worksAlone;
+  }
+
   #loseDisk(id: string): EndOfFault {
-    // A quorum must keep every committed entry, and one replica must stay able to campaign.
-    if (!this.machines.every(({ isVoter }) => isVoter) || id === this.plan.worksAlone) return undefined;
+    if (!this.mayLoseDisk(id)) return undefined;
     const machine = this.machines.find((each) => each.id === id);
     machine?.loseDisk();
     return () => machine?.start();
   }
 
   async #readEventually(machine: ReplicaMachine<Runs>): Promise<void> {
-    for (;;) {
+    while (machine.isInService) {
       try {
         if (machine.program !== undefined) return await this.readFinalState(machine.program);
       } catch {
@@ -153,7 +162,7 @@ export function replicaScenario<Runs extends ReplicaProgram>(
 ): Scenario<ReplicaPlan, ReplicaEvent, ReplicaView> {
   return {
     coverage,
-    drawPlan: drawReplicaPlan,
+    drawPlan: (seed) => drawReplicaPlan(seed),
     describePlan: describeReplicaPlan,
     describeFault: describeReplicaFault,
     describeEvent: describeReplicaEvent,

@@ -5,15 +5,15 @@ import { CoverageCounter } from '../../../src/testing/engine/coverage.js';
 import { describeRun } from '../../../src/testing/engine/report.js';
 import { runScenario } from '../../../src/testing/engine/runner.js';
 import { rounds } from '../../support/rounds.js';
-import { MAP_SCENARIO } from '../simulation/replicas/map-world.js';
+import { COMMON_COVERAGE, MAP_SCENARIO } from '../simulation/replicas/scenario.js';
 
 test('a map is linearizable in every world, and works again when all faults are over', {
   timeout: 600_000,
 }, async () => {
-  const seeds = rounds({ quick: 8, all: 100 });
+  const seeds = rounds({ quick: 10, all: 100 });
   const sum = new Map<string, number>();
   for (let seed = 1; seed <= seeds; seed++) {
-    const counters = MAP_SCENARIO.coverage.map((condition) => new CoverageCounter(condition));
+    const counters = COMMON_COVERAGE.map((condition) => new CoverageCounter(condition));
     const report = await runScenario(MAP_SCENARIO, seed, { hearers: counters });
     if (report.verdict !== 'passed') {
       throw new Error(describeRun(MAP_SCENARIO, report, { command: 'npm run simulate -- --replicas' }));

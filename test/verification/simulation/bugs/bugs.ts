@@ -24,7 +24,12 @@ export interface Bug {
 }
 
 /** A bug whose first seed is looked for. */
-export type SoughtBug = Omit<Bug, 'firstSeed'>;
+export interface SoughtBug extends Omit<Bug, 'firstSeed'> {
+  /** Selects the seeds whose worlds can show it. Only those are tried, and count toward `withinSeeds`. Default: all. */
+  readonly isSoughtIn?: (seed: number) => boolean;
+  /** A seed that has caught it, and is tried first. Update it from the output of `--bugs` when the search gets slow. */
+  readonly likelySeed?: number;
+}
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 

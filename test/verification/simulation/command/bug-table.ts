@@ -43,9 +43,16 @@ async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers' 
   const count = bug.withinSeeds > 0 ? bug.withinSeeds : MAX_SEEDS;
   const counts = ({ invariant }: Failure): boolean => bug.breaks.length === 0 || bug.breaks.includes(invariant);
   const onProgress = ({ failures }: { readonly failures: readonly Failure[] }): boolean => failures.some(counts);
-  const { failures, worlds } = await sweep({ ...how, ranges: [{ from: 1, count }], onProgress });
+  const { failures, worlds } = await sweep({ ...how, ranges: rangesOf(bug, count), onProgress });
   const [caught] = failures.filter(counts).sort((one, other) => one.seed - other.seed);
   return { bug, caught, tried: worlds };
+}
+
+function rangesOf({ isSoughtIn, likelySeed }: SoughtBug, count: number): SweepOptions['ranges'] {
+  if (isSoughtIn === undefined) return [{ from: 1, count }];
+  const ranges = likelySeed === undefined ? [] : [{ from: likelySeed, count: 1 }];
+  for (let from = 1; ranges.length < count; from++) if (isSoughtIn(from)) ranges.push({ from, count: 1 });
+  return ranges;
 }
 
 function rowOf({ bug, caught, tried: worlds }: Row): string {

@@ -18,7 +18,7 @@ import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
-import { MAP_SCENARIO } from '../replicas/map-world.js';
+import { MAP_SCENARIO } from '../replicas/scenario.js';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
 

@@ -1,4 +1,5 @@
 import { Configuration } from '../../../../src/core/membership/configuration.js';
+import type { ReplicaSeat, SeatList } from '../../../../src/core/membership/seats.js';
 
 /** Without rule 22 (lost disk): once the cluster has begun, any directory votes and counts under the id of its voter. */
 export class CountsAnEmptyDirectory extends Configuration {
@@ -20,5 +21,19 @@ export class NeverLearnsOfItsSeat extends Configuration {
   override get isVoter(): boolean {
     this.#wasOut ||= this.written?.isInForce === true && !super.isVoter;
     return !this.#wasOut && super.isVoter;
+  }
+}
+
+/** Without rule 33 (members): any directory counts under the id of a voter. */
+export class CountsMembersByIdAlone extends Configuration {
+  override lists(seat: ReplicaSeat): boolean {
+    return this.hasRoles ? this.electorate.includes(seat.voter) : super.lists(seat);
+  }
+}
+
+/** Without rule 34 (one voter at a time): a configuration counts only when it is committed. */
+export class CountsOnlyCommittedLists extends Configuration {
+  override get newest(): SeatList | undefined {
+    return this.saved?.isInForce ? this.saved : undefined;
   }
 }

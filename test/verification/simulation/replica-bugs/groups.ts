@@ -1,4 +1,5 @@
 import type { Instant } from '../../../../src/base/instants.js';
+import type { Message } from '../../../../src/base/messages.js';
 import { RaftGroup, type RaftInput, type RaftOutcome } from '../../../../src/core/raft/raft-group.js';
 
 /** Roughly the rest of a lease when leadership is transferred. */
@@ -19,5 +20,20 @@ export class ReadsOnAfterHandingOver extends RaftGroup {
     return !this.elector.isLeader(at) && at.nowMs < this.#readsUntilMs
       ? this.replicator?.commitIndex
       : super.readIndex(at);
+  }
+}
+
+/** Without rule 40 (founding): messages of another cluster with the same name count. */
+export class HasNoClusterId extends RaftGroup {
+  override admits(): boolean {
+    return true;
+  }
+}
+
+/** Without rule 36 (everybody answers): a member votes only if its own configuration makes it a voter. */
+export class VotesByItsOwnRole extends RaftGroup {
+  override grantsVote(message: Message): boolean {
+    const isRequest = message.kind === 'voteRequest' || message.kind === 'preVoteRequest';
+    return super.grantsVote(message) && (!isRequest || this.replicator?.configuration.isVoter === true);
   }
 }

@@ -1,6 +1,7 @@
 // The mutants of whole replicas. Each file beside this one has the subclasses of one class. If they shared a file, a
 // replaced module would import the modules that import it.
 import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
+import { drawMemberPlan, type MemberPlan, type Story, storyOf } from '../replicas/member-plan.js';
 import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
 
 const REPLICATOR: ClassAt = { module: 'src/core/replication/replicator', className: 'Replicator' };
@@ -12,12 +13,24 @@ const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', cla
 const LOG: ClassAt = { module: 'src/replica/replica-log', className: 'ReplicaLog' };
 const GROUP: ClassAt = { module: 'src/core/raft/raft-group', className: 'RaftGroup' };
 const ELIGIBILITY: ClassAt = { module: 'src/node/eligibility', className: 'Eligibility' };
+const CHANGES: ClassAt = { module: 'src/core/raft/member-changes', className: 'MemberChanges' };
+const EXCHANGE: ClassAt = { module: 'src/core/replication/configuration-exchange', className: 'ConfigurationExchange' };
+const SENDER_CHECK: ClassAt = { module: 'src/core/election/sender-check', className: 'SenderCheck' };
+const FOLLOWER: ClassAt = { module: 'src/core/election/follower-role', className: 'FollowerRole' };
+const STATE: ClassAt = { module: 'src/replica/replicated-state', className: 'ReplicatedState' };
+const RECOVERY: ClassAt = { module: 'src/core/raft/recovery', className: 'recoveryRecords' };
 
 const HERE = 'test/verification/simulation/replica-bugs';
 const CORE_MUTANTS = 'test/core/replication/mutants/without';
 
-/** Each name begins with the number of its line in docs/internals/hazards.md. No code that ships contains them. */
-export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [ReplicaInvariant] })[] = [
+interface ReplicaBug extends SoughtBug {
+  readonly breaks: readonly ReplicaInvariant[];
+  /** Whether a world has what the mutant needs to do harm. */
+  readonly fits?: (plan: MemberPlan) => boolean;
+}
+
+/** Each name begins with the number of its line in docs/internals/hazards.md. */
+const FIXED_MEMBER_BUGS: readonly ReplicaBug[] = [
   {
     name: 'H1: entry under a term that was not won',
     rule: '16',
@@ -55,6 +68,7 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     rule: '20',
     replaces: SENDER,
     by: { module: CORE_MUTANTS, className: 'CommitsEntriesOfOlderTerms' },
+    likelySeed: 50,
     breaks: ['committed by a quorum'],
     withinSeeds: 500,
   },
@@ -87,6 +101,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     rule: '25',
     replaces: GROUP,
     by: { module: `${HERE}/groups`, className: 'ReadsOnAfterHandingOver' },
+    likelySeed: 225,
+    fits: ({ maxSyncMs, reads }) => maxSyncMs < 100 && reads === 'lease',
     breaks: ['linearizable'],
     withinSeeds: 1000,
   },
@@ -95,7 +111,9 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     rule: '22',
     replaces: SENDER,
     by: { module: `${HERE}/senders`, className: 'ChangesTheVotersBeforeItsFirstCommit' },
-    breaks: ['one seat at a time'],
+    likelySeed: 65,
+    fits: ({ format }) => format === 1,
+    breaks: ['one change at a time'],
     withinSeeds: 500,
   },
   {
@@ -103,6 +121,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     rule: '22',
     replaces: CONFIGURATION,
     by: { module: `${HERE}/configurations`, className: 'NeverLearnsOfItsSeat' },
+    likelySeed: 25,
+    fits: ({ format }) => format === 1,
     breaks: ['a lost disk counts again'],
     withinSeeds: 50,
   },
@@ -111,6 +131,8 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     rule: '25',
     replaces: ELIGIBILITY,
     by: { module: `${HERE}/eligibilities`, className: 'NeverStandsForItsEntries' },
+    likelySeed: 855,
+    fits: ({ worksAlone }) => worksAlone !== undefined,
     breaks: ['all is well after healing'],
     withinSeeds: 1000,
   },
@@ -121,5 +143,160 @@ export const REPLICA_BUGS: readonly (SoughtBug & { readonly breaks: readonly [Re
     by: { module: `${HERE}/commands`, className: 'AppliesRepeatedCommands' },
     breaks: ['applied at most once'],
     withinSeeds: 200,
+  },
+];
+
+function within(
+  story: Story,
+  withinSeeds: number,
+  fits?: ReplicaBug['fits'],
+): Pick<SoughtBug, 'withinSeeds' | 'isSoughtIn'> {
+  return { withinSeeds, isSoughtIn: (seed) => storyOf(seed) === story && fits?.(drawMemberPlan(seed)) !== false };
+}
+
+/** No code that ships contains these. */
+export const REPLICA_BUGS: readonly ReplicaBug[] = [
+  ...FIXED_MEMBER_BUGS.map((bug) => ({ ...bug, ...within('fixed', bug.withinSeeds, bug.fits) })),
+  {
+    name: 'members by id alone',
+    rule: '33',
+    replaces: CONFIGURATION,
+    by: { module: `${HERE}/configurations`, className: 'CountsMembersByIdAlone' },
+    breaks: ['committed by a quorum'],
+    ...within('changes', 500),
+  },
+  {
+    name: 'two voters at once',
+    rule: '34',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'PromotesSeveralAtOnce' },
+    breaks: ['one vote per change'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'a change while one is pending',
+    rule: '34',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'ChangesWhileOneIsPending' },
+    breaks: ['one change at a time'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'lists count only when committed',
+    rule: '34',
+    replaces: CONFIGURATION,
+    by: { module: `${HERE}/configurations`, className: 'CountsOnlyCommittedLists' },
+    breaks: ['committed by a quorum', 'all is well after healing'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'a learner grants no lease',
+    rule: '35',
+    replaces: FOLLOWER,
+    by: { module: `${HERE}/followers`, className: 'LearnerGrantsNoLease' },
+    likelySeed: 327,
+    breaks: ['leases never overlap'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'no check for a quorum',
+    rule: '35',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'ChangesWithoutAQuorum' },
+    breaks: ['a change keeps the cluster working'],
+    ...within('changes', 500),
+  },
+  {
+    name: 'votes by its own role',
+    rule: '36',
+    replaces: GROUP,
+    by: { module: `${HERE}/groups`, className: 'VotesByItsOwnRole' },
+    breaks: ['all is well after healing'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'ignores unlisted leaders',
+    rule: '36',
+    replaces: SENDER_CHECK,
+    by: { module: `${HERE}/sender-checks`, className: 'IgnoresUnlistedLeaders' },
+    likelySeed: 22,
+    breaks: ['all is well after healing'],
+    ...within('growth', 500, ({ schedule }) =>
+      schedule.some((fault) => 'forMs' in fault && fault.forMs > 10_000 && fault.kind === 'operation'),
+    ),
+  },
+  {
+    name: 'promotion without catching up',
+    rule: '37',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'PromotesWithoutCatchingUp' },
+    breaks: ['a change keeps the cluster working'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'a leader removes itself',
+    rule: '39',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'RemovesItself' },
+    breaks: ['a change keeps the cluster working'],
+    ...within('changes', 500),
+  },
+  {
+    name: 'a removed id returns',
+    rule: '39',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'AddsRemovedMembers' },
+    breaks: ['removals are asked for, and last'],
+    ...within('changes', 500),
+  },
+  {
+    name: 'no cluster id',
+    rule: '40',
+    replaces: GROUP,
+    by: { module: `${HERE}/groups`, className: 'HasNoClusterId' },
+    breaks: ['one cluster'],
+    ...within('recovery', 500),
+  },
+  {
+    name: 'a founder does not ask first',
+    rule: '40',
+    replaces: EXCHANGE,
+    by: { module: `${HERE}/exchanges`, className: 'FoundsAtOnce' },
+    breaks: ['one cluster'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'a founder ignores notices',
+    rule: '40',
+    replaces: EXCHANGE,
+    by: { module: `${HERE}/exchanges`, className: 'FoundsDespiteANotice' },
+    likelySeed: 37,
+    breaks: ['one cluster'],
+    ...within('growth', 500),
+  },
+  {
+    name: 'tokens fall in a recovery',
+    rule: '43',
+    replaces: RECOVERY,
+    by: { module: `${HERE}/recoveries`, className: 'keepsTheTermInARecovery' },
+    likelySeed: 84,
+    breaks: ['tokens rise', 'one leader per term'],
+    ...within('recovery', 500),
+  },
+  {
+    name: 'versions fall in a recovery',
+    rule: '43',
+    replaces: STATE,
+    by: { module: `${HERE}/states`, className: 'KeepsVersionsInARecovery' },
+    breaks: ['versions rise'],
+    ...within('recovery', 500),
+  },
+  {
+    name: 'format 2 too early',
+    rule: '45',
+    replaces: CHANGES,
+    by: { module: `${HERE}/changes`, className: 'UsesFormat2TooEarly' },
+    breaks: ['format 2 waits for all'],
+    ...within('upgrade', 500),
   },
 ];

@@ -1,26 +1,50 @@
+import { clusterIdOf, rosterOf } from '../../../../src/core/membership/roster.js';
 import type { Acknowledgement, AppendRequest } from '../../../../src/core/replication/messages.js';
-import type { HardState, LogEntry, LogRecord, LogStorage, StoredLog } from '../../../../src/replica/index.js';
+import type { HardState, LogEntry, LogRecord, LogStorage, SeatList, StoredLog } from '../../../../src/replica/index.js';
 import type { Broken } from './replica-invariants.js';
 
 /** An open log, and the writes that it was given. */
-interface WatchedLog {
+export interface WatchedLog {
   readonly id: string;
   readonly log: StoredLog;
   hardState: HardState;
+  /** The configuration beside the entries. */
+  saved: SeatList | undefined;
+  /** The entries that have a configuration. */
+  lists: readonly LogEntry[];
   /** The writes under way that remove entries, each with the first entry that goes. */
   cuts: { readonly write: number; readonly from: number }[];
 }
 
+/** A configuration as its leader appends it. */
+export interface AppendedList {
+  readonly by: WatchedLog;
+  readonly before: SeatList;
+  readonly after: SeatList;
+  /** The last entry that each directory has acknowledged to this leader, by storage id. */
+  readonly acknowledged: ReadonlyMap<number, number>;
+}
+
+/** Checks the rules of membership, beside a {@link LogWatch}. */
+export interface ListListener {
+  onAppended(change: AppendedList): void;
+  /** A log is given a configuration in force to store beside its entries. */
+  onSaved(list: SeatList): void;
+}
+
 /** The entries of one term. */
 interface WatchedTerm {
+  readonly leader: number;
   readonly firstIndex: number;
   lastIndex: number;
-  /** The last entry of this term that changes the voters; `firstIndex` if none does. */
+  /** The newest configuration of its leader. */
+  list: SeatList;
+  /** The last entry of this term that changes the members; `firstIndex` if none does. */
   listIndex: number;
   /** The last entry of this term that its leader may have committed; 0 if there is none. */
   committable: number;
-  /** The last entry that each follower has acknowledged in this term. */
-  readonly acknowledged: Map<string, number>;
+  /** The last entry that each directory has acknowledged in this term. */
+  readonly acknowledged: Map<number, number>;
 }
 
 /**
@@ -28,24 +52,29 @@ interface WatchedTerm {
  * the right moment, which takes far more worlds.
  */
 export class LogWatch {
-  /** The number of followers that are a quorum together with their leader. */
-  readonly #followers: number;
+  listener: ListListener | undefined;
   readonly #broken: Broken;
   /** By storage id. */
   readonly #logs = new Map<number, WatchedLog>();
   readonly #terms = new Map<number, WatchedTerm>();
   /** The storage ids of the directories that have written down a list in force with themselves in it. */
   readonly #seated = new Set<number>();
-  #committable = 0;
+  /** By cluster id. */
+  readonly #committable = new Map<number, number>();
 
-  constructor(voters: number, broken: Broken) {
-    this.#followers = Math.floor(voters / 2);
+  constructor(broken: Broken) {
     this.#broken = broken;
+  }
+
+  /** The directory that a machine has opened last. */
+  logOf(id: string): WatchedLog | undefined {
+    return [...this.#logs.values()].findLast((watched) => watched.id === id);
   }
 
   /** Returns a storage that does the same, and shows each write to this watch. */
   watching(id: string, storage: LogStorage): LogStorage {
     return {
+      format: storage.format,
       open: async (ports) => {
         const log = await storage.open({
           ...ports,
@@ -54,10 +83,17 @@ export class LogWatch {
             ports.written(upTo);
           },
         });
-        const watched: WatchedLog = { id, log, hardState: log.hardState, cuts: [] };
+        const watched: WatchedLog = { id, log, hardState: log.hardState, saved: log.voters, lists: [], cuts: [] };
         this.#logs.set(log.storageId, watched);
-        const write = log.write.bind(log);
+        const [read, write] = [log.read.bind(log), log.write.bind(log)];
+        // A replica reads all entries before its first write.
+        log.read = async (range) => {
+          const entries = await read(range);
+          watched.lists = [...watched.lists, ...entries.filter(({ voters }) => voters !== undefined)];
+          return entries;
+        };
         log.write = (number, records) => {
+          log.read = read;
           for (const record of records) this.#onRecord(watched, number, record);
           write(number, records);
         };
@@ -79,36 +115,61 @@ export class LogWatch {
         `${voter} acknowledges entry ${matchIndex}, and has ${durable} on disk`,
       );
     }
-    if (!this.#seated.has(storageId) || matchIndex <= (led.acknowledged.get(voter) ?? led.firstIndex - 1)) return;
-    led.acknowledged.set(voter, matchIndex);
-    led.committable = [...led.acknowledged.values()].sort((one, other) => other - one)[this.#followers - 1] ?? 0;
-    this.#committable = Math.max(this.#committable, led.committable);
+    const mayCount = led.list.roster !== undefined || this.#seated.has(storageId);
+    if (!mayCount || matchIndex <= (led.acknowledged.get(storageId) ?? 0)) return;
+    led.acknowledged.set(storageId, matchIndex);
+    this.#count(led);
   }
 
   /** Takes in a request as it leaves. */
-  onRequest({ leader, commitIndex }: AppendRequest): void {
-    if (commitIndex <= this.#committable) return;
-    const text = `no quorum has acknowledged an entry after ${this.#committable} in the term of that entry`;
+  onRequest({ leader, commitIndex, clusterId = 0 }: AppendRequest): void {
+    const committable = this.#committable.get(clusterId) ?? 0;
+    if (commitIndex <= committable) return;
+    const text = `no quorum has acknowledged an entry after ${committable} in the term of that entry`;
     this.#broken('committed by a quorum', `${leader} has committed entry ${commitIndex}, and ${text}`);
+  }
+
+  /** Finds the last entry that a quorum of the leader's newest configuration has. */
+  #count(led: WatchedTerm): void {
+    const { list, leader, acknowledged } = led;
+    const indexes = list.seats.map(({ storageId }) =>
+      storageId === leader ? led.lastIndex : (acknowledged.get(storageId) ?? 0),
+    );
+    const index = indexes.sort((one, other) => other - one)[Math.floor(indexes.length / 2)] ?? 0;
+    if (index < led.firstIndex) return;
+    led.committable = Math.max(led.committable, index);
+    this.#committable.set(clusterIdOf(list), Math.max(this.#committable.get(clusterIdOf(list)) ?? 0, index));
   }
 
   #onRecord(watched: WatchedLog, write: number, record: LogRecord): void {
     if (record.kind === 'entry') this.#onEntry(watched, record);
     else if (record.kind === 'hardState') watched.hardState = record;
-    else if (record.kind === 'truncate') watched.cuts.push({ write, from: record.from });
-    else if (record.kind === 'restart') watched.cuts.push({ write, from: 1 });
-    else if (record.isInForce && record.seats.some(({ storageId }) => storageId === watched.log.storageId)) {
-      this.#seated.add(watched.log.storageId);
+    else if (record.kind !== 'voters') {
+      const from = record.kind === 'truncate' ? record.from : 1;
+      watched.cuts.push({ write, from });
+      watched.lists = watched.lists.filter(({ index }) => index < from);
+    } else if (record.isInForce) {
+      const { storageId } = watched.log;
+      watched.saved = record;
+      if (record.seats.some((seat) => seat.storageId === storageId)) this.#seated.add(storageId);
+      this.listener?.onSaved(record);
     }
   }
 
-  #onEntry({ id, hardState }: WatchedLog, { term, index, voters }: LogEntry): void {
+  #onEntry(watched: WatchedLog, entry: LogEntry): void {
+    const { id, hardState, saved, log } = watched;
+    const { term, index, voters } = entry;
     if (term > hardState.term) {
       this.#broken('term before entries', `${id} writes an entry of term ${term} into a log of term ${hardState.term}`);
     }
+    const inLog = watched.lists.at(-1)?.voters;
+    const list = inLog !== undefined && inLog.version > (saved?.version ?? 0) ? inLog : saved;
+    if (voters !== undefined) watched.lists = [...watched.lists, entry];
+    // The entry of a recovery has no leader.
+    if (list === undefined || (voters !== undefined && rosterOf(voters).recoveredAtMs === term)) return;
     const led = this.#terms.get(term) ?? {
-      ...{ firstIndex: index, listIndex: index, lastIndex: 0, committable: 0 },
-      acknowledged: new Map<string, number>(),
+      ...{ leader: log.storageId, list, firstIndex: index, listIndex: index, lastIndex: 0, committable: 0 },
+      acknowledged: new Map<number, number>(),
     };
     // A leader writes each entry before any follower does.
     if (index <= led.lastIndex) return;
@@ -120,10 +181,17 @@ export class LogWatch {
         `${id} appends entry ${index} in term ${term}, and did not stand in it`,
       );
     }
-    if (voters === undefined) return;
-    if (led.committable < led.listIndex) {
-      this.#broken('one seat at a time', `${id} changes the voters before its entry ${led.listIndex} is committed`);
+    if (voters !== undefined) {
+      if (led.committable < led.listIndex) {
+        this.#broken(
+          'one change at a time',
+          `${id} changes the members before its entry ${led.listIndex} is committed`,
+        );
+      }
+      this.listener?.onAppended({ by: watched, before: led.list, after: voters, acknowledged: led.acknowledged });
+      led.listIndex = index;
+      led.list = voters;
     }
-    led.listIndex = index;
+    this.#count(led);
   }
 }

@@ -3,16 +3,10 @@ import type { AppendRequest } from '../../../../src/core/replication/messages.js
 import { ReplicatedMap } from '../../../../src/replica/map/replicated-map.js';
 import type { ReplicationOptions } from '../../../../src/replica/options.js';
 import type { LogStorage } from '../../../../src/storage/segments/log-storage.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
 import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
 import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.js';
 import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
-import {
-  MAX_RECOVERY_MS,
-  type ReplicaObservers,
-  ReplicaWorld,
-  replicaScenario,
-} from '../../../../src/testing/replicas/world.js';
+import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
 import { decodeCommandBatch, decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
 import { LogWatch } from './log-watch.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
@@ -25,17 +19,23 @@ const WATCHED_WHEN_SENT: readonly number[] = [0x0a, 0x12];
 /** The first byte of a `SnapshotProgress`. */
 const WATCHED_WHEN_DELIVERED: readonly number[] = [0x4a];
 
-type StringMap = ReplicatedMap<string>;
+export type StringMap = ReplicatedMap<string>;
 
 /**
  * The library's own workload for replicas: a `ReplicatedMap` whose history must be linearizable. It also inspects log
  * writes and messages, which finds most bugs long before a client would.
  */
 export class MapWorld extends ReplicaWorld<StringMap> {
-  readonly #logs = new LogWatch(this.plan.machines.length, (invariant, text) => this.#violate(invariant, text));
-  readonly #history: RegisterOperation[] = [];
+  protected readonly logs = new LogWatch((invariant, text) => this.violate(invariant, text));
+  /** The keys that all clients share. */
+  protected keys: readonly string[] = KEYS;
+  /** The unique keys that were acknowledged. */
+  protected acknowledged: string[] = [];
   /** The machines that have lost a disk, and have neither led nor acknowledged as a voter since. */
-  readonly #learners = new Set<string>();
+  protected readonly learners = new Set<string>();
+  /** The machine that has led each term. */
+  protected readonly leaders = new Map<number, string>();
+  readonly #history: RegisterOperation[] = [];
   #values = 0;
   #hasSeenBatch = false;
 
@@ -49,8 +49,9 @@ export class MapWorld extends ReplicaWorld<StringMap> {
   }
 
   async startReplica(options: ReplicationOptions & { readonly storage: LogStorage }): Promise<StringMap> {
-    const storage = this.#logs.watching(options.id, options.storage);
-    const map = await ReplicatedMap.start<string>({ ...options, storage });
+    const storage = this.logs.watching(options.id, options.storage);
+    const map = await this.releaseOf(options.id).start<string>({ ...options, storage });
+    map.replica.election.on('stateChange', ({ to, term }) => to === 'LEADER' && this.#onLeader(options.id, term));
     void this.#watchChanges(map);
     return map;
   }
@@ -62,7 +63,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
     this.#values += 1;
     // Values are unique, so that every read identifies the write that it saw.
     const value = `${map.replica.id}${this.#values}`;
-    const key = chance < UNIQUE_KEY_SHARE ? value : (KEYS[Math.floor(random.next() * KEYS.length)] ?? '');
+    const key = chance < UNIQUE_KEY_SHARE ? value : (this.keys[Math.floor(random.next() * KEYS.length)] ?? '');
     const at = history.length;
     const call = { key, calledAt: this.nowMs };
     history.push({ ...call, kind: 'write', value, returnedAt: undefined });
@@ -70,6 +71,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
       if (chance < 0.45) {
         await map.set(key, value);
         history[at] = { ...call, kind: 'write', value, returnedAt: this.nowMs };
+        if (key === value) this.acknowledged.push(key);
       } else if (chance < 0.75) {
         history[at] = { ...call, kind: 'read', value: undefined, returnedAt: undefined };
         const found = await map.get(key);
@@ -91,44 +93,58 @@ export class MapWorld extends ReplicaWorld<StringMap> {
   /** After reading the shared keys, the replica must have every unique key that was acknowledged before. */
   protected async readFinalState(map: StringMap): Promise<void> {
     const calledAt = this.nowMs;
-    const acknowledged = this.#history.filter(
-      ({ key, value, returnedAt }) => key === value && returnedAt !== undefined,
-    );
-    const reads = KEYS.map(async (key) => {
+    const acknowledged = [...this.acknowledged];
+    const reads = this.keys.map(async (key) => {
       const value = await map.get(key);
       this.#history.push({ kind: 'read', key, value, calledAt, returnedAt: this.nowMs });
     });
     await Promise.all(reads);
-    const lost = acknowledged.find(({ key }) => map.peek(key) !== key);
+    const lost = acknowledged.find((key) => map.peek(key) !== key);
     if (lost === undefined) return;
-    this.#violate('acknowledged for ever', `${map.replica.id} lacks ${lost.key}, which was acknowledged`);
+    this.violate('acknowledged for ever', `${map.replica.id} lacks ${lost}, which was acknowledged`);
   }
 
   protected get hasConverged(): boolean {
-    return this.#learners.size === 0;
+    return this.learners.size === 0;
   }
 
   protected verify(): void {
     if (!this.hasConverged) {
-      const text = `${[...this.#learners].join(', ')} did not become a voter within ${MAX_RECOVERY_MS} ms after the last fault`;
-      this.#violate('a lost disk counts again', text);
+      const text = `${[...this.learners].join(', ')} did not become a voter within ${MAX_RECOVERY_MS} ms after the last fault`;
+      this.violate('a lost disk counts again', text);
     }
     const violation = checkRegisters(this.#history);
     if (violation === undefined) return;
     const text = `${JSON.stringify(violation.operation)} cannot be explained: the possible values were ${violation.possible}`;
-    this.#violate('linearizable', text);
+    this.violate('linearizable', text);
   }
 
   protected override emit(event: ReplicaEvent): void {
-    if (event.kind === 'diskLost') this.#learners.add(event.by);
+    if (event.kind === 'diskLost') this.learners.add(event.by);
     super.emit(event);
+  }
+
+  /** The code that a machine runs. */
+  protected releaseOf(_id: string): Pick<typeof ReplicatedMap, 'start'> {
+    return ReplicatedMap;
+  }
+
+  #onLeader(id: string, term: number): void {
+    const [first = id, latest] = [this.leaders.get(term), Math.max(...this.leaders.keys())];
+    if (first !== id) this.violate('one leader per term', `${first} and ${id} both lead term ${term}`);
+    this.leaders.set(term, id);
+    // In the other worlds clocks stand still, and no lease can be trusted.
+    if (this.plan.reads !== 'lease') return;
+    if (term < latest) this.violate('tokens rise', `${id} leads with token ${term}, after token ${latest}`);
+    const other = this.machines.find((each) => each.id !== id && each.program?.replica.election.isLeader());
+    if (other !== undefined) this.violate('leases never overlap', `${id} begins to lead while ${other.id} does`);
   }
 
   /** Every value is proposed once, so no process may see it twice. */
   async #watchChanges(map: StringMap): Promise<void> {
     const seen = new Set<string | undefined>();
     for await (const { key, value } of map.changes()) {
-      if (seen.has(value)) this.#violate('applied at most once', `${map.replica.id} sets ${key} to ${value} again`);
+      if (seen.has(value)) this.violate('applied at most once', `${map.replica.id} sets ${key} to ${value} again`);
       seen.add(value);
     }
   }
@@ -139,12 +155,12 @@ export class MapWorld extends ReplicaWorld<StringMap> {
     if (!watched.includes(frame[start] ?? 0)) return;
     const message = decodeReplicaMessage(frame.subarray(start));
     if (message.kind === 'appendRequest') {
-      this.#logs.onRequest(message);
+      this.logs.onRequest(message);
       this.#noteBatch(message);
-      this.#learners.delete(message.leader);
+      this.learners.delete(message.leader);
     } else if (message.kind === 'acknowledgement') {
-      this.#logs.onAcknowledgement(message);
-      if (message.isSeated) this.#learners.delete(message.voter);
+      this.logs.onAcknowledgement(message);
+      if (message.isSeated) this.learners.delete(message.voter);
     } else if (message.kind === 'snapshotProgress' && message.offset > 0) {
       this.emit({ kind: 'note', text: 'a follower installs a snapshot of the leader' });
     }
@@ -156,27 +172,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
     if (this.#hasSeenBatch) this.emit({ kind: 'note', text: 'commands share an entry' });
   }
 
-  #violate(name: ReplicaInvariant, text: string): void {
+  protected violate(name: ReplicaInvariant, text: string): void {
     this.fail({ name, ...REPLICA_INVARIANTS[name] }, text);
   }
 }
-
-export const MAP_SCENARIO = replicaScenario(
-  (plan, observers) => new MapWorld(plan, observers),
-  [
-    noted('a write returns'),
-    noted('a read returns'),
-    noted('a compareAndSet returns'),
-    noted('a follower installs a snapshot of the leader', 'rule 28'),
-    noted('commands share an entry'),
-    { name: 'a disk is lost', source: 'rule 22', hears: ['diskLost'], matches: () => true },
-    { name: 'a replica with a new disk is promoted', source: 'rule 22', hears: ['promoted'], matches: () => true },
-    {
-      name: 'a write to the log fails',
-      source: 'rule 17',
-      hears: ['error'],
-      matches: (event) => event.kind === 'error' && event.code === 'LOG_WRITE_FAILED',
-    },
-    { name: 'leadership is transferred', source: 'rule 25', hears: ['transferred'], matches: () => true },
-  ],
-);

@@ -1,0 +1,12 @@
+import type { Instant } from '../../../../src/base/instants.js';
+import { FollowerRole } from '../../../../src/core/election/follower-role.js';
+
+/** Without rule 35: a member that does not know of its vote answers heartbeats, and is not bound by them. */
+export class LearnerGrantsNoLease extends FollowerRole {
+  override acceptLeader(at: Instant): void {
+    const { voterState, seats } = this.state;
+    const { stickyUntilMs } = voterState;
+    super.acceptLeader(at);
+    if (seats?.isSeated === false) voterState.stickyUntilMs = stickyUntilMs;
+  }
+}

@@ -1,0 +1,8 @@
+import { SenderCheck } from '../../../../src/core/election/sender-check.js';
+
+/** Without rule 36 (everybody answers): a replica ignores leaders and candidates that its configuration lacks. */
+export class IgnoresUnlistedLeaders extends SenderCheck {
+  protected override mayHaveJoined(): boolean {
+    return false;
+  }
+}
