@@ -85,6 +85,7 @@ const FIXED_MEMBER_BUGS: readonly ReplicaBug[] = [
     rule: '17',
     replaces: FLUSHED,
     by: { module: CORE_MUTANTS, className: 'TakesAnyWriteForAnEntry' },
+    likelySeed: 270,
     breaks: ['durable before acknowledged'],
     withinSeeds: 2000,
   },
