@@ -20,7 +20,7 @@ export function readInteger(what: string, field: string, value: WireInteger): nu
   return isSafe(value) ? value : refuse(what, field, value, 'a safe integer');
 }
 
-/** Reads a counter or a random id. Both start at 1, because 0 stands for none. */
+/** Reads a counter or a random id. Both start at 1, because 0 means none. */
 export function readPositive(what: string, field: string, value: WireInteger): number {
   return isSafe(value) && value > 0 ? value : refuse(what, field, value, 'a safe integer from 1');
 }

@@ -6,7 +6,7 @@ export interface Asset {
 }
 
 /**
- * The folder for which the paths of the server stand. One script imports another by the same relative path in the
+ * The folder that the paths of the server map to. One script imports another by the same relative path in the
  * project and in the browser.
  */
 const ROOT = new URL('../', import.meta.url);

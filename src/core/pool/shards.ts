@@ -125,7 +125,7 @@ export function withShardNames(group: ShardGroup, given: readonly string[]): Sha
   return { ...group, shards: names.size, names: [...names] };
 }
 
-/** Orders names as people expect: `tenant.9` before `tenant.10`. */
+/** Compares names in natural order: `tenant.9` before `tenant.10`. */
 export function compareNames(one: string, other: string): number {
   const padded = (name: string) => name.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
   const [a, b] = [`${padded(one)} ${one}`, `${padded(other)} ${other}`];

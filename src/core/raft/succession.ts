@@ -39,7 +39,7 @@ export class Succession {
   /** Whether this replica must not campaign, as of the last {@link tick}. */
   isYielding = false;
 
-  /** @param waitMs how long no other cluster must have been heard of. */
+  /** @param waitMs how long a recovered cluster waits after the last message of a competing one. */
   constructor(waitMs: number) {
     this.#waitMs = waitMs;
   }

@@ -33,7 +33,7 @@ export class ConfigurationExchange {
   #foundAfterMs: number;
   /** Set once a cluster has shown a configuration that this replica may belong to. */
   #hasSeenCluster = false;
-  /** The ids of the other clusters that were heard, and whether each has shown that it knows none of the founders. */
+  /** For each other cluster that has sent a message, by id: whether it is known to list none of the founders. */
   readonly #isUnrelated = new Map<number, boolean>();
 
   constructor(state: ReplicationState, foundAfterMs: number) {

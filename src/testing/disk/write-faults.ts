@@ -3,7 +3,7 @@ import type { Clock } from '../../runtime/clock.js';
 import { type DiskPlan, WRITE_STEPS } from '../engine/plan.js';
 import type { Passage, WriteStep } from './simulated-disk.js';
 
-/** The steps of a write, by number. An overwrite has only two steps, and each stands for three steps of a new file. */
+/** The steps of a write, by number. An overwrite has only two steps, and each corresponds to three steps of a new file. */
 const STEPS: readonly (readonly WriteStep[])[] = [
   ['open', 'overwrite'],
   ['chmod', 'overwrite'],

@@ -132,7 +132,7 @@ function withResolvers(): { readonly promise: Promise<void>; readonly resolve: (
   return { promise, resolve };
 }
 
-/** Stands in for a node, and records everything that the driver delivers or reports. */
+/** A fake node that records everything that the driver delivers or reports. */
 export class RecordingPeer {
   readonly driver: RpcDriver;
   readonly context: DriverContext;

@@ -70,7 +70,7 @@ export interface Direction {
   readonly to: string;
 }
 
-/** The links that are cut. Ids stand for machines, so a cut affects every cluster on the network. */
+/** The links that are cut. Ids identify machines, so a cut affects every cluster on the network. */
 export class Cuts {
   readonly #cutDirections = new Map<string, Set<string>>();
   readonly #isolated = new Set<string>();

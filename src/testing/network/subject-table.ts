@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/names.js';
 
 /**
- * Tells whether a message to `subject` reaches a listener of `pattern`. A token `*` in the pattern stands for any one
+ * Tells whether a message to `subject` reaches a listener of `pattern`. A token `*` in the pattern matches any single
  * token.
  */
 export function matches(pattern: string, subject: string): boolean {

@@ -151,7 +151,7 @@ class Fields {
     return readTerm(this.#kind, this.integer('term'));
   }
 
-  /** Rejects unsafe integers: JSON.parse rounds them, so they may stand for another number. */
+  /** Rejects unsafe integers: JSON.parse rounds them, so the value may differ from the one sent. */
   integer(name: string): number {
     const value = this.#values[name] ?? 0;
     const isNatural = typeof value === 'number' && value >= 0 && !Object.is(value, -0);

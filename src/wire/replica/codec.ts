@@ -95,7 +95,10 @@ export function formatOf(list: SeatList | undefined): 1 | 2 {
   return list?.roster === undefined ? 1 : 2;
 }
 
-/** Release 03c27d7 would skip the roster, and take any seats for the whole cluster. It refuses a seat without an id. */
+/**
+ * Release 03c27d7 would skip the roster and mistake `seats` for the whole configuration. A `Seat` without an id makes it
+ * reject the list instead.
+ */
 export function toWireList(list: SeatList): wire.SeatList {
   return list.roster === undefined ? list : { ...list, seats: [{ storageId: 0 }] };
 }

@@ -80,7 +80,7 @@ function nodeAt(at: Point, radius: number, member: ClusterMember, isNamed: boole
   return mark;
 }
 
-/** Describes the drawing, for people who cannot see it. */
+/** Describes the drawing for screen readers. */
 function summaryOf(members: readonly ClusterMember[]): string {
   const byRole = new Map<string, string[]>();
   for (const member of members) byRole.set(roleText(member), [...(byRole.get(roleText(member)) ?? []), member.id]);

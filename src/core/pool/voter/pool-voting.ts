@@ -271,7 +271,7 @@ export class PoolVoting {
   #onGroups({ groups, namedGroups }: Frame, session: KnownSession, nowMs: number): UnmetGroups | undefined {
     if (groups === undefined && namedGroups === undefined && session.groups.size === 0) return undefined;
     const unmet = this.#elections.setGroups(session, [...(groups ?? []), ...(namedGroups ?? [])], nowMs);
-    // The wait after this voter's start has gathered the members. A second one would prolong an outage.
+    // The members have gathered during this voter's startup wait. Waiting again would extend an outage.
     if (nowMs < this.context.votesFromMs) this.#elections.endGathering(Number.POSITIVE_INFINITY);
     return unmet;
   }

@@ -80,7 +80,7 @@ const SQUARES_PER_ROW = 10;
 /** More squares in a stack would be too small to see. */
 const MAX_SQUARES = 250;
 
-/** Returns the number of shards for which one square stands: 1, 2, 5, 10, 20 and so on. */
+/** Returns the number of shards that one square represents: 1, 2, 5, 10, 20 and so on. */
 export function shardsPerSquare(maxShards: number): number {
   for (let power = 1; ; power *= 10) {
     const fitting = [power, 2 * power, 5 * power].find((each) => maxShards <= each * MAX_SQUARES);
@@ -88,7 +88,7 @@ export function shardsPerSquare(maxShards: number): number {
   }
 }
 
-/** Returns the SVG path of the squares from `from` to before `to`. They fill a stack from below, which stands on y = 0. */
+/** Returns the SVG path of the squares from `from` to before `to`. They fill a stack upward from y = 0. */
 export function squaresPath(from: number, to: number): string {
   let path = '';
   for (let index = from; index < to; index++) {
