@@ -1,6 +1,7 @@
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import type { PostedRaftInput, RaftGroup } from '../core/raft/raft-group.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { Comparison } from '../core/replication/messages.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { encodeMachineVersion } from '../wire/replica/codec.js';

@@ -1,6 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
-import type { PostedRaftInput } from '../core/raft/raft-group.js';
+import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/recent-proposals.js';

@@ -1,6 +1,7 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
-import { type RaftGroup, senderNamedIn } from '../core/raft/raft-group.js';
+import { senderNamedIn } from '../core/raft/cluster-filter.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';

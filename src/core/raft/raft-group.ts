@@ -2,67 +2,26 @@ import type { Instant } from '../../base/instants.js';
 import type { Incarnation, Message, Term, WriteNumber } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { ReplicaMember, ReplicaStatus } from '../../base/states.js';
-import { type Effect, type Persist, type Sending, supersedes } from '../election/effects.js';
+import { type Sending, supersedes } from '../election/effects.js';
 import type { ElectorOptions } from '../election/election-state.js';
 import { ELECTOR_PARTS, Elector, type ElectorParts } from '../election/elector.js';
 import type { Input } from '../election/inputs.js';
 import { Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
 import { Electorate } from '../membership/electorate.js';
-import type { ChangeRequest } from '../membership/messages.js';
-import { clusterIdOf, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
+import { clusterIdOf, rosterOf } from '../membership/roster.js';
 import type { SeatList } from '../membership/seats.js';
 import { noticeOf } from '../replication/configuration-exchange.js';
 import type { LogIndex } from '../replication/log.js';
 import type { RecoveredLog } from '../replication/log-view.js';
 import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
-import type { ReplicatorEffect } from '../replication/replication-state.js';
 import { REPLICATOR_PARTS, Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.js';
-import { Admission, type AdmissionEffect, type MembershipOptions } from './admission.js';
+import { Admission, type MembershipOptions } from './admission.js';
 import { type Candidate, candidateOf, decodeCandidate, encodeCandidate, isVoterOf, mayVoteFor } from './candidate.js';
-import { type MajorityReport, MajorityWatch } from './majority-watch.js';
-import { type ChangeEffect, describeMembers, type LeaderView, MemberChanges } from './member-changes.js';
+import { ClusterFilter, isPlainGraft, senderNamedIn } from './cluster-filter.js';
+import { MajorityWatch } from './majority-watch.js';
+import { describeMembers, type LeaderView, MemberChanges } from './member-changes.js';
+import type { RaftEffect, RaftInput, RaftOutcome } from './raft-io.js';
 import { Succession, YIELDING_TEXT } from './succession.js';
-
-/** Everything that can happen to a {@link RaftGroup}. */
-export type RaftInput = Instant &
-  (
-    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' }>
-    | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
-    /** A request for a change of members, from this replica or another. Only a leader answers it. */
-    | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
-    /** A message that {@link RaftGroup.admits} has rejected. */
-    | { readonly kind: 'foreignMessage'; readonly message: ReplicaMessage }
-    /** A message of the election. */
-    | { readonly kind: 'message'; readonly message: Message }
-    /** A write has failed, and the log is closed. No pending write will finish (rule 18, a write that failed). */
-    | { readonly kind: 'logFailed' }
-    /** The log has been opened again after a failure. Write numbers start again at 1. */
-    | { readonly kind: 'logReopened'; readonly log: RecoveredLog }
-  );
-
-/** A {@link RaftInput} before the loop has added the time. */
-export type PostedRaftInput = WithoutInstant<RaftInput>;
-type WithoutInstant<T> = T extends RaftInput ? Omit<T, keyof Instant> : never;
-
-/** What the runtime has to do after an input, in this order. Every message in the list may be sent at once. */
-export type RaftEffect =
-  | Exclude<Effect, Persist>
-  | ReplicatorEffect
-  | AdmissionEffect
-  | ChangeEffect
-  | MajorityReport
-  /** A recovery has replaced this cluster. The replica must stop (rule 43, recovery). */
-  | { readonly kind: 'replaced' }
-  /** For tracing: this election message waits until term and vote are durable. */
-  | { readonly kind: 'held'; readonly message: Message }
-  /** No successor has caught up in time for a `transfer`. This replica remains the leader. */
-  | { readonly kind: 'transferExpired' };
-
-export interface RaftOutcome {
-  readonly effects: readonly RaftEffect[];
-  /** When a `deadline` input is due, if nothing else happens before; `Infinity` for never. */
-  readonly nextDeadlineMs: number;
-}
 
 export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;
@@ -118,8 +77,9 @@ const NO_EFFECTS: readonly RaftEffect[] = Object.freeze([]);
  *   RaftGroup ── Elector         terms, votes, heartbeats and the lease
  *      ├──────── Replicator      the log, commits and the sequence of writes; recreated when the log is reopened
  *      ├──────── Configuration   the members and their storage ids, which both of them read
+ *      ├──────── ClusterFilter   tells this cluster's messages from those of another with the same name
  *      ├──────── Admission       asks the leader whether this replica is a member
- *      ├──────── Succession      after a recovery: decides which of two clusters with one name goes on
+ *      ├──────── Succession      after a recovery: decides which of two clusters with one name survives
  *      └──────── MemberChanges   while this replica leads: decides on the next configuration
  * ```
  *
@@ -137,6 +97,7 @@ export class RaftGroup {
   readonly #membership: MembershipOptions | undefined;
   readonly #admission: Admission | undefined;
   readonly #succession: Succession;
+  readonly #filter: ClusterFilter;
   readonly #majority = new MajorityWatch();
   #isReplaced = false;
   #replicator: Replicator | undefined;
@@ -146,8 +107,6 @@ export class RaftGroup {
   #changes: MemberChanges | undefined;
   /** The last term whose leader has said that it can change members. */
   #termWithRoles: Term | undefined;
-  /** The members of other clusters that have this one's name and, like it, the cluster id 0 (rule 45, formats). */
-  #neighbours: readonly NodeId[] = [];
   #electionDeadlineMs = Number.POSITIVE_INFINITY;
   #logDeadlineMs = Number.POSITIVE_INFINITY;
   #effects = NO_EFFECTS;
@@ -178,6 +137,7 @@ export class RaftGroup {
     this.#parts = parts;
     this.#membership = membership;
     this.#admission = membership && parts.admission(membership, options.incarnation);
+    this.#filter = new ClusterFilter({ joins: membership?.join === true });
     this.#succession = new Succession(options.settings.timings.electionTimeoutMaxMs);
     this.#replicator = this.#createReplicator(log);
     this.#configuration = this.#replicator.configuration;
@@ -241,42 +201,9 @@ export class RaftGroup {
     });
   }
 
-  /**
-   * Whether a message comes from this replica's cluster (rule 40, founding). A notice says so by its configuration. One
-   * without a configuration in force may lead to an admission.
-   */
+  /** Whether a message comes from this replica's cluster (rule 40, founding). */
   admits(message: Message | ReplicaMessage): boolean {
-    if (message.kind === 'seatNotice') return !message.voters?.isInForce || this.#mayBelongTo(message.voters);
-    return (message.clusterId ?? 0) === this.clusterId && !this.#isFromNeighbour(message);
-  }
-
-  /** Such a leader would otherwise pass for a member that this replica has not learned of yet (rule 36). */
-  #isFromNeighbour(message: Message | ReplicaMessage): boolean {
-    const sender = this.#neighbours.length === 0 ? undefined : senderNamedIn(message);
-    return sender !== undefined && this.#neighbours.includes(sender) && !this.#configuration.peers.includes(sender);
-  }
-
-  #noteNeighbours({ voters }: SeatNotice): void {
-    if (voters === undefined || !this.#hasCluster || clusterIdOf(voters) !== this.clusterId) return;
-    const ids = rosterOf(voters).members.map(({ id }) => id);
-    this.#neighbours = [...new Set([...ids, ...this.#neighbours])].slice(0, 2 * MAX_MEMBERS);
-  }
-
-  /**
-   * Hellos reach every cluster of one name. Where no cluster id tells them apart, the ids of the members have to: in an empty
-   * directory, and among the clusters that began in format 1.
-   */
-  #mayBelongTo(list: SeatList): boolean {
-    const { saved, founders } = this.#configuration;
-    const theirs = rosterOf(list);
-    if (this.#hasCluster && theirs.clusterId !== this.clusterId) return false;
-    if (!saved?.isInForce) {
-      // A recovery forgets the former members, which then join with empty directories (rule 43, recovery).
-      return this.#membership?.join === true || theirs.recoveredAtMs > 0 || knowsAny(theirs, founders.voters ?? []);
-    }
-    if (theirs.clusterId !== 0) return true;
-    const ours = rosterOf(saved);
-    return knowsAny(theirs, [...ours.members.map(({ id }) => id), ...ours.removed]);
+    return this.#filter.admits(message, this.#configuration, this.#hasCluster);
   }
 
   get #hasCluster(): boolean {
@@ -405,7 +332,7 @@ export class RaftGroup {
     const replicator = this.#replicator;
     // A presence goes to all processes with one id, and so also from a new directory to the one that it replaces.
     if (replicator === undefined || message.kind === 'presence') return;
-    if (message.kind === 'seatNotice') this.#noteNeighbours(message);
+    if (message.kind === 'seatNotice' && this.#hasCluster) this.#filter.noteNeighbours(message, this.#configuration);
     if (this.#hasCluster || this.#admission === undefined) {
       this.#onOtherCluster(message, replicator, at);
       return;
@@ -483,7 +410,7 @@ export class RaftGroup {
       const { hello: own, ...notice } = admission.helloOf(replicator);
       if (own !== undefined) changes.onHello(notice, { ...own, toldVersion: view.list.version }, view);
     }
-    // A successor has to catch up with a log that stands still (rule 25, transfer).
+    // A successor has to catch up with a log that has stopped growing (rule 25, transfer).
     while (this.#transfer === undefined && changes.hasWork(view.list)) {
       const voters = changes.next(this.#leaderView(at) ?? view);
       this.#emit(changes.takeEffects());
@@ -707,17 +634,4 @@ export class RaftGroup {
   protected isCaughtUp(voter: NodeId): boolean {
     return this.#replicator?.isCaughtUp(voter) === true;
   }
-}
-
-/** The replica that a message names as its sender, if it names one. */
-export function senderNamedIn(message: Message | ReplicaMessage): NodeId | undefined {
-  if (message.kind === 'readAnswer') return message.comparison?.from;
-  if ('leader' in message) return message.leader;
-  if ('voter' in message) return message.voter;
-  if ('candidate' in message) return message.candidate;
-  return 'from' in message ? message.from : undefined;
-}
-
-function isPlainGraft(message: Message): boolean {
-  return message.incarnation === 0 || (message.kind === 'heartbeat' && message.round === 0);
 }

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
 import { settle } from '../../../src/core/election/options.js';
 import { encodeCandidate } from '../../../src/core/raft/candidate.js';
-import { type PostedRaftInput, type RaftEffect, RaftGroup } from '../../../src/core/raft/raft-group.js';
+import { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
 import type { RecoveredLog } from '../../../src/core/replication/log-view.js';
 import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.js';
 

@@ -1,6 +1,7 @@
 import type { Message } from '../../../src/base/messages.js';
 import { type Settings, settle } from '../../../src/core/election/options.js';
-import type { PostedRaftInput, RaftEffect, RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
 import type { LogPosition } from '../../../src/core/replication/log.js';
 import { openLog } from '../../../src/core/replication/log-view.js';
 import type { LogMessage } from '../../../src/core/replication/messages.js';

@@ -1,13 +1,8 @@
 import type { Message } from '../../../../src/base/messages.js';
 import type { Sending } from '../../../../src/core/election/effects.js';
 import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
-import {
-  RAFT_PARTS,
-  RaftGroup,
-  type RaftGroupOptions,
-  type RaftInput,
-  type RaftOutcome,
-} from '../../../../src/core/raft/raft-group.js';
+import { RAFT_PARTS, RaftGroup, type RaftGroupOptions } from '../../../../src/core/raft/raft-group.js';
+import type { RaftInput, RaftOutcome } from '../../../../src/core/raft/raft-io.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
 import { REPLICATOR_PARTS } from '../../../../src/core/replication/replicator.js';
 

@@ -1,0 +1,53 @@
+import type { Instant } from '../../base/instants.js';
+import type { Message } from '../../base/messages.js';
+import type { Effect, Persist } from '../election/effects.js';
+import type { Input } from '../election/inputs.js';
+import type { ChangeRequest } from '../membership/messages.js';
+import type { RecoveredLog } from '../replication/log-view.js';
+import type { ReplicaMessage } from '../replication/messages.js';
+import type { ReplicatorEffect } from '../replication/replication-state.js';
+import type { ReplicatorInput } from '../replication/replicator.js';
+import type { AdmissionEffect } from './admission.js';
+import type { MajorityReport } from './majority-watch.js';
+import type { ChangeEffect } from './member-changes.js';
+
+/** Everything that can happen to a `RaftGroup`. */
+export type RaftInput = Instant &
+  (
+    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' }>
+    | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
+    /** A request for a change of members, from this replica or another. Only a leader answers it. */
+    | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
+    /** A message that `RaftGroup.admits` has rejected. */
+    | { readonly kind: 'foreignMessage'; readonly message: ReplicaMessage }
+    /** A message of the election. */
+    | { readonly kind: 'message'; readonly message: Message }
+    /** A write has failed, and the log is closed. No pending write will finish (rule 18, a write that failed). */
+    | { readonly kind: 'logFailed' }
+    /** The log has been opened again after a failure. Write numbers start again at 1. */
+    | { readonly kind: 'logReopened'; readonly log: RecoveredLog }
+  );
+
+/** A {@link RaftInput} before the loop has added the time. */
+export type PostedRaftInput = WithoutInstant<RaftInput>;
+type WithoutInstant<T> = T extends RaftInput ? Omit<T, keyof Instant> : never;
+
+/** What the runtime has to do after an input, in this order. Every message in the list may be sent at once. */
+export type RaftEffect =
+  | Exclude<Effect, Persist>
+  | ReplicatorEffect
+  | AdmissionEffect
+  | ChangeEffect
+  | MajorityReport
+  /** A recovery has replaced this cluster. The replica must stop (rule 43, recovery). */
+  | { readonly kind: 'replaced' }
+  /** For tracing: this election message waits until term and vote are durable. */
+  | { readonly kind: 'held'; readonly message: Message }
+  /** No successor has caught up in time for a `transfer`. This replica remains the leader. */
+  | { readonly kind: 'transferExpired' };
+
+export interface RaftOutcome {
+  readonly effects: readonly RaftEffect[];
+  /** When a `deadline` input is due, if nothing else happens before; `Infinity` for never. */
+  readonly nextDeadlineMs: number;
+}
