@@ -68,7 +68,7 @@ test.each<[what: string, damage: (directory: string) => Promise<void>, message: 
   [
     'the snapshot',
     (directory) => flip(join(directory, '0000000000000003.snapshot'), 30),
-    /^graft: snapshot \S+0003\.snapshot is damaged at byte 0/,
+    /^graft: snapshot \S+0003\.snapshot is damaged: its checksum does not match/,
   ],
 ])(
   'names the place where %s is damaged or missing, with code 7, and changes nothing',

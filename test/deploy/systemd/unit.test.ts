@@ -66,9 +66,10 @@ describe('the unit', () => {
   test('orders what graft run has options for', () => {
     const [, options = ''] = /^\/usr\/bin\/graft run (.*) -- \$PROGRAM$/.exec(command) ?? [];
     const flags = Object.assign({}, ...runCommand.flags.map((group) => group.flags));
-    const given = parseFlags(flags, options.split(' '), {});
+    const given = parseFlags(flags, options.replaceAll('%i', 'reports').split(' '), {});
     expect(given.words).toEqual([]);
-    expect(given.required('cluster')).toBe('%i');
+    expect(options).toContain('--cluster %i');
+    expect(given.required('cluster')).toBe('reports');
     expect(given.durationMs('grace')).toBe(20_000);
   });
 
