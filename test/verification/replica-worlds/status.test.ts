@@ -19,7 +19,8 @@ test('status, metrics and clients show a replica while it does not count, and no
     const report = readArrival({ payload, roundTripMs: 1 }, parseClusterName('tally'));
     if (report === undefined || isRefusal(report)) throw new Error('no report');
     const gauge = /^graft_replica_counts\S* (\d)$/m.exec(await registry.metrics())?.[1];
-    return { ...report.replica, gauge, troubles: troublesOf([report], undefined) };
+    const { lastIndex, commitIndex, appliedIndex, counts } = report.replica ?? {};
+    return { lastIndex, commitIndex, appliedIndex, counts, gauge, troubles: troublesOf([report], undefined) };
   };
   await world.settled(follower.replica.propose('first'));
   const { lastIndex } = follower.tally;
