@@ -56,9 +56,13 @@ describe('graft', () => {
       'watch',
       'dashboard',
       'step-down',
+      'drain',
       'tune',
       'log',
       'kv',
+      'members',
+      'snapshot',
+      'force-new-cluster',
       'demo',
       'voters',
     ]);
