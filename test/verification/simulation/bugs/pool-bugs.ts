@@ -99,7 +99,7 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
   mutant(MEMBER, 'WithoutSurplusHandedOver', 'no shard is handed over', 'P12', {
     breaks: ['shards are spread evenly'],
-    firstSeed: 1003,
+    firstSeed: 1008,
     withinSeeds: 1200,
   }),
 ];
