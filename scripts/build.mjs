@@ -82,7 +82,11 @@ async function writeDeclarations() {
   compile('tsconfig.build.json', '--outDir', scratch);
   const everything = join(scratch, 'everything.d.ts');
   writeFileSync(everything, ENTRIES.map((entry) => `export * from './${entry}.js';\n`).join(''));
-  await rollUp(everything, join(dist, 'cjs/declarations.d.ts'));
+  const rolledUp = join(scratch, 'rolled-up.d.ts');
+  await rollUp(everything, rolledUp);
+  // Only the HTTP driver's types need @types/node. Projects that use another entry point must compile without it.
+  const optional = '// @ts-ignore: optional, for the HTTP driver\n$&';
+  write('cjs/declarations.d.ts', readFileSync(rolledUp, 'utf8').replace(/^import .* from 'node:/gm, optional));
   for (const entry of ENTRIES) {
     const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');
     if (/^export (?!(?:type )?\{)/m.test(text)) throw new Error(`src/${entry}.ts may only re-export names`);
@@ -141,7 +145,7 @@ async function bundle(entries, output) {
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
     ...output,
     minifyInternalExports: false,
-    comments: false,
+    comments: { jsdoc: false },
   });
 }
 

@@ -56,7 +56,9 @@ export async function checkAlone(user) {
     user.write('loaded.mjs', LOADED_SCRIPTS);
     const scripts = (await user.node('loaded.mjs')).split('\n').filter((url) => url.includes('/graft-election/dist/'));
     // The bundler names the source file of each part in a comment.
-    const sources = scripts.flatMap((url) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=#region ).*/g) ?? []);
+    const sources = scripts.flatMap(
+      (url) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=^\/\/(?:#region)? )src\/.*/gm) ?? [],
+    );
     expectEqual(sources.includes('src/node/node.ts'), true);
     expectEqual(
       sources.filter((path) => /\/(?:pool|journal|replica|replication|raft|segments|testing)\b/.test(path)),
