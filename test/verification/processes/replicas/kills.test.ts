@@ -24,7 +24,10 @@ test('each of three replicas may lose its directory, one after the other, and no
     await cluster.loseDisk(id);
     // The others go on, and then the cluster does without another one: the new directory counts.
     await Promise.all(cluster.running.map((member) => member.succeeds(10)));
-    await cluster.start(id).succeeds(10);
+    const replacement = cluster.start(id);
+    await replacement.succeeds(10);
+    // It serves clients before it is promoted (rule 38).
+    await replacement.until(() => replacement.lines.some(({ kind }) => kind === 'voter'), 'it is a voter');
     const other = cluster.running.find((member) => member.id !== id);
     if (other === undefined) throw new Error('nobody else runs');
     await other.end('SIGKILL');

@@ -14,7 +14,7 @@ import { type ClientEntry, operationsIn } from './client-entries.js';
 type MapLine =
   | ClientEntry
   | ({ readonly atUs: number } & (
-      | { readonly kind: 'started' | 'closed' }
+      | { readonly kind: 'started' | 'voter' | 'closed' }
       | { readonly kind: 'error'; readonly code: string; readonly message: string }
     ));
 

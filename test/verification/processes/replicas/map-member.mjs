@@ -51,9 +51,14 @@ async function client() {
   }
 }
 
+async function sayWhenVoter() {
+  while (!isEnding && !map.replica.election.status().replica.counts) await setTimeout(10);
+  if (!isEnding) say({ kind: 'voter' });
+}
+
 process.once('SIGTERM', async () => {
   isEnding = true;
   await map.close();
   say({ kind: 'closed' });
 });
-await Promise.all(Array.from({ length: clients }, client));
+await Promise.all([sayWhenVoter(), ...Array.from({ length: clients }, client)]);
