@@ -21,12 +21,18 @@ async function checkDashboard(user, { url }) {
       for (const file of files) {
         const response = await fetch(new URL(file, page));
         expectEqual([file, response.status], [file, 200]);
-        for (const [, linked, imported] of (await response.text()).matchAll(/(?:href|src)="([^"]+)"|from '([^']+)'/g)) {
+        for (const [, linked, imported] of (await response.text()).matchAll(
+          /(?:href|src)="([^"]+)"|from ["'](\.[^"']+)["']/g,
+        )) {
           files.add(new URL(linked ?? imported, new URL(file, page)).pathname);
         }
       }
-      // These are the page, its style, its icon, and its scripts.
-      expectEqual(files.size > 15, true);
+      // The crawl has followed both links and imports.
+      const expected = ['/dashboard/page/style.css', '/dashboard/page/main.js', '/text/time-text.js'];
+      expectEqual(
+        expected.filter((file) => !files.has(file)),
+        [],
+      );
     } finally {
       child.kill('SIGTERM');
     }

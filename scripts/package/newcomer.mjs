@@ -62,7 +62,7 @@ async function checkJest(user, { url }) {
 
 async function copyLeads(user, { url }) {
   const line = only(/^<!-- runs: each voter -->\n```sh\n(.*?)\n```$/ms, POOLS);
-  const file = only(/Save it as `([\w.]+)`, and run it as often/, POOLS);
+  const file = only(/Save this as\s`([\w.]+)` and start it several/, POOLS);
   user.write(file, only(/^<!-- runs: any number of copies -->\n```js\n(.*?)^```$/ms, POOLS).replace(ADDRESS, url));
   const env = { ...process.env, NATS_URL: url, PATH: `${user.path('node_modules/.bin')}:${process.env.PATH}` };
   const voters = ['v1', 'v2', 'v3'].map((id) =>
