@@ -307,6 +307,17 @@ tests:
         eval_time: 7m
         exp_samples: [{ labels: '{cluster="three"}', value: 1 }]
 
+  - name: a learner and a voter are silent, and another learner answers
+    interval: 15s
+    input_series:
+      - { series: 'graft_member_active{cluster="x",id="a",member="b",role="voter"}', values: '0x30' }
+      - { series: 'graft_member_active{cluster="x",id="a",member="d",role="learner"}', values: '0x30' }
+      - { series: 'graft_member_active{cluster="x",id="a",member="e",role="learner"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count by (member) (ALERTS{alertname="GraftLearnerSilent",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{member="d"}', value: 1 }]
+
   - name: one replica differs from the others
     interval: 15s
     input_series:

@@ -104,7 +104,9 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   });
   // Gives the node the metrics of a replica. test/verification/replica-worlds/status.test.ts has their real values.
   const status = node.status.bind(node);
-  node.status = () => ({ ...status(), replica: { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1 } });
+  const members = [{ id, role: 'voter', isLeader: false, isActive: true, lastHeardMs: 1, entriesBehind: 0 }];
+  const replica = { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1, role: 'voter', members };
+  node.status = () => ({ ...status(), replica });
   metrics.watch(node);
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);
   return { node, pool, server, address: `127.0.0.1:${address.port}` };
