@@ -81,20 +81,21 @@ test('a pod with a new volume shows in readiness, metrics and status until it co
   expect((await fetch(key)).status).toBe(401);
   expect((await fetch(key, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
 
-  // While the second one stands still, no majority can give the first one its seat.
+  // While the second one is paused, no majority can promote the first one.
   second.signal('SIGSTOP');
   await first.end('SIGKILL');
   await rm(join(folder, '0'), { recursive: true });
-  await using _anew = await start(0);
+  await using _replacement = await start(0);
   await shows(0, '/metrics', /^graft_replica_counts\S* 0$/m);
   await shows(0, container.livenessProbe.httpGet.path, /^200/);
   await shows(0, ready, /^503 does not count yet/);
   await shows(2, ready, /^503 has no leader/);
   const asking = argsOf(0).filter((arg) => /^--(?:cluster|peers|secret-file)=/.test(arg));
-  await vi.waitFor(
-    async () => expect((await graft(['status', ...asking])).stdout).toContain('! graft-kv-0 does not count yet'),
-    LIMIT,
-  );
+  await vi.waitFor(async () => {
+    const { stdout } = await graft(['status', ...asking]);
+    expect(stdout).toMatch(/graft-kv-0 .* no .* joining/);
+    expect(stdout).toContain('! no majority has its log: start graft-kv-1');
+  }, LIMIT);
 
   second.signal('SIGCONT');
   await shows(0, ready, /^200/);
