@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { Electors } from './electors.mjs';
 
 const { folder, seed, beats, transfers, idle } = JSON.parse(process.argv[2]);
-const load = (file) => import(pathToFileURL(join(folder, 'election', file)).href);
+const load = (file) => import(pathToFileURL(join(folder, 'core/election', file)).href);
 const { Elector } = await load('elector.js');
 const { settle } = await load('options.js');
 
