@@ -66,7 +66,12 @@ describe('the unit', () => {
   test('orders what graft run has options for', () => {
     const [, options = ''] = /^\/usr\/bin\/graft run (.*) -- \$PROGRAM$/.exec(command) ?? [];
     const flags = Object.assign({}, ...runCommand.flags.map((group) => group.flags));
-    const given = parseFlags(flags, options.replaceAll('%i', 'reports').split(' '), {});
+    // The flags are validated, so the test expands them as systemd does.
+    const expanded = options
+      .replaceAll('%i', 'reports')
+      .replace(/\$\{VOTERS\}/, 'a,b,c')
+      .replace(/\$\{ID\}/, 'a');
+    const given = parseFlags(flags, expanded.split(' '), {});
     expect(given.words).toEqual([]);
     expect(options).toContain('--cluster %i');
     expect(given.required('cluster')).toBe('reports');
