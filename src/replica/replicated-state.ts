@@ -232,7 +232,7 @@ function refuse(result: PromiseLike<unknown>): never {
 // Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
 // wrong would lose acknowledged commands for good (docs/internals/replication.md, rule 28, snapshots).
 
-type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore'>;
+type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore' | 'restoreStream'>;
 
 const SNAPSHOT_ADVICE = 'No snapshot was written, and the log grows until one is';
 
@@ -267,7 +267,11 @@ function restoreChunks(machine: Snapshotting, chunks: Iterable<Uint8Array>): Pro
     throw new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`, { cause });
   };
   try {
-    const returned: unknown = machine.restore(chunks);
+    const stream = async function* () {
+      yield* chunks;
+    };
+    const returned: unknown =
+      machine.restoreStream === undefined ? machine.restore(chunks) : machine.restoreStream(stream());
     if (tagOf(returned).endsWith('Generator')) throw new TypeError('it is a generator, so its body never runs');
     return isThenable(returned) ? Promise.resolve(returned).catch(fail) : undefined;
   } catch (cause) {

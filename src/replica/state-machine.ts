@@ -52,10 +52,22 @@ export interface StateMachine<Command, Result> {
   snapshot(): Iterable<Uint8Array>;
 
   /**
+   * True if what {@link snapshot} returns can be iterated several times, with the same bytes each time: an array, for
+   * example, but not a generator. A backup then reads it twice, instead of holding all chunks in memory. Default false.
+   */
+  readonly snapshotIsRepeatable?: boolean | undefined;
+
+  /**
    * Replaces the state by one that {@link snapshot} has captured, here or on another node. The chunks are the same. It
    * may be async: commands, reads and snapshots wait for its promise. If it throws or rejects, the replica closes.
    */
   restore(chunks: Iterable<Uint8Array>): void;
+
+  /**
+   * Is called in place of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
+   * and the event loop runs between them. The snapshot's checksum is verified before the call.
+   */
+  restoreStream?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 
   /**
    * Called in log order, on every replica, where `restoreSnapshot` or `forceNewCluster` has begun a new cluster. Commands
