@@ -4,8 +4,8 @@ import { checkOptions, invalidOption, type OptionTable, oneOf } from '../base/op
 import type { ReplicaMember } from '../base/states.js';
 import type { ChangeAnswer, ChangeRequest, MemberChange } from '../core/membership/messages.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
-import { RESEND_AFTER_MS } from '../core/raft/raft-group.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
 import { instantOf } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { ABORT_SIGNAL, checkWaiting, type Waiting } from '../runtime/timeouts.js';

@@ -1,8 +1,9 @@
 import type { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import { type RaftGroup, RESEND_AFTER_MS } from '../core/raft/raft-group.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
 import type { LogIndex, LogPosition, LogSnapshot } from '../core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';

@@ -1,8 +1,9 @@
 import type { Message } from '../../../../src/base/messages.js';
 import type { Sending } from '../../../../src/core/election/effects.js';
 import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
-import { RAFT_PARTS, RaftGroup, type RaftGroupOptions } from '../../../../src/core/raft/raft-group.js';
-import type { RaftInput, RaftOutcome } from '../../../../src/core/raft/raft-io.js';
+import { Leadership } from '../../../../src/core/raft/leadership.js';
+import { RAFT_PARTS, RaftGroup } from '../../../../src/core/raft/raft-group.js';
+import { type RaftGroupOptions, RaftState } from '../../../../src/core/raft/raft-state.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
 import { REPLICATOR_PARTS } from '../../../../src/core/replication/replicator.js';
 
@@ -23,24 +24,30 @@ export class IgnoresTheLengthOfLogs extends RaftGroup {
   }
 }
 
+class HoldsNothing extends RaftState {
+  protected override hold(sending: Sending): void {
+    this.emit([sending]);
+  }
+}
+
 /** Without rule 1 (term and vote): a vote is sent while it is still being written. */
 export class VotesBeforeTheWrite extends RaftGroup {
-  #unheld: Sending[] = [];
-
-  protected override hold(sending: Sending): void {
-    this.#unheld.push(sending);
+  constructor(options: RaftGroupOptions) {
+    super(options, Object.freeze({ ...RAFT_PARTS, state: (own, parts) => new HoldsNothing(own, parts) }));
   }
+}
 
-  override handle(input: RaftInput): RaftOutcome {
-    const { effects, nextDeadlineMs } = super.handle(input);
-    return { effects: [...effects, ...this.#unheld.splice(0)], nextDeadlineMs };
+class TakesAllAsCaughtUp extends Leadership {
+  protected override isCaughtUp(): boolean {
+    return true;
   }
 }
 
 /** Without rule 25 (transfer). */
 export class TransfersAtOnce extends RaftGroup {
-  protected override isCaughtUp(): boolean {
-    return true;
+  constructor(options: RaftGroupOptions) {
+    const leadership = (state, succession) => new TakesAllAsCaughtUp(state, succession);
+    super(options, Object.freeze({ ...RAFT_PARTS, leadership }));
   }
 }
 
