@@ -26,5 +26,8 @@ export {
 export { SharedParts } from '../runtime/host.js';
 export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
+export { type ControlPermissions, ControlServer } from './control/control-server.js';
+export type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from './control/inquirer.js';
+export { encodeQuestion, type QuestionBody, type QuestionKind } from './control/protocol.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from './peer-channel-driver.js';
 export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from './rpc-driver.js';

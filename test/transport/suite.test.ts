@@ -14,7 +14,7 @@ describeRpcDriver({
   runner: { describe, test },
   name: 'MockRpcDriver on a healthy MemoryNetwork',
   createNetwork: () => memoryNetwork(new MemoryNetwork()),
-  capabilities: { ...HEALTHY, interop: true },
+  capabilities: { ...HEALTHY, interop: true, changingPeers: true, channels: true },
 });
 
 describeRpcDriver({
@@ -22,7 +22,7 @@ describeRpcDriver({
   name: 'MockRpcDriver on a MemoryNetwork that loses, repeats, delays and reorders',
   createNetwork: () =>
     memoryNetwork(new MemoryNetwork({ dropProbability: 0.3, repeatProbability: 0.3, delayMs: [0, 10], reorder: true })),
-  capabilities: { sharedIds: true, interop: true, injectable: true },
+  capabilities: { sharedIds: true, interop: true, injectable: true, changingPeers: true, channels: true },
 });
 
 describeRpcDriver({

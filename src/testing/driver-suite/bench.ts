@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
-import type { DriverContext, RpcDriver } from '../../transport/rpc-driver.js';
+import type { Inquirer } from '../../transport/control/inquirer.js';
+import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../transport/rpc-driver.js';
 import { isSame, roundOf, route } from './samples.js';
 
 /** The time after which a message is sent again, in milliseconds. Only drivers that may lose messages need it. */
@@ -18,6 +19,10 @@ export interface Joining {
   readonly interop?: boolean;
   /** Whether its driver comes from `createMember`. Default false. */
   readonly isMember?: boolean;
+  /** What the driver of a member allows. Default: nothing. */
+  readonly permissions?: { readonly allowStepDown: boolean; readonly allowAdmin: boolean };
+  /** The `node` of its context. */
+  readonly controls?: NodeControls;
 }
 
 /** The network of one test, and the peers on it. Every wait has a timeout. */
@@ -26,6 +31,7 @@ export class Bench {
   readonly capabilities: DriverCapabilities;
   readonly limits: SuiteLimits;
   readonly #peers: RecordingPeer[] = [];
+  readonly #opened: { close(): Promise<void> }[] = [];
   readonly #watchers = new Set<() => void>();
 
   constructor(network: SuiteNetwork, capabilities: DriverCapabilities, limits: SuiteLimits) {
@@ -35,16 +41,17 @@ export class Bench {
   }
 
   /** Creates a peer whose driver has not been started. */
-  async newcomer({ id, cluster = 'suite', interop = false, isMember = false }: Joining): Promise<RecordingPeer> {
+  async newcomer(joining: Joining): Promise<RecordingPeer> {
+    const { id, cluster = 'suite', interop = false, isMember = false, controls } = joining;
+    const { permissions = { allowStepDown: false, allowAdmin: false } } = joining;
     const { network } = this;
     const peer = new RecordingPeer({
-      driver: await (isMember && network.createMember ? network.createMember() : network.createDriver()),
+      driver: await (isMember && network.createMember ? network.createMember(permissions) : network.createDriver()),
       cluster: parseClusterName(cluster),
       id: parseNodeId(id),
       interop,
-      onEvent: () => {
-        for (const check of this.#watchers) check();
-      },
+      controls,
+      onEvent: () => this.notify(),
     });
     this.#peers.push(peer);
     return peer;
@@ -55,6 +62,24 @@ export class Bench {
     const peer = await this.newcomer(joining);
     await this.within(peer.driver.init(peer.context), `init of ${peer.id}`);
     return peer;
+  }
+
+  /** Starts a peer as a replica does: it sets its peers first, even if it knows none. */
+  async member(joining: Joining, peers: readonly DriverPeer[] = []): Promise<RecordingPeer> {
+    const peer = await this.newcomer({ ...joining, isMember: true });
+    peer.driver.setPeers?.(peers);
+    await this.within(peer.driver.init(peer.context), `init of ${peer.id}`);
+    return peer;
+  }
+
+  /** Has a channel or an inquirer closed by {@link dispose}. */
+  closeAtEnd(opened: { close(): Promise<void> }): void {
+    this.#opened.push(opened);
+  }
+
+  /** Makes {@link until} check its conditions. */
+  notify(): void {
+    for (const check of this.#watchers) check();
   }
 
   /** Waits for `promise`. Throws an AssertionError that names `what` when that takes too long. */
@@ -87,26 +112,32 @@ export class Bench {
     }
   }
 
-  /**
-   * Sends `message` from `from`, by broadcast or to each of `to`, and waits until all of `to` have received it. A
-   * driver that claims to be reliable has one attempt. With any other, the message is resent periodically, as nodes do.
-   */
+  /** Sends `message` from `from`, by broadcast or to each of `to`, and waits until all of `to` have received it. */
   async deliver(
     message: Message,
     { from, to }: { readonly from: RecordingPeer; readonly to: readonly RecordingPeer[] },
   ): Promise<void> {
     const ids = new Set(to.map((peer) => peer.id));
-    const attempt = () => {
+    const send = () => {
       if (route(message.kind) === 'broadcast') from.driver.broadcast(message);
       else for (const id of ids) from.driver.send(id, message);
     };
-    attempt();
-    const again = this.capabilities.reliable ? undefined : setInterval(attempt, RESEND_MS);
+    await this.attempt(
+      send,
+      () => to.every((peer) => peer.hasReceived(message)),
+      `${message.kind} from ${from.id} to ${to.map((peer) => peer.id).join(', ')}`,
+    );
+  }
+
+  /**
+   * Calls `send`, and waits until `hasArrived`. A driver that claims to be reliable has one attempt. With any other, it
+   * is repeated periodically, as nodes do.
+   */
+  async attempt(send: () => void, hasArrived: () => boolean, what: string): Promise<void> {
+    send();
+    const again = this.capabilities.reliable ? undefined : setInterval(send, RESEND_MS);
     try {
-      await this.until(
-        () => to.every((peer) => peer.hasReceived(message)),
-        `${message.kind} from ${from.id} to ${to.map((peer) => peer.id).join(', ')}`,
-      );
+      await this.until(hasArrived, what);
     } finally {
       clearInterval(again);
     }
@@ -119,6 +150,7 @@ export class Bench {
 
   /** Closes all drivers and the network. A driver that fails to close is ignored, since other tests check that. */
   async dispose(): Promise<void> {
+    await Promise.allSettled(this.#opened.map((each) => this.within(each.close(), 'close')));
     await Promise.allSettled(this.#peers.map((peer) => this.within(peer.driver.close(), `close of ${peer.id}`)));
     await this.network.close();
   }
@@ -145,15 +177,17 @@ export class RecordingPeer {
     readonly cluster: ClusterName;
     readonly id: NodeId;
     readonly interop: boolean;
+    readonly controls: NodeControls | undefined;
     /** Called after every message and report. */
     readonly onEvent: () => void;
   }) {
-    const { driver, cluster, id, interop, onEvent } = options;
+    const { driver, cluster, id, interop, controls, onEvent } = options;
     this.driver = driver;
     this.context = {
       cluster,
       id,
       interop,
+      ...(controls && { node: controls }),
       receive: (message) => {
         this.#note(message);
         onEvent();
@@ -167,6 +201,11 @@ export class RecordingPeer {
 
   get id(): NodeId {
     return this.context.id;
+  }
+
+  /** Its entry in the peers of another node. */
+  get listing(): DriverPeer {
+    return { id: this.id, address: this.driver.address, announced: undefined };
   }
 
   hasReceived(message: Message): boolean {
@@ -195,10 +234,15 @@ export interface SuiteNetwork {
    */
   createDriver(): RpcDriver | Promise<RpcDriver>;
   /**
-   * Makes a driver that has an address of its own, and knows no other. For the capability `changingPeers`. Default:
-   * `createDriver`.
+   * Makes a driver that has an address of its own, and knows no other. For the capabilities `changingPeers`,
+   * `peerChannels` and `administration`; the last needs it to pass `permissions` on. Default: `createDriver`.
    */
-  createMember?(): RpcDriver | Promise<RpcDriver>;
+  createMember?(permissions: {
+    readonly allowStepDown: boolean;
+    readonly allowAdmin: boolean;
+  }): RpcDriver | Promise<RpcDriver>;
+  /** Makes an inquirer for the members, whose addresses it gets by id, if they have any. For `administration`. */
+  createInquirer?(peers: Readonly<Record<string, string>>): Inquirer | Promise<Inquirer>;
   /** Sends malformed bytes to the driver of the node `to`. Needed for the capability `injectable`. */
   injectGarbage?(garbage: { readonly cluster: ClusterName; readonly to: NodeId; readonly bytes: Uint8Array }): unknown;
   /** Frees everything. Called when the drivers have been closed. */
@@ -229,6 +273,12 @@ export interface DriverCapabilities {
   readonly injectable: boolean;
   /** Carries replicas whose members change: it has `setPeers`, or reaches every node without knowing it. */
   readonly changingPeers?: boolean;
+  /** It is a `PeerChannelDriver`. */
+  readonly peerChannels?: boolean;
+  /** It is a `ChannelDriver`. */
+  readonly channels?: boolean;
+  /** It serves status, step-down and administrative requests to the inquirer of `createInquirer`. */
+  readonly administration?: boolean;
 }
 
 /** The capabilities of a driver that guarantees only the contract. */

@@ -28,6 +28,12 @@ export function voteResponse(round: number, voter: NodeId = SENDER): VoteRespons
   };
 }
 
+/** Bytes of every value, which differ for each length. */
+export function patternOf(length: number): Uint8Array {
+  const period = Uint8Array.from({ length: 257 }, (_, index) => index + length);
+  return new Uint8Array(Buffer.alloc(length, period));
+}
+
 /** The round of a message; undefined for a kind that has none. */
 export function roundOf(message: Message): number | undefined {
   return 'round' in message ? message.round : undefined;

@@ -7,6 +7,8 @@ import {
   type SuiteLimits,
   type SuiteNetwork,
 } from './bench.js';
+import { CHANNEL_CASES, PEER_CHANNEL_CASES } from './channel-cases.js';
+import { CONTROL_CASES } from './control-cases.js';
 import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
 import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
 import { PEER_CASES } from './peer-cases.js';
@@ -52,6 +54,9 @@ export function describeRpcDriver(options: DriverSuiteOptions): void {
     ['delivery', DELIVERY_CASES],
     ['clusters', CLUSTER_CASES],
     ['changing peers', PEER_CASES],
+    ['peer channels', PEER_CHANNEL_CASES],
+    ['channels', CHANNEL_CASES],
+    ['administration', CONTROL_CASES],
     ['close', CLOSE_CASES],
   ];
   runner.describe(`${name} keeps the contract of RpcDriver`, () => {

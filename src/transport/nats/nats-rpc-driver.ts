@@ -5,8 +5,8 @@ import { checkOptions, milliseconds, type OptionGroup, type OptionTable, oneOf }
 import type { SharedParts } from '../../runtime/host.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';
-import { AdminServer } from '../control/admin.js';
-import { type QuestionKind, respond } from '../control/protocol.js';
+import { ControlServer } from '../control/control-server.js';
+import type { QuestionKind } from '../control/protocol.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
 import type { NatsMessageLike, NatsSource } from './connection-like.js';
 import { type ChannelTimeouts, NatsChannel, openByteChannel, type SubjectListener } from './nats-channel.js';
@@ -132,7 +132,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
    * server is silent. Aborts a pending `init`. Never rejects.
    */
   close(): Promise<void> {
-    this.#session?.admin.close();
+    this.#session?.control.close();
     this.#closing ??= this.#session?.channel.close() ?? Promise.resolve();
     this.#session = undefined;
     return this.#closing;
@@ -142,10 +142,9 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
 /** Maps one node's messages to its cluster's subjects and back, and serves its control requests. */
 class NodeSession {
   readonly channel: NatsChannel;
-  readonly admin: AdminServer;
+  readonly control: ControlServer;
   readonly #context: DriverContext;
   readonly #subjects: ClusterSubjects;
-  readonly #allowStepDown: boolean;
   /** This node's latest heartbeat, until the server has echoed it. */
   #ownHeartbeat: Uint8Array | undefined;
   #windowStartMs = Number.NEGATIVE_INFINITY;
@@ -154,9 +153,8 @@ class NodeSession {
   constructor(link: NatsLink, { isShared, allowStepDown, allowAdmin, ...timeouts }: Settings, context: DriverContext) {
     const { cluster, interop, report, ended } = context;
     this.#context = context;
-    this.#allowStepDown = allowStepDown;
     this.#subjects = new ClusterSubjects(cluster, { interop });
-    this.admin = new AdminServer(context, { allowAdmin });
+    this.control = new ControlServer(context, { allowStepDown, allowAdmin });
     const listeners = isShared && !interop ? this.#wildcardListeners() : this.#exactListeners();
     this.channel = new NatsChannel(link, {
       ...{ ...timeouts, report, ended },
@@ -223,28 +221,22 @@ class NodeSession {
   }
 
   #adminListeners(): readonly SubjectListener[] {
-    if (this.admin.statusFields.allowAdmin === undefined) return [];
+    if (!this.control.allowsAdmin) return [];
     // `AdminServer` has its own limits. The one for status requests would slow down a backup.
     const receive = ({ data, reply }: NatsMessageLike): void => {
       if (!this.channel.isOpen || !reply || !this.#mayRespond('an admin', reply)) return;
       const maxBytes = this.channel.linked?.connection.info?.max_payload;
-      void this.admin.serve(data, maxBytes).then(({ payload }) => this.channel.publish(reply, payload));
+      void this.control.administer(data, maxBytes).then((payload) => this.channel.publish(reply, payload));
     };
     const ifDenied = 'this replica works, but serves no administrative requests';
     return [{ subject: this.#subjects.admin(this.#context.id), receive, ifDenied }];
   }
 
   #serve(inquiry: QuestionKind, { data, reply }: NatsMessageLike): void {
-    const { id, cluster, node } = this.#context;
-    if (node === undefined || !this.channel.isOpen || !reply || !this.#isWithinRateLimit()) return;
+    if (this.#context.node === undefined || !this.channel.isOpen || !reply || !this.#isWithinRateLimit()) return;
     if (!this.#mayRespond(`a ${inquiry}`, reply)) return;
     // A response that cannot be sent is not reported: the client then counts this node as missing.
-    void respond({ id, cluster, node, allowStepDown: this.#allowStepDown }, inquiry, data).then((response) => {
-      this.channel.publish(
-        reply,
-        new TextEncoder().encode(JSON.stringify({ ...response, ...this.admin.statusFields })),
-      );
-    });
+    void this.control.answer(inquiry, data).then((payload) => payload && this.channel.publish(reply, payload));
   }
 
   #mayRespond(kind: string, reply: string): boolean {

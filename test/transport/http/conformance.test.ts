@@ -7,7 +7,12 @@ import type { Message } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
-import { type HttpDriverOptions, type HttpHandler, HttpRpcDriver } from '../../../src/transport/http/index.js';
+import {
+  type HttpDriverOptions,
+  type HttpHandler,
+  HttpInquirer,
+  HttpRpcDriver,
+} from '../../../src/transport/http/index.js';
 import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { variants } from '../../support/rounds.js';
 import { Authority, type Identity } from './certificates.js';
@@ -17,7 +22,14 @@ import { ReservedPorts } from './reserved-ports.js';
  * There is one request at a time to each peer, so messages stay in order and none is repeated. Of several waiting
  * heartbeats, only the newest is sent.
  */
-const capabilities = { ordered: true, unrepeated: true, injectable: true, changingPeers: true } as const;
+const capabilities = {
+  ordered: true,
+  unrepeated: true,
+  injectable: true,
+  changingPeers: true,
+  peerChannels: true,
+  administration: true,
+} as const;
 /**
  * Generous, since a busy machine drops messages that have waited for 160 ms, and the suite sends them again and again.
  */
@@ -125,12 +137,13 @@ async function mountedNetwork(): Promise<SuiteNetwork> {
         handlers.set(`/${cluster}/${id}`, driver.handler);
         return driver;
       }),
-    createMember: () => {
+    createMember: (permissions) => {
       const path = `/members/${handlers.size}`;
-      const driver = new HttpRpcDriver({ address: origin + path, listen: 'mounted' });
+      const driver = new HttpRpcDriver({ address: origin + path, listen: 'mounted', ...permissions });
       handlers.set(path, driver.handler);
       return driver;
     },
+    createInquirer: (peers) => new HttpInquirer({ peers }),
     injectGarbage: ({ cluster, to, bytes }) => post(origin, `/${cluster}/${to}`, bytes),
     close: async () => {
       server.close().closeAllConnections();
@@ -162,16 +175,21 @@ async function ownServers(
           ...options(),
         });
       }),
-    createMember: async () => {
+    createMember: async (permissions) => {
       const book = await bookOf('members');
       const port = book.all.find((each) => !book.isTaken(each)) ?? 0;
       await book.take(port);
       const { tls, ...others } = options();
       return new HttpRpcDriver({
         ...others,
+        ...permissions,
         address: `${scheme}://127.0.0.1:${port}`,
         tls: tls && { ...tls, members: '*' },
       });
+    },
+    createInquirer: (peers) => {
+      const { secret, tls } = options();
+      return new HttpInquirer({ peers, secret, tls });
     },
     injectGarbage: async ({ cluster, to, bytes }) => {
       const { secret, tls } = options();

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
-import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
+import { type NatsConnectionLike, NatsInquirer, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
@@ -9,6 +9,7 @@ import { CLIENTS } from './clients.js';
 /** The promises of NATS while no connection breaks. When one does, fewer hold (docs/reference/nats.md). */
 const capabilities = {
   changingPeers: true,
+  channels: true,
   reliable: true,
   ordered: true,
   unrepeated: true,
@@ -79,8 +80,10 @@ describeRpcDriver({
   name: 'NatsRpcDriver, each node on a connection of its own,',
   createNetwork: () => ({
     createDriver: () => new NatsRpcDriver({ servers: server.url }),
+    createMember: (permissions) => new NatsRpcDriver({ servers: server.url }, permissions),
+    createInquirer: () => new NatsInquirer({ servers: server.url }),
     close: async () => {},
   }),
-  capabilities: { ...capabilities, injectable: false },
+  capabilities: { ...capabilities, injectable: false, administration: true },
   limits,
 });
