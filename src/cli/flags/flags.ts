@@ -108,7 +108,7 @@ const MILLISECONDS: ReadonlyMap<string, number> = new Map([
 /** Just under the longest delay of a Node.js timer. */
 const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
 
-/** Checks the value of a flag, and may return another to use instead. */
+/** Checks the value of a flag, and may return another to use instead. An empty one counts as absent. */
 type FlagCheck = (text: string, flags: FlagValues) => string | undefined;
 
 /** The flags that several commands share. They are checked here, so that every command treats a value alike. */
@@ -121,7 +121,10 @@ const SHARED_FLAGS: Readonly<Record<string, FlagCheck>> = {
   member: (text) => parseNodeId(text, '--member'),
   timeout(text, flags) {
     const ms = flags.durationMs('timeout') ?? 0;
-    if (ms < 1) throw invalidOption('--timeout', text, 'give at least 1ms');
+    if (ms < 1) {
+      warn(invalidOption('--timeout', text, 'give at least 1ms. The default is used'));
+      return '';
+    }
     if (ms <= MAX_TIMEOUT.ms) return undefined;
     warn(invalidOption('--timeout', text, `the maximum, ${MAX_TIMEOUT.text}, is used`));
     return MAX_TIMEOUT.text;

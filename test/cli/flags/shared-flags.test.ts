@@ -9,11 +9,7 @@ const OF_CLUSTERS = ['status', 'watch', 'dashboard', 'step-down', 'tune'];
 const OF_POOLS = ['status', 'watch', 'dashboard', 'step-down'].map((name) => `${name} --pool p`);
 
 test.each([
-  [
-    '--timeout=0s',
-    [...OF_CLUSTERS, ...OF_POOLS, 'voters status', 'voters remove'],
-    '--timeout is "0s": give at least 1ms',
-  ],
+  ['--timeout=soon', [...OF_CLUSTERS, ...OF_POOLS, 'voters status', 'voters remove'], '--timeout is "soon"'],
   ['--cluster=a*', [...OF_CLUSTERS, 'run', 'kv'], '--cluster is "a*"'],
   ['--voters=a,a', [...OF_CLUSTERS, 'run', 'kv', 'voters'], '--voters names "a" twice'],
   ['--id=a*', ['run', 'kv', 'voters', 'voters remove'], '--id is "a*"'],
@@ -22,8 +18,10 @@ test.each([
 ])('%s gets the same error from every command', async (flag, commands, message) => {
   // With this address, a command that accepts the flag fails before it connects anywhere.
   const results = await Promise.all(commands.map((line) => graftHere([...line.split(' '), flag, '--server=:::x'])));
-  for (const result of results) expect(result).toEqual({ code: 2, stdout: '', stderr: results[0]?.stderr });
-  expect(results[0]?.stderr).toContain(message);
+  // A usage error ends by naming the command's help.
+  const errors = results.map((result) => ({ ...result, stderr: result.stderr.split('; see graft')[0] }));
+  for (const error of errors) expect(error).toEqual({ code: 2, stdout: '', stderr: errors[0]?.stderr });
+  expect(errors[0]?.stderr).toContain(message);
 });
 
 const FLAGS = { ...HTTP_FLAGS, timeout: { value: 'TIME', help: '' } };
@@ -54,4 +52,12 @@ test('a timeout beyond the range of a timer becomes the maximum, with a warning'
   const warnings = recordWarnings();
   expect(parseFlags(FLAGS, ['--timeout=999999h'], {}).durationMs('timeout')).toBe(576 * 3_600_000);
   expect(await warnings()).toMatchObject([{ message: expect.stringContaining('the maximum, 576h, is used') }]);
+});
+
+test('a timeout of zero, which the pool commands of release 03c27d7 accepted, is ignored with a warning', async () => {
+  const warnings = recordWarnings();
+  expect(parseFlags(FLAGS, ['--timeout=0s'], {}).durationMs('timeout')).toBeUndefined();
+  expect(await warnings()).toMatchObject([
+    { message: expect.stringContaining('--timeout is "0s": give at least 1ms') },
+  ]);
 });
