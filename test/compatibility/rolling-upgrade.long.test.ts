@@ -45,9 +45,9 @@ function useRelease(commit: string): () => Installation {
   return () => release;
 }
 
-async function upgradeNodes(release: Installation): Promise<void> {
+async function upgradeNodes(release: Installation, settings = {}): Promise<void> {
   await using server = await NatsServer.start();
-  await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'] });
+  await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'], ...settings });
   const upgrade = new Upgrade(deployment, current);
   await upgrade.begin(release, { a: 'node', b: 'node', c: 'node' });
   await upgrade.replace('a', 'SIGTERM');
@@ -101,5 +101,10 @@ describe('A rolling upgrade from 03c27d7', () => {
 describe('A rolling upgrade from d0ad369', () => {
   const release = useRelease('d0ad369');
 
-  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
+  // A node of d0ad369 does not recognise the vote request of a transfer to an upgraded node, and grants it only once
+  // its lease grant to the previous leader has expired. If each leader transferred at once, the two old nodes would
+  // fall back to each other for ever, and renew those grants each time. So a leader first leads for longer than a grant.
+  test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () =>
+    upgradeNodes(release(), { minLeadMs: 600 }),
+  );
 });
