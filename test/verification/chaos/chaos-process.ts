@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 import type { ChaosEntry } from './entries.js';
 import { readHistory } from './history-file.js';
+import type { RecordedChange } from './record.js';
 
 const script = fileURLToPath(new URL('../../../scripts/chaos.mjs', import.meta.url));
 
@@ -15,6 +16,7 @@ export interface Report {
   readonly violations: readonly string[];
   readonly crashes: readonly string[];
   readonly counts: Readonly<Record<string, number>>;
+  readonly voterChanges: readonly RecordedChange[];
   readonly availability: { readonly share: number };
   readonly faults: readonly { readonly what: string; readonly skipped?: string }[];
 }

@@ -32,6 +32,14 @@ export type Action =
   | { readonly kind: 'diskFull' }
   /** The same disk is lost: SIGKILL, and at the end the member starts with an empty directory. */
   | { readonly kind: 'diskLost' }
+  /** A spare machine joins the replicas. */
+  | { readonly kind: 'memberAdded' }
+  /** A replica is removed, and stopped at the end. Then a spare machine joins if fewer than three are left. */
+  | { readonly kind: 'memberRemoved'; readonly member: Target }
+  /** The same, but the machine and its disk are gone first, and it is removed at the end. */
+  | { readonly kind: 'memberDied'; readonly member: Target }
+  /** A replica becomes a learner, and is promoted at the end. */
+  | { readonly kind: 'memberDemoted'; readonly member: Target }
   /** The wall clock of {@link Cast.clockMember} jumps by so much, and back at the end. */
   | { readonly kind: 'clockStep'; readonly offsetS: number }
   | { readonly kind: 'serverKill'; readonly server: string }
@@ -100,6 +108,14 @@ export function describeAction(action: Action): string {
       return 'disk full';
     case 'diskLost':
       return 'disk lost';
+    case 'memberAdded':
+      return 'one replica more';
+    case 'memberRemoved':
+      return `removal of ${action.member}`;
+    case 'memberDied':
+      return `machine of ${action.member} lost for good`;
+    case 'memberDemoted':
+      return `demotion of ${action.member}`;
     case 'clockStep':
       return `wall clock ${action.offsetS > 0 ? '+' : ''}${action.offsetS} s`;
     case 'serverKill':

@@ -24,7 +24,7 @@ function seedOfLongPauses(transport: Transport): number {
   }
 }
 
-/** A seed, new each time, that takes a disk of replicas away and ends a leader. */
+/** A seed, new each time, that takes a disk of replicas away, ends a leader, and removes one as its first change. */
 function seedOfLostDisk(): number {
   for (let seed = Math.floor(Math.random() * 1_000_000); ; seed++) {
     const faults = drawSchedule(drawCast({ transport: 'nats', seed, replica: true }), {
@@ -32,6 +32,8 @@ function seedOfLostDisk(): number {
       lengthMs: MINUTES * 60_000 * 0.8,
     });
     const hasLeaderEnded = faults.some(({ action }) => action.kind === 'kill' && action.member === LEADER);
+    const first = faults.find(({ action }) => action.kind.startsWith('member'))?.action;
+    if (first?.kind !== 'memberRemoved' || first.member !== LEADER) continue;
     if (hasLeaderEnded && faults.some(({ action }) => action.kind === 'diskLost')) return seed;
   }
 }
@@ -82,13 +84,14 @@ describe('Chaos', () => {
     expect(await chaos.leftovers()).toEqual([]);
   });
 
-  test('of a map, three replicas lose nothing while they are killed, stopped and cut off, and one of them loses its disk', async () => {
+  test('of a map, replicas lose nothing while they are killed, stopped, cut off, removed and added, and one of them loses its disk', async () => {
     const seed = String(seedOfLostDisk());
     await using chaos = await ChaosProcess.start(['--replica', '--minutes', String(MINUTES), '--seed', seed]);
     expect(await chaos.end(), chaos.output).toBe(0);
-    const { violations, counts, faults } = await chaos.report();
+    const { violations, counts, faults, voterChanges } = await chaos.report();
     expect(violations).toEqual([]);
     expect(faults.map(({ what }) => what)).toContain('disk lost');
+    expect(voterChanges.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['replaced', 'removed', 'added']));
     expect(counts['elections']).toBeGreaterThan(0);
     expect(counts['callsDone']).toBeGreaterThan(100);
     expect(await chaos.leftovers()).toEqual([]);

@@ -17,6 +17,25 @@ export interface LifeOptions {
   readonly stderr: string;
 }
 
+/** What an operator asks of the process of a replica. */
+export type MemberRequest =
+  | { readonly action: 'role' | 'list' }
+  | { readonly action: 'add' | 'remove' | 'promote' | 'demote'; readonly id: string };
+
+export interface MemberAnswer {
+  readonly result?: string;
+  /** The code of the error, if the request failed. */
+  readonly code?: string;
+}
+
+/** What a process sends to its parent: an answer, or its state. */
+interface MemberMessage {
+  readonly answer?: MemberAnswer;
+  readonly leads?: number;
+  readonly isInStep?: boolean;
+  readonly votes?: boolean;
+}
+
 /** One process of a member, from its start to its end. Ends with our own process at the latest. */
 export class MemberLife {
   readonly name: string;
@@ -33,6 +52,7 @@ export class MemberLife {
   #endedUs: number | undefined;
   #leads: number | undefined;
   #isInStep = false;
+  #onAnswer: ((answer: MemberAnswer | undefined) => void) | undefined;
   #pauses = 0;
   #wish: 'live' | 'close' | 'die' = 'live';
   #fault: string | undefined;
@@ -83,6 +103,17 @@ export class MemberLife {
     return readHistory(this.#historyPath);
   }
 
+  /**
+   * Sends a request, one at a time. It has no timeout, since a paused process would still carry it out later.
+   * @returns undefined if the process ends first.
+   */
+  ask(request: MemberRequest): Promise<MemberAnswer | undefined> {
+    return new Promise((resolve) => {
+      this.#onAnswer = resolve;
+      this.#child.send(request, (error) => error && resolve(undefined));
+    });
+  }
+
   /** SIGSTOP. @returns what ends this pause; the process runs on when the last has ended. */
   pause(): () => void {
     this.#pauses += 1;
@@ -113,17 +144,16 @@ export class MemberLife {
   async #follow(): Promise<void> {
     const endWithUs = () => this.#child.kill('SIGKILL');
     process.once('exit', endWithUs);
-    this.#child.on(
-      'message',
-      (message: { readonly leads?: number; readonly isInStep?: boolean; readonly votes?: boolean }) => {
-        this.#leads = message.leads;
-        this.#isInStep = message.isInStep ?? false;
-        this.hadSeat ||= message.votes === true;
-      },
-    );
+    this.#child.on('message', (message: MemberMessage) => {
+      if (message.answer !== undefined) return this.#onAnswer?.(message.answer);
+      this.#leads = message.leads;
+      this.#isInStep = message.isInStep ?? false;
+      this.hadSeat ||= message.votes === true;
+    });
     const [code, signal] = await once(this.#child, 'exit');
     process.off('exit', endWithUs);
     this.#endedUs = nowUs();
+    this.#onAnswer?.(undefined);
     this.#fault ??= this.#judge(code, signal);
   }
 

@@ -47,7 +47,9 @@ export interface PoolVoterSettings extends VoterProcessSettings {
 export interface MemberSettings extends LeaderSettings, VoterProcessSettings {}
 
 /** Settings of a replica of a map. */
-export interface ReplicaMemberSettings extends LeaderSettings, Pick<VoterProcessSettings, 'voters' | 'fullFlag'> {
+export interface ReplicaMemberSettings extends LeaderSettings, Pick<VoterProcessSettings, 'fullFlag'> {
+  /** The option `cluster.voters`. Without it, the replica joins. */
+  readonly founders: readonly string[] | undefined;
   readonly directory: string;
   /** The time when the run began, in microseconds. */
   readonly beganUs: number;

@@ -5,7 +5,7 @@ export const HELP = `npm run chaos                            five minutes over 
 npm run chaos -- --transport http        without a broker: the members are each other's peers
 npm run chaos -- --pool                  a pool: four members that lead, and voters that change
 npm run chaos -- --jetstream             a pool without voters: the servers keep the votes
-npm run chaos -- --replica               three replicas of a map, with clients; a disk is lost, too
+npm run chaos -- --replica               replicas of a map, with clients; members change, and disks are lost
 
 --minutes N       0.4 to 60, default 5
 --seed N          the faults: what, on whom, when. A whole number from 0 to 4294967295

@@ -8,7 +8,7 @@ import type { Supervisor } from './supervisor.js';
 
 /** Where a fault has hit, and what ends it; or why it could not. */
 export type Hit =
-  | { readonly on: string; readonly to?: string; readonly undo: () => unknown }
+  | { readonly on: string; readonly to?: string; readonly sinceUs?: number; readonly undo: () => unknown }
   | { readonly on: string; readonly skipped: string };
 
 /** Waits for the fault's start, does it, waits for its end, undoes it. An aborted signal skips the waiting. */
@@ -19,7 +19,8 @@ export async function play(stage: Stage, fault: Fault, { beganUs, signal }: Timi
     ? { on: '', skipped: 'the run was broken off' }
     : await strike(stage, fault.action, signal);
   if (!('skipped' in hit)) {
-    await until(fromUs + fault.durationMs * 1000, signal);
+    // A change of members may have waited for earlier ones.
+    await until((hit.sinceUs ?? fromUs) + fault.durationMs * 1000, signal);
     await hit.undo();
   }
   return {
@@ -56,13 +57,12 @@ async function strike(stage: Stage, action: Action, signal: AbortSignal): Promis
     }
     case 'diskFull':
       return { on: stage.cast.diskMember, undo: await stage.disk.fill() };
-    case 'diskLost': {
-      const { id, current } = memberOf(stage, stage.cast.diskMember);
-      const startAgain = memberOf(stage, id).bringDown('kill');
-      await current?.ended;
-      await stage.loseDisk(id);
-      return { on: id, undo: startAgain };
-    }
+    case 'diskLost':
+    case 'memberAdded':
+    case 'memberRemoved':
+    case 'memberDied':
+    case 'memberDemoted':
+      return await stage.replicas.change(action, signal);
     case 'clockStep': {
       const on = stage.cast.clockMember;
       return stage.clock.canStep ? { on, undo: stage.clock.step(action.offsetS) } : { on, skipped: 'no libfaketime' };
@@ -127,7 +127,8 @@ async function strikeServer(stage: Stage, action: Extract<Action, { server: stri
 }
 
 /** Whom a target means now. */
-function memberOf({ members, leader }: Stage, target: string): Supervisor {
+function memberOf({ cast, members, leader, replicas }: Stage, given: string): Supervisor {
+  const target = cast.isReplicated ? replicas.memberFor(given) : given;
   const [first] = members.values();
   const meant = target === LEADER ? (leader ?? first) : members.get(target);
   if (meant === undefined) throw new Error(`there is no member ${target}`);

@@ -16,10 +16,12 @@ export interface PlayedFault {
   readonly skipped: string | undefined;
 }
 
-/** A change of the voters of a pool. */
+/** A change of the voters of a pool, or of the members of replicas. */
 export interface RecordedChange {
-  readonly kind: 'replaced' | 'moved' | 'added' | 'removed';
+  readonly kind: 'replaced' | 'moved' | 'added' | 'removed' | 'demoted' | 'promoted' | 'confirmed';
   readonly voter: string;
+  /** Of a replica: whether it led when the change began. */
+  readonly wasLeader?: boolean;
   /** False if it did not end in time. */
   readonly isOver: boolean;
   readonly tookMs: number;

@@ -8,8 +8,9 @@ import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { LeaderDuties } from './leader-duties.js';
 import { fullWhile } from './log-disk.js';
 import { MapClients } from './map-clients.js';
+import type { MemberAnswer, MemberRequest } from './member-life.js';
 import type { ReplicaMemberSettings } from './member-settings.js';
-import { runProcess } from './run-process.js';
+import { codeOf, runProcess } from './run-process.js';
 
 /** The log may grow by this much before a snapshot is due: so little that there are some in each run. */
 const SNAPSHOT_AFTER_BYTES = 1_048_576;
@@ -17,7 +18,7 @@ const SEGMENT_BYTES = 262_144;
 
 await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   if (!(rpc instanceof NatsRpcDriver)) throw new Error('replicas go over NATS alone');
-  const { id, voters, directory, fullFlag, trustsEvents } = settings;
+  const { id, founders, directory, fullFlag, trustsEvents } = settings;
   /** The term of the newest event. The twin believes it. */
   let toldTerm: number | undefined;
   let election: ReplicatedMap<string>['replica']['election'] | undefined;
@@ -26,7 +27,8 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   const owner = { cluster: parseClusterName('chaos'), id: parseNodeId(id) };
   const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, directFileSystem(process.platform));
   const map = await ReplicatedMap.start<string>({
-    cluster: { name: 'chaos', voters },
+    cluster: { name: 'chaos', voters: founders },
+    join: founders === undefined,
     id,
     rpc,
     storage: new DirectoryLogStorage({ directory, owner, fs, segmentBytes: SEGMENT_BYTES }),
@@ -44,6 +46,10 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   history.say({ kind: 'started' });
   const working = map.replica.lead(duties.work);
   const clients = new MapClients(map, history, settings.beganUs);
+  process.on('message', async (request: MemberRequest) => {
+    const answer = await carryOut(map, request).catch((error) => ({ code: codeOf(error) }));
+    if (process.connected) process.send?.({ answer });
+  });
   return async () => {
     const ended = clients.end();
     await map.close();
@@ -52,3 +58,18 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
     await duties.end();
   };
 });
+
+async function carryOut({ replica }: ReplicatedMap<string>, request: MemberRequest): Promise<MemberAnswer> {
+  if ('id' in request) {
+    await replica.members[request.action](request.id);
+    return {};
+  }
+  if (request.action === 'role') return { result: replica.election.status().replica?.role };
+  const members = await replica.members.list();
+  return {
+    result: members
+      .map(({ id, role }) => `${id} ${role}`)
+      .sort()
+      .join(),
+  };
+}

@@ -68,6 +68,6 @@ async function openTransport(driver: DriverSettings): Promise<Transport> {
   return { rpc: new NatsRpcDriver(connection), connection, close: () => connection.close() };
 }
 
-function codeOf(error: unknown): string {
+export function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : 'UNKNOWN';
 }

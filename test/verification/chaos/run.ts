@@ -56,9 +56,10 @@ export async function run(options: RunOptions): Promise<RunRecord> {
   }
   const healedUs = nowUs();
   // Changes of the voters may end late. The run has its quiet end all the same.
-  await sleep(Math.max(cast.voters.length > 0 ? quietMs : 0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, {
+  await sleep(Math.max(cast.spares.length > 0 ? quietMs : 0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, {
     signal,
   });
+  if (cast.isReplicated) await stage.replicas.confirm(signal);
   await untilLed(stage, LAST_LEADER_LIMIT_MS, signal);
   const endedUs = nowUs();
   await stage.close();
@@ -87,7 +88,7 @@ export async function run(options: RunOptions): Promise<RunRecord> {
     sightings: stage.sightings,
     corruptLogs: stage.corruptLogs,
     votedTerms,
-    voterChanges: stage.voters.made,
+    voterChanges: [...stage.voters.made, ...stage.replicas.made],
     taken,
     means: meansOf(options),
   };

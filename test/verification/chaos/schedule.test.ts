@@ -92,6 +92,17 @@ test('The faults of replicas take the disk of one member, so that the others sti
   }
 });
 
+test('The faults of replicas add, remove, demote and destroy members, also the leader', () => {
+  const cast = drawCast({ transport: 'nats', seed: 1, replica: true });
+  const faults = drawSchedule(cast, { seed: 1, lengthMs: FIVE_MINUTES_MS });
+  expect(faults.map(({ action }) => action)).toEqual(
+    expect.arrayContaining([
+      { kind: 'memberAdded' },
+      ...['memberRemoved', 'memberDemoted', 'memberDied'].map((kind) => ({ kind, member: LEADER })),
+    ]),
+  );
+});
+
 describe('The faults of a pool', () => {
   const casts = SEEDS.map((seed) => drawCast({ transport: 'nats', seed, pool: true }));
 

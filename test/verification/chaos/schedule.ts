@@ -28,10 +28,11 @@ const MEMBERS = ['a', 'b', 'c', 'd', 'e'];
 const COPIES = ['a', 'b', 'c', 'd'];
 const VOTERS = ['v1', 'v2', 'v3'];
 const REPLICAS = ['a', 'b', 'c'];
+const SPARE_REPLICAS = ['d', 'e'];
 const SERVERS = ['s1', 's2', 's3'];
 
 /**
- * Draws the cast: five nodes, or four members and three voters of a pool, or three replicas; over NATS also three servers. The seed decides
+ * Draws the cast: five nodes, or four members and three voters of a pool, or three replicas and two spares; over NATS also three servers. The seed decides
  * whose disk fills up, and whose clock jumps.
  */
 export function drawCast({
@@ -44,9 +45,9 @@ export function drawCast({
   const dice = new Dice(seed);
   const servers = transport === 'nats' ? SERVERS : [];
   const voters = pool ? VOTERS : [];
-  const spares = pool ? [...FURTHER_VOTERS, OLD_MACHINE] : [];
-  const members = pool || jetstream ? [...COPIES, ...voters, ...spares] : replica ? REPLICAS : MEMBERS;
-  const [diskMember = '', clockMember = ''] = dice.shuffled(pool ? VOTERS : members);
+  const spares = pool ? [...FURTHER_VOTERS, OLD_MACHINE] : replica ? SPARE_REPLICAS : [];
+  const members = pool || jetstream ? [...COPIES, ...voters, ...spares] : replica ? [...REPLICAS, ...spares] : MEMBERS;
+  const [diskMember = '', clockMember = ''] = dice.shuffled(pool ? VOTERS : replica ? REPLICAS : members);
   const kind = { isOnJetstream: jetstream, isReplicated: replica };
   return { transport, members, voters, spares, servers, ...kind, diskMember, clockMember };
 }
@@ -136,6 +137,15 @@ const voterMoved: Draw = (dice, { voters }) => ({
 const votersResized: Draw = () => ({ durationMs: 0, action: { kind: 'votersResized' } });
 const OF_VOTERS: readonly Draw[] = [voterUpdate, voterReplaced, voterMoved, votersResized, votersResized];
 
+const memberAdded: Draw = () => ({ durationMs: 0, action: { kind: 'memberAdded' } });
+const changeOf =
+  (kind: 'memberRemoved' | 'memberDied' | 'memberDemoted'): Draw =>
+  (dice, cast) => ({ durationMs: dice.between(0, 2500), action: { kind, member: dice.member(cast) } });
+const OF_REPLICAS: readonly Draw[] = [
+  ...[diskLost, memberAdded, memberAdded],
+  ...[changeOf('memberRemoved'), changeOf('memberDied'), changeOf('memberDemoted')],
+];
+
 type DrawPlace = (dice: Dice, cast: Cast) => Place;
 
 const ofMember: DrawPlace = (dice, cast) => ({ kind: 'member', member: dice.member(cast) });
@@ -190,7 +200,7 @@ const KINDS: Readonly<Record<Transport, readonly Draw[]>> = {
 };
 
 function kindsOf({ transport, voters, isOnJetstream, isReplicated }: Cast): readonly Draw[] {
-  if (isReplicated) return [...KINDS[transport], diskLost];
+  if (isReplicated) return [...KINDS[transport], ...OF_REPLICAS];
   if (isOnJetstream) return KINDS[transport].filter((draw) => draw !== diskFull);
   return voters.length > 0 ? [...KINDS[transport], ...OF_VOTERS] : KINDS[transport];
 }

@@ -11,6 +11,7 @@ import { type Cast, OLD_MACHINE } from './fault.js';
 import { HttpNetwork } from './http-network.js';
 import { votedTermIn } from './journal-term.js';
 import { LogDisk } from './log-disk.js';
+import { MemberChanges } from './member-changes.js';
 import { MemberLife } from './member-life.js';
 import type { ProcessPlan } from './member-settings.js';
 import { NatsNetwork } from './nats-network.js';
@@ -45,6 +46,7 @@ export class Stage implements AsyncDisposable {
   readonly cast: Cast;
   readonly members: ReadonlyMap<string, Supervisor>;
   readonly voters: VoterChanges;
+  readonly replicas: MemberChanges;
   readonly network: Network;
   /** None over HTTP. */
   readonly servers: ReadonlyMap<string, NatsServer>;
@@ -77,6 +79,7 @@ export class Stage implements AsyncDisposable {
       directoryOf: (id) => this.#logOf(id),
       serverUrls: [...this.servers.values()].map(({ url }) => url),
     });
+    this.replicas = new MemberChanges(this, this.#founders);
     for (const member of this.members.values()) if (!cast.spares.includes(member.id)) member.switchOn();
   }
 
@@ -147,6 +150,10 @@ export class Stage implements AsyncDisposable {
     await this.#parts.cleanup[Symbol.asyncDispose]();
   }
 
+  get #founders(): readonly string[] {
+    return this.cast.members.filter((id) => !this.cast.spares.includes(id));
+  }
+
   #logOf(id: string): string {
     return join(this.#parts.scratch, `${id}.log`);
   }
@@ -163,7 +170,8 @@ export class Stage implements AsyncDisposable {
       if (isReplicated) {
         const directory = this.#logOf(id);
         const { fullFlag } = voting;
-        const settings = { ...leading, directory, fullFlag, voters: members, beganUs: this.#beganUs };
+        const founders = this.replicas.joiners.has(id) ? undefined : this.#founders;
+        const settings = { ...leading, directory, fullFlag, founders, beganUs: this.#beganUs };
         return { program: 'replica-member', settings };
       }
       if (isOnJetstream) return { program: 'pool-member', settings: { ...leading, isOnJetstream } };

@@ -56,7 +56,12 @@ export function summary(record: RunRecord, verdict: Verdict): string {
     ['answers', `${counts.answers} of isLeader()`],
     ['register', `${means.register}: ${counts.writesTaken} writes taken, ${counts.writesRefused} refused`],
     ['late writes', `${counts.late} on purpose, ${counts.lateRefused} of them after a newer token, and refused`],
-    ...(cast.isReplicated ? [['map', `${counts.calls} calls of clients, ${counts.callsDone} done`] as const] : []),
+    ...(cast.isReplicated
+      ? ([
+          ['map', `${counts.calls} calls of clients, ${counts.callsDone} done`],
+          ['members', changesInWords(record)],
+        ] as const)
+      : []),
     ...(cast.voters.length > 0
       ? ([
           ['voters', changesInWords(record)],
@@ -78,16 +83,16 @@ export function summary(record: RunRecord, verdict: Verdict): string {
   return lines.join('\n');
 }
 
-function changesInWords({ voterChanges }: RunRecord): string {
+function changesInWords({ cast, voterChanges }: RunRecord): string {
   const over = voterChanges.filter(({ isOver }) => isOver);
-  const counts = ['replaced', 'moved', 'added', 'removed'].map(
-    (kind) => `${over.filter((change) => change.kind === kind).length} ${kind}`,
-  );
+  const kinds = ['replaced', ...(cast.isReplicated ? ['demoted', 'promoted'] : ['moved']), 'added', 'removed'];
+  const counts = kinds.map((kind) => `${over.filter((change) => change.kind === kind).length} ${kind}`);
+  if (cast.isReplicated) counts.push(`${over.filter(({ wasLeader }) => wasLeader).length} of all these as the leader`);
   return `${counts.join(', ')}; the longest change took ${ms(Math.max(0, ...over.map(({ tookMs }) => tookMs)))}`;
 }
 
 function castInWords({ members, voters, spares, isOnJetstream, isReplicated }: Cast): string {
-  if (isReplicated) return `${members.length} replicas of a map`;
+  if (isReplicated) return `${members.length - spares.length} to ${members.length} replicas of a map`;
   if (isOnJetstream) return `${members.length} members of a pool on JetStream`;
   if (voters.length === 0) return `${members.length} members`;
   return `${members.length - voters.length - spares.length} members and ${voters.length} voters of a pool`;

@@ -43,6 +43,10 @@ export function bandOf({ kind }: Action): BandKind | undefined {
     case 'serverRestart':
     case 'voterUpdate':
     case 'diskLost':
+    case 'memberAdded':
+    case 'memberRemoved':
+    case 'memberDied':
+    case 'memberDemoted':
     case 'voterReplaced':
     case 'voterMoved':
     case 'votersResized':
