@@ -3,6 +3,7 @@ import { nowUs } from '../processes/clock.js';
 import type { Cast } from './fault.js';
 import { describeAction, type Fault } from './fault.js';
 import { play } from './play.js';
+import { outlastTheLeader } from './provoke.js';
 import type { Means, PlayedFault, RunRecord } from './record.js';
 import { drawSchedule } from './schedule.js';
 import { Stage } from './stage.js';
@@ -54,6 +55,7 @@ export async function run(options: RunOptions): Promise<RunRecord> {
   } finally {
     clearInterval(telling);
   }
+  if (trustsEvents) faults = [...faults, ...(await outlastTheLeader(stage, beganUs, signal))];
   const healedUs = nowUs();
   // Changes of the voters may end late. The run has its quiet end all the same.
   await sleep(Math.max(cast.spares.length > 0 ? quietMs : 0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, {
