@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { PeerAuthentication } from '../../transport/http/peer-authentication.js';
-import { answerJson } from '../../transport/http/server.js';
+import { answerJson, callerOf } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
+import { PeerAuthentication } from '../../transport/peers/authentication.js';
 import { Credentials, CredentialWatch } from '../../transport/peers/credentials.js';
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
@@ -143,7 +143,7 @@ export class KvAccess implements Disposable {
 
   /** @throws KvError unless the request is authorized. */
   check(request: IncomingMessage): void {
-    const rejection = this.#authentication.check(request);
+    const rejection = this.#authentication.check(callerOf(request));
     if (rejection === undefined) return;
     if (rejection === 'wrongSecret') {
       throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {

@@ -6,7 +6,7 @@ import type { ElectionOptions, Settings } from '../../core/election/options.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { TraceEvents } from '../../node/tracer.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
-import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/options.js';
+import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.js';
 import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
 import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
 

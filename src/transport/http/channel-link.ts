@@ -3,15 +3,9 @@ import { describe } from '../../base/names.js';
 import { systemClock } from '../../runtime/clock.js';
 import { pause, within } from '../../runtime/timeouts.js';
 import { destinationText, type PeerObserver } from '../peers/peer-health.js';
+import { type ChannelCounts, ChannelQueue } from '../peers/queues.js';
 import type { PeerConnections, PeerResponse } from './peer-connections.js';
-import {
-  CHANNEL_PATH,
-  CHANNEL_TYPE,
-  channelFrame,
-  MAX_CHANNEL_BODY,
-  MAX_CHANNEL_FRAMES,
-  REJECTION_STATUS,
-} from './protocol.js';
+import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './protocol.js';
 
 /** The delay after a failed request. Without it, each message to a dead peer would attempt a connection. */
 const BACKOFF_MS = 20;
@@ -25,15 +19,6 @@ interface RequestTimeouts {
   readonly shortMs: number;
 }
 
-/** The traffic from a replica to one peer. */
-export interface ChannelCounts {
-  /** Requests that the peer rejected, or that timed out. */
-  readonly failed: number;
-  /** Messages that were not sent: the queue was full or held a duplicate, or the request before them failed. */
-  readonly dropped: number;
-  readonly queuedBytes: number;
-}
-
 /**
  * Sends a replica's messages to one peer. It shares neither queue nor connection with the election, so no heartbeat
  * waits behind a snapshot. One request is in flight at a time, and the next one batches what was queued meanwhile.
@@ -42,7 +27,7 @@ export class ChannelLink {
   readonly #connections: PeerConnections;
   readonly #timeouts: RequestTimeouts;
   readonly #observer: PeerObserver;
-  readonly #queue = new ChannelQueue();
+  readonly #queue = new ChannelQueue(channelFrame);
   readonly #reportedStatuses = new Set<number>();
   #draining: Promise<void> | undefined;
   #failed = 0;
@@ -98,60 +83,5 @@ export class ChannelLink {
     this.#reportedStatuses.add(statusCode);
     const what = `${destinationText(this.#connections)} has refused ${bytes} bytes of this replica`;
     this.#observer.report(new GraftError('DRIVER_FAILED', `${what}: status ${statusCode}, ${describe(text.trim())}`));
-  }
-}
-
-/** A leader usually has at most half as much in flight to a follower. */
-const MAX_QUEUED_BYTES = 8 * 1_048_576;
-/** Bounded separately, since a short message takes more memory than its bytes. */
-const MAX_QUEUED_MESSAGES = 16_384;
-const MIN_DEDUPLICATED_BYTES = 16_384;
-
-/** A replica's messages to one peer, in order. Those beyond the bounds are dropped, and the replica resends them. */
-export class ChannelQueue {
-  readonly #frames: Buffer[] = [];
-  #bytes = 0;
-  #dropped = 0;
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  get dropped(): number {
-    return this.#dropped;
-  }
-
-  push(payload: Uint8Array): void {
-    const frame = channelFrame(payload);
-    const isFull = this.#bytes + frame.length > MAX_QUEUED_BYTES || this.#frames.length >= MAX_QUEUED_MESSAGES;
-    if (isFull || frame.length > MAX_CHANNEL_BODY || this.#isQueued(frame)) {
-      this.#dropped += 1;
-      return;
-    }
-    this.#frames.push(frame);
-    this.#bytes += frame.length;
-  }
-
-  /** Removes the oldest messages that fit into one request, and returns its body. */
-  take(): Buffer | undefined {
-    let count = 0;
-    let bytes = 0;
-    for (const { length } of this.#frames) {
-      if (count === MAX_CHANNEL_FRAMES || bytes + length > MAX_CHANNEL_BODY) break;
-      count += 1;
-      bytes += length;
-    }
-    this.#bytes -= bytes;
-    return count <= 1 ? this.#frames.shift() : Buffer.concat(this.#frames.splice(0, count), bytes);
-  }
-
-  clear(): void {
-    this.#dropped += this.#frames.splice(0).length;
-    this.#bytes = 0;
-  }
-
-  /** A snapshot chunk is resent while its response is late. On a slow link, the duplicates would delay it further. */
-  #isQueued(frame: Buffer): boolean {
-    return frame.length >= MIN_DEDUPLICATED_BYTES && this.#frames.some((other) => other.equals(frame));
   }
 }

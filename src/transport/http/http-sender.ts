@@ -1,22 +1,20 @@
-import { GraftError } from '../../base/errors.js';
+import type { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { resolveTarget } from '../peers/addresses.js';
+import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
 import { HandshakeBackoff } from '../peers/handshake-backoff.js';
-import { PeerHealth, type PeerObserver } from '../peers/peer-health.js';
-import { MAX_GUESTS, type PeerLinks, type PeerTable } from '../peers/peer-table.js';
+import { type JoinReply, JoinTargets } from '../peers/join-targets.js';
+import type { PeerObserver } from '../peers/peer-health.js';
+import type { PeerLinks, PeerTable } from '../peers/peer-table.js';
+import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
 import type { DriverContext } from '../rpc-driver.js';
-import { type ChannelCounts, ChannelLink } from './channel-link.js';
+import { ChannelLink } from './channel-link.js';
 import { type HttpClientDeps, PeerConnections } from './peer-connections.js';
-import { CONNECTIONS, type EncodedMessage, type PeerCounts, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.js';
+import { CONNECTIONS, type EncodedMessage, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.js';
 import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './protocol.js';
 
 /** How often idle connections are checked. Every server keeps an idle connection open for longer. */
 const KEEP_ALIVE_INTERVAL_MS = 1_000;
-
-/** A node that is not listed says hello ten times a second. */
-const UNANSWERED_UNTIL_REPORT = 30;
 
 interface SenderDeps extends HttpClientDeps {
   readonly context: DriverContext;
@@ -30,16 +28,16 @@ export class HttpSender implements PeerObserver, PeerLinks {
   readonly #table: PeerTable;
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #channelLinks = new Map<NodeId, ChannelLink>();
-  readonly #targets = new Map<string, JoinTarget>();
+  readonly #targets: JoinTargets;
   /** The links to forgotten peers, until they have closed. */
   readonly #closing = new Set<Promise<unknown>>();
-  readonly #unknownIds = new Set<string>();
   #keepAliveTimer: TimeLimit | undefined;
   #isClosed = false;
 
   constructor(deps: SenderDeps) {
     this.#deps = deps;
     this.#table = deps.table;
+    this.#targets = new JoinTargets({ ...deps, observer: this, post: (...request) => postToAddress(deps, ...request) });
     deps.table.links = this;
     this.#keepConnected();
   }
@@ -59,26 +57,18 @@ export class HttpSender implements PeerObserver, PeerLinks {
 
   send(to: NodeId, message: EncodedMessage): void {
     const link = this.#linkTo(to);
-    if (link === undefined) this.#reportUnknown(to);
+    if (link === undefined) this.#table.reportUnknown(to);
     else link.send(message);
   }
 
   sendOnChannel(to: NodeId, payload: Uint8Array): void {
     const link = this.#channelLinkTo(to);
-    if (link === undefined) this.#reportUnknown(to);
+    if (link === undefined) this.#table.reportUnknown(to);
     else link.send(payload);
   }
 
   sendToAddress(address: URL, payload: Uint8Array): void {
-    const target = this.#targets.get(address.href) ?? new JoinTarget(address, this.#deps, this);
-    // The least recently used one comes first.
-    this.#targets.delete(address.href);
-    this.#targets.set(address.href, target);
-    for (const [href, oldest] of [...this.#targets].slice(0, -MAX_GUESTS)) {
-      this.#targets.delete(href);
-      void oldest.close();
-    }
-    void target.send(channelFrame(payload));
+    this.#targets.send(address, channelFrame(payload));
   }
 
   forget(id: NodeId): void {
@@ -106,7 +96,7 @@ export class HttpSender implements PeerObserver, PeerLinks {
     this.#table.links = undefined;
     this.#keepAliveTimer?.end();
     for (const id of [...this.#links.keys(), ...this.#channelLinks.keys()]) this.#table.use(id)?.backoff.close();
-    const links = [...this.#links.values(), ...this.#channelLinks.values(), ...this.#targets.values()];
+    const links = [...this.#links.values(), ...this.#channelLinks.values(), this.#targets];
     await Promise.all([...links.map((link) => link.close()), ...this.#closing]);
   }
 
@@ -130,19 +120,6 @@ export class HttpSender implements PeerObserver, PeerLinks {
     return link;
   }
 
-  /**
-   * Reports each id once, and only a bounded number of them, since ids come from the wire. A replica that has its own
-   * `address` expects to find its peers later.
-   */
-  #reportUnknown(to: NodeId): void {
-    const { peers, address } = this.#deps.settings;
-    if (this.#table.isOpen && address !== undefined) return;
-    if (this.#unknownIds.has(to) || this.#unknownIds.size >= Math.max(1, peers.size)) return;
-    this.#unknownIds.add(to);
-    const text = `there is no address of ${describe(to)} in peers: give all nodes all addresses`;
-    this.report(new GraftError('DRIVER_FAILED', text));
-  }
-
   #keepConnected(): void {
     this.#table.expire(performance.now());
     for (const id of this.#table.audience) if (id !== this.#deps.context.id) this.#linkTo(id)?.keepConnected();
@@ -154,64 +131,15 @@ function longTimeoutMs({ settings }: HttpClientDeps): number {
   return Math.min(MAX_TIMER_MS, settings.connectTimeoutMs + settings.bodyTimeoutMs);
 }
 
-/** An address in `join`. Any node may be there, or several, if it is the name of a headless service. */
-class JoinTarget {
-  readonly #address: URL;
-  readonly #deps: SenderDeps;
-  readonly #observer: PeerObserver;
-  readonly #health: PeerHealth;
-  /** The pending request to each machine. Messages for it are dropped meanwhile, and the replica repeats them. */
-  readonly #inFlight = new Map<string, PeerConnections>();
-  #accepted = 0;
-  #isResolving = false;
-  #isClosed = false;
-
-  constructor(address: URL, deps: SenderDeps, observer: PeerObserver) {
-    this.#address = address;
-    this.#deps = deps;
-    this.#observer = observer;
-    this.#health = new PeerHealth({ id: undefined, base: address }, observer);
-  }
-
-  /** Never rejects. */
-  async send(body: Buffer): Promise<void> {
-    if (this.#isResolving) return;
-    this.#isResolving = true;
-    const addresses = await resolveTarget(this.#address, this.#deps.settings);
-    this.#isResolving = false;
-    if (this.#isClosed) return;
-    for (const address of addresses) if (!this.#inFlight.has(address.href)) void this.#post(address, body);
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.all([...this.#inFlight.values()].map((connections) => connections.destroy()));
-  }
-
-  /** A member answers every hello. If no answer ever arrives, this node's own address is wrong. */
-  #onAccepted(): void {
-    const { table, settings, context } = this.#deps;
-    this.#accepted += 1;
-    if (this.#accepted !== UNANSWERED_UNTIL_REPORT || table.wasReached) return;
-    const own = (settings.address ?? settings.peers.get(context.id))?.href;
-    const text = `the join address ${this.#address.href} accepts this node's messages, but no member has reached it at ${own}`;
-    this.#observer.report(new GraftError('DRIVER_DISCONNECTED', `${text}: check its address, and any firewall`));
-  }
-
-  async #post(address: URL, body: Buffer): Promise<void> {
-    const connections = new PeerConnections({ id: undefined, address, backoff: new HandshakeBackoff() }, 1, this.#deps);
-    this.#inFlight.set(address.href, connections);
-    try {
-      const request = { path: CHANNEL_PATH, content: { type: CHANNEL_TYPE, body } };
-      const { statusCode, text } = await connections.request(request, longTimeoutMs(this.#deps));
-      if (statusCode === REJECTION_STATUS.notServing) throw new Error(`status ${statusCode}`);
-      if (statusCode === 202) this.#onAccepted();
-      if (statusCode < 300) this.#health.succeeded();
-      else this.#health.rejected(statusCode, describe(text.trim()));
-    } catch (cause) {
-      this.#health.failed(cause, performance.now());
-    }
+async function postToAddress(deps: SenderDeps, address: URL, body: Buffer, signal: AbortSignal): Promise<JoinReply> {
+  const connections = new PeerConnections({ id: undefined, address, backoff: new HandshakeBackoff() }, 1, deps);
+  try {
+    const request = { path: CHANNEL_PATH, content: { type: CHANNEL_TYPE, body } };
+    const { statusCode, text } = await untilAborted(connections.request(request, longTimeoutMs(deps)), signal);
+    if (statusCode === REJECTION_STATUS.notServing) throw new Error(`status ${statusCode}`);
+    if (statusCode >= 300) return { status: statusCode, reason: describe(text.trim()) };
+    return statusCode === 202 ? 'accepted' : 'ignored';
+  } finally {
     await connections.destroy();
-    this.#inFlight.delete(address.href);
   }
 }

@@ -1,36 +1,9 @@
 import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import {
-  checkOptions,
-  integerIn,
-  milliseconds,
-  type OptionGroup,
-  type OptionTable,
-  oneOf,
-  orNull,
-} from '../../base/options.js';
-import {
-  checkAgainstPolicy,
-  PEERS_ADVICE,
-  parseAddress,
-  parsePeerAddresses,
-  requireLoopback,
-} from '../peers/addresses.js';
-import {
-  type CredentialOptions,
-  checkCredentialOptions,
-  type HttpTlsOptions,
-  TLS_GROUP,
-} from '../peers/credentials.js';
+import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
+import { HTTP } from '../peers/addresses.js';
+import type { CredentialOptions } from '../peers/credentials.js';
+import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.js';
 import type { UndiciLike } from './import-undici.js';
-
-/** The address at which the driver's own server listens. */
-export interface HttpListenOptions {
-  /** Default: the host of this node's own address. */
-  readonly host?: string;
-  /** 1 to 65535. Default: the port of this node's own address. */
-  readonly port?: number;
-}
 
 export interface HttpDriverOptions extends CredentialOptions {
   /**
@@ -72,91 +45,34 @@ export interface HttpDriverOptions extends CredentialOptions {
 const GROUP: OptionGroup = {
   prefix: '',
   names: {
-    peers: true,
-    address: true,
+    ...PEER_OPTIONS,
     prefix: { accepts: (prefix) => /^(?:\/[\w.~-]+)+$/.test(String(prefix)), advice: "give a path such as '/cluster'" },
-    listen: {
-      accepts: (listen) => listen === 'mounted' || (typeof listen === 'object' && listen !== null),
-      advice: "give { host, port } or 'mounted'",
-    },
-    ...{ secret: true, secretFile: true, tls: true },
-    allowStepDown: oneOf(true, false),
-    allowAdmin: oneOf(true, false),
     body: oneOf('protobuf', 'json'),
     requestTimeoutMs: milliseconds(1),
     undici: true,
-    connectTimeoutMs: orNull(milliseconds(1)),
     bodyTimeoutMs: orNull(milliseconds(1)),
   } satisfies OptionTable<HttpDriverOptions>,
 };
 
-const LISTEN_GROUP: OptionGroup = {
-  prefix: 'listen.',
-  names: {
-    host: {
-      accepts: (host) => typeof host === 'string' && host !== '',
-      advice: 'give a name or an address of this machine',
-    },
-    port: integerIn(1, 65_535, 'give an integer from 1 to 65535'),
-  } satisfies OptionTable<HttpListenOptions>,
-};
-
 /** The validated options, with defaults. */
-export interface HttpSettings {
-  readonly peers: ReadonlyMap<NodeId, URL>;
-  readonly address: URL | undefined;
+export interface HttpSettings extends PeerSettings {
   readonly prefix: string;
-  readonly listen: HttpListenOptions | 'mounted';
-  readonly hasSecret: boolean;
-  readonly tls: HttpTlsOptions | undefined;
-  readonly allowStepDown: boolean;
-  readonly allowAdmin: boolean;
   readonly body: 'protobuf' | 'json';
   readonly undici: UndiciLike | undefined;
   readonly requestTimeoutMs: number | undefined;
-  readonly connectTimeoutMs: number;
   readonly bodyTimeoutMs: number;
 }
 
 /** @throws GraftError `INVALID_OPTION` or `INVALID_ID`, with the value and advice. */
 export function parseHttpOptions(options: HttpDriverOptions): HttpSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw new GraftError('INVALID_OPTION', `the options are ${describe(options)}: ${PEERS_ADVICE}`);
-  }
-  checkOptions(options, GROUP, [LISTEN_GROUP, TLS_GROUP]);
-  checkCredentialOptions(options);
-  const { listen = {} } = options;
-  if (listen !== 'mounted') checkOptions(listen, LISTEN_GROUP);
-  const { peers, address, tls } = options;
-  const policy = { hasSecret: (options.secret ?? options.secretFile) !== undefined, tls };
-  const settings: HttpSettings = {
-    ...policy,
-    peers: peers === undefined && address !== undefined ? new Map() : parsePeerAddresses(peers),
-    address: address === undefined ? undefined : parseAddress('address', address, policy),
+  return {
+    ...parsePeerOptions(options, GROUP, HTTP),
     prefix: options.prefix ?? '/cluster',
-    listen,
-    allowStepDown: options.allowStepDown ?? false,
-    allowAdmin: options.allowAdmin ?? false,
     body: options.body ?? 'protobuf',
     undici: options.undici,
     requestTimeoutMs: options.requestTimeoutMs,
-    connectTimeoutMs: options.connectTimeoutMs ?? 2_000,
     bodyTimeoutMs: options.bodyTimeoutMs ?? 2_000,
   };
-  checkSecurity(settings);
-  return settings;
-}
-
-function checkSecurity(settings: HttpSettings): void {
-  const { peers, tls, listen } = settings;
-  for (const [id, url] of peers) checkAgainstPolicy(`peers.${id}`, url, settings);
-  if (listen !== 'mounted' && listen.host !== undefined) {
-    requireLoopback(listen.host, `listen.host is ${listen.host}`, settings);
-  }
-  if (tls !== undefined && peers.size === 0 && tls.members === undefined) {
-    const text = "tls is given without peers, so no certificate is a member's: give tls.members, such as 'kv-*'";
-    throw new GraftError('INVALID_OPTION', text);
-  }
 }
 
 /** @param intervalMs the heartbeat interval; `undefined` if the driver serves no node. */

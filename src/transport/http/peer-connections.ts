@@ -1,26 +1,13 @@
 import { Socket } from 'node:net';
 import type { NodeId } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import {
-  authorization,
-  type Credentials,
-  certificateNameOf,
-  isNodeName,
-  toPeerNamed,
-  toPeerWhere,
-} from '../peers/credentials.js';
+import { headersTo, identityCheck } from '../peers/authentication.js';
+import { authorization, type Credentials } from '../peers/credentials.js';
 import type { Peer } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
-import {
-  ADDRESS_HEADER,
-  CLUSTER_HEADER,
-  FROM_HEADER,
-  MAX_HEADER_BYTES,
-  REJECTION_STATUS,
-  TO_HEADER,
-} from './protocol.js';
+import { MAX_HEADER_BYTES, REJECTION_STATUS } from './protocol.js';
 
 const MAX_RESPONSE_BYTES = 16_384;
 
@@ -74,19 +61,10 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
   #isDestroyed = false;
 
   constructor(peer: Target, connections: number, deps: HttpClientDeps) {
-    const { id } = peer;
-    const { settings, context } = deps;
     this.peer = peer;
     this.#connections = connections;
     this.#deps = deps;
-    // Nodes in each other's `peers` keep to those entries, which may lead through a different gateway for each sender.
-    const isConfigured = id !== undefined && settings.peers.has(id);
-    const own = settings.address ?? (isConfigured ? undefined : settings.peers.get(context.id));
-    this.#headers = {
-      ...{ [CLUSTER_HEADER]: context.cluster, [FROM_HEADER]: context.id },
-      ...(id !== undefined && { [TO_HEADER]: id }),
-      ...(own !== undefined && { [ADDRESS_HEADER]: own.href }),
-    };
+    this.#headers = headersTo(peer.id, deps.context, deps.settings);
     this.#endpoint = this.#connect(peer.address);
   }
 
@@ -182,13 +160,9 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
 
 /** Returns undici's `connect` option. Each new connection uses the current certificate, which may have been renewed. */
 function connectorFor({ id, backoff }: HttpPeer, { settings, undici, credentials }: HttpClientDeps): object {
-  const { tls, connectTimeoutMs: timeout } = settings;
-  if (tls === undefined) return { timeout };
-  const isMember = (name: string): boolean => isNodeName(name, [...settings.peers.keys()], tls);
-  const identity =
-    id === undefined
-      ? toPeerWhere(isMember, 'a node in peers or tls.members')
-      : toPeerNamed(certificateNameOf(id, tls));
+  const { connectTimeoutMs: timeout } = settings;
+  const identity = identityCheck(id, settings);
+  if (identity === undefined) return { timeout };
   const toPeer = { timeout, ...identity };
   const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
   const { buildConnector } = undici;

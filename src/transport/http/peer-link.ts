@@ -1,8 +1,8 @@
-import type { MessageKind } from '../../base/messages.js';
 import { describe } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
 import type { Peer } from '../peers/peer-table.js';
+import { ElectionQueue, type PeerCounts, type QueuedMessage } from '../peers/queues.js';
 import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.js';
 import { ID_PATH, pathOf, REJECTION_STATUS } from './protocol.js';
 
@@ -19,29 +19,11 @@ export const TIMEOUTS_UNTIL_ABORT = 12;
 const TIMEOUTS_UNTIL_STALE = 2;
 /** A connection that has been idle this long is probed, to keep it open. */
 const IDLE_MS = 1_000;
-/** The queue of a responsive peer is short, since nodes send it one thing at a time. */
-const MAX_QUEUED = 32;
 
 /** Encoded once for all peers. */
-export interface EncodedMessage {
-  readonly kind: MessageKind;
+export interface EncodedMessage extends QueuedMessage {
   readonly type: string;
   readonly body: Uint8Array | string;
-  /** By `performance.now()`. */
-  readonly sentAtMs: number;
-}
-
-/** The counts of one peer, for `GET /status`. */
-export interface PeerCounts {
-  /** Whether its last request got a response, whatever the status. */
-  readonly isAnswering: boolean;
-  /** Messages that the peer accepted. */
-  readonly taken: number;
-  /** Messages that the peer rejected, or that timed out. */
-  readonly failed: number;
-  /** Messages that were replaced by newer ones, or were stale when their turn came. */
-  readonly dropped: number;
-  readonly queued: number;
 }
 
 /**
@@ -53,9 +35,9 @@ export class PeerLink {
   readonly #timeoutMs: number;
   readonly #observer: PeerObserver;
   readonly #health: PeerHealth;
-  readonly #queue: EncodedMessage[] = [];
+  readonly #queue: ElectionQueue<EncodedMessage>;
   readonly #inFlight = new Set<Promise<unknown>>();
-  readonly #counts = { taken: 0, failed: 0, dropped: 0 };
+  readonly #counts = { taken: 0, failed: 0 };
   #isSending = false;
   #isClosing = false;
   /** Whether a connection has ended since the last request was sent. */
@@ -69,6 +51,7 @@ export class PeerLink {
     this.#connections = connections;
     this.#timeoutMs = requestTimeoutMs;
     this.#observer = observer;
+    this.#queue = new ElectionQueue(requestTimeoutMs * TIMEOUTS_UNTIL_STALE);
     this.#health = new PeerHealth(connections, observer);
     connections.onDisconnect = () => {
       this.#hasLostConnection = true;
@@ -77,15 +60,11 @@ export class PeerLink {
   }
 
   get counts(): PeerCounts {
-    return { isAnswering: this.#health.isResponding, ...this.#counts, queued: this.#queue.length };
+    return { isAnswering: this.#health.isResponding, ...this.#counts, ...this.#queue.counts };
   }
 
   send(message: EncodedMessage): void {
     if (this.#isClosing) return;
-    // A heartbeat supersedes the previous one.
-    const outdated = message.kind === 'heartbeat' ? this.#queue.findIndex(({ kind }) => kind === 'heartbeat') : -1;
-    if (outdated !== -1) this.#drop(outdated, 1);
-    if (this.#queue.length === MAX_QUEUED) this.#drop(0, 1);
     this.#queue.push(message);
     if (!this.#isSending) void this.#drain({ probe: false });
   }
@@ -117,16 +96,11 @@ export class PeerLink {
     void this.#drain({ probe: true });
   }
 
-  #drop(start: number, count: number): void {
-    this.#counts.dropped += this.#queue.splice(start, count).length;
-  }
-
   async #drain({ probe }: { readonly probe: boolean }): Promise<void> {
     this.#isSending = true;
     if (probe) await this.#untilNextMayGo(this.#request({ path: ID_PATH }));
     for (let message = this.#queue.shift(); message !== undefined; message = this.#queue.shift()) {
-      if (performance.now() - message.sentAtMs > this.#timeoutMs * TIMEOUTS_UNTIL_STALE) this.#counts.dropped += 1;
-      else await this.#untilNextMayGo(this.#post(message));
+      await this.#untilNextMayGo(this.#post(message));
     }
     this.#isSending = false;
     this.#onIdle?.();
@@ -163,7 +137,7 @@ export class PeerLink {
       if (isRefusedConnection(cause)) this.#observer.peerGone(this.#connections.peer.id);
       this.#health.failed(cause, performance.now());
       // While closing, a silent peer gets one more attempt in all. One for each message would take too long.
-      if (wasClosing) this.#drop(0, MAX_QUEUED);
+      if (wasClosing) this.#queue.clear();
       return false;
     } finally {
       this.#lastRequestMs = performance.now();

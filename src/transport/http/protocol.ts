@@ -1,14 +1,7 @@
-// What both ends of the HTTP driver agree on: headers, routes, rejections, and the framing of replica messages.
-import type { Message, MessageKind } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
+// What both ends of the HTTP driver agree on: routes, rejections, and the framing of replica messages.
+import type { MessageKind } from '../../base/messages.js';
+import { MAX_CHANNEL_FRAMES } from '../peers/queues.js';
 
-/** The target cluster. Nodes of other clusters reject the request, since a vote would count in the wrong one. */
-export const CLUSTER_HEADER = 'graft-cluster';
-export const FROM_HEADER = 'graft-from';
-/** The target node. A different node at that address rejects the request. */
-export const TO_HEADER = 'graft-to';
-/** The address at which the sender can be reached (rule 41, addresses are hints). */
-export const ADDRESS_HEADER = 'graft-address';
 /** Our own requests need less. Node's default of 16 KiB would let any client use twice the memory. */
 export const MAX_HEADER_BYTES = 8_192;
 
@@ -50,22 +43,6 @@ export const CHANNEL_PATH = '/replica';
 
 export function pathOf(kind: MessageKind): string {
   return `/${MESSAGE_ROUTES[kind]}`;
-}
-
-/** The node that a message claims to be from. Only Go graft's votes have none. */
-export function senderOf(message: Message): NodeId | undefined {
-  switch (message.kind) {
-    case 'voteRequest':
-    case 'preVoteRequest':
-      return message.candidate;
-    case 'voteResponse':
-    case 'presence':
-    case 'heartbeatResponse':
-      return message.voter;
-    case 'heartbeat':
-    case 'timeoutNow':
-      return message.leader;
-  }
 }
 
 /** The reasons to reject a request, and the HTTP status for each. */
@@ -112,24 +89,7 @@ export type RequestRejection = keyof typeof REJECTION_STATUS;
 /** A TLS handshake without a valid certificate fails before there is a request, so it has no status. */
 export type Rejection = RequestRejection | 'badHandshake';
 
-export class RejectionCounts {
-  readonly #counts = new Map<Rejection, number>();
-
-  count(rejection: Rejection): void {
-    this.#counts.set(rejection, (this.#counts.get(rejection) ?? 0) + 1);
-  }
-
-  get all(): Readonly<Partial<Record<Rejection, number>>> {
-    return Object.fromEntries(this.#counts);
-  }
-}
-
-/** The default limit of a NATS server, so that the same commands fit on both transports. */
-export const MAX_CHANNEL_PAYLOAD = 1_048_576;
 const LENGTH_BYTES = 4;
-export const MAX_CHANNEL_BODY = LENGTH_BYTES + MAX_CHANNEL_PAYLOAD;
-/** The receiver handles a request's messages in one turn of the event loop, which delays heartbeats. */
-export const MAX_CHANNEL_FRAMES = 1_024;
 
 /** Copies a message, and prefixes it with its length. */
 export function channelFrame(payload: Uint8Array): Buffer {

@@ -1,37 +1,38 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
-import { describe, isNodeId } from '../../base/names.js';
+import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
-import { type AdminServer, MAX_ADMIN_REQUEST_BYTES } from '../control/admin.js';
-import { MAX_QUESTION_BYTES, respond, statusResponse } from '../control/protocol.js';
-import type { PeerReceiver } from '../peer-channel-driver.js';
-import type { Credentials } from '../peers/credentials.js';
-import type { PeerTable } from '../peers/peer-table.js';
-import type { DriverContext } from '../rpc-driver.js';
-import { decodeJson, MAX_JSON_BYTES } from './json-body.js';
-import type { HttpSettings } from './options.js';
-import { type AuthenticationRejection, PeerAuthentication } from './peer-authentication.js';
+import { MAX_ADMIN_REQUEST_BYTES } from '../control/admin.js';
+import { MAX_QUESTION_BYTES, respond } from '../control/protocol.js';
 import {
-  ADDRESS_HEADER,
-  CHANNEL_TYPE,
-  CLUSTER_HEADER,
-  channelPayloads,
   FROM_HEADER,
-  JSON_TYPE,
-  MAX_CHANNEL_BODY,
-  MAX_CHANNEL_FRAMES,
-  PROTOBUF_TYPE,
-  REJECTION_STATUS,
+  forgedId,
+  NOT_AUTHENTICATED,
+  noteSender,
   type RejectionCounts,
-  ROUTES,
-  type Route,
   senderOf,
   TO_HEADER,
+} from '../peers/authentication.js';
+import type { LocalNode, ServedNode } from '../peers/local-node.js';
+import { MAX_CHANNEL_BODY, MAX_CHANNEL_FRAMES } from '../peers/queues.js';
+import type { HttpSender } from './http-sender.js';
+import { decodeJson, MAX_JSON_BYTES } from './json-body.js';
+import type { HttpSettings } from './options.js';
+import {
+  CHANNEL_TYPE,
+  channelPayloads,
+  JSON_TYPE,
+  PROTOBUF_TYPE,
+  REJECTION_STATUS,
+  type Rejection,
+  ROUTES,
+  type Route,
 } from './protocol.js';
 import {
   answerJson,
   type BodyRejection,
+  callerOf,
   type HttpHandler,
   type HttpRejection,
   readBody,
@@ -41,12 +42,7 @@ import {
 /** A node has one or two requests in flight. The limit keeps one sender from using up the capacity of the others. */
 const MAX_IN_FLIGHT_PER_SENDER = 8;
 
-interface ServedNode {
-  readonly context: DriverContext;
-  readonly driver: { readonly counts: object };
-  readonly table: PeerTable;
-  readonly admin: AdminServer;
-}
+export type HttpNode = LocalNode<HttpSettings, HttpSender>;
 
 interface Exchange extends ServedNode {
   readonly request: IncomingMessage;
@@ -58,24 +54,20 @@ type Outcome = HttpRejection | undefined;
 
 /** Responds to every request, and counts those that it rejects. No input makes it throw. */
 export class RequestHandler {
-  /** Clearing this stops receiving at once, even for requests in flight. */
-  served: ServedNode | undefined;
-  /** Set while the node belongs to a replica. */
-  receiver: PeerReceiver | undefined;
-  readonly #settings: HttpSettings;
-  readonly #authentication: PeerAuthentication;
-  readonly #rejections: RejectionCounts;
+  readonly #node: HttpNode;
+  readonly #driver: { readonly counts: object };
+  readonly #rejections: RejectionCounts<Rejection>;
   readonly #inFlight = new Map<string, number>();
 
-  constructor(settings: HttpSettings, credentials: Credentials, rejections: RejectionCounts) {
-    this.#settings = settings;
-    this.#authentication = new PeerAuthentication(settings, credentials);
+  constructor(node: HttpNode, driver: { readonly counts: object }, rejections: RejectionCounts<Rejection>) {
+    this.#node = node;
+    this.#driver = driver;
     this.#rejections = rejections;
   }
 
   readonly handle: HttpHandler = (request, response, next) => {
     // Express strips the path at which a handler is mounted from `url`, and keeps it in `originalUrl`.
-    const prefix = `${this.#settings.prefix}/`;
+    const prefix = `${this.#node.settings.prefix}/`;
     const path = [request.url, request.originalUrl].find((each) => each?.startsWith(prefix));
     if (path === undefined && next !== undefined) {
       next();
@@ -85,20 +77,17 @@ export class RequestHandler {
     this.#handle(name, request, response).catch((cause: unknown) => {
       // Even a bug here must not end the process, or leave a peer waiting.
       const text = `a request was not served: ${causeText(cause)}`;
-      this.served?.context.report(new GraftError('INTERNAL', text, { cause }));
+      this.#node.served?.context.report(new GraftError('INTERNAL', text, { cause }));
       response.destroy();
     });
   };
 
   async #handle(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { served } = this;
+    const { served } = this.#node;
     if (served === undefined) return this.#reject(response, NOT_SERVING);
     const route = this.#admit(name, request, served);
     if ('rejection' in route) return this.#reject(response, route);
-    const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address } = request.headers;
-    if (isNodeId(from) && from !== served.context.id) {
-      served.table.onRequestFrom(from, typeof address === 'string' ? address : undefined);
-    }
+    const from = request.headers[FROM_HEADER];
 
     // Without a limit, one connection could leave any number of requests waiting for a body or a step-down. Replication
     // is counted separately, so that long bodies on a slow link never crowd out a heartbeat. Nor do slow
@@ -121,29 +110,41 @@ export class RequestHandler {
   }
 
   /** Checks everything that the headers tell: credentials, route, receiver, sender and origin. */
-  #admit(name: string, request: IncomingMessage, { context, table }: ServedNode): Route | HttpRejection {
-    const { cluster, id } = context;
-    const rejection = this.#authentication.check(request);
-    if (rejection !== undefined) return { rejection, ...NOT_AUTHENTICATED[rejection] };
+  #admit(name: string, request: IncomingMessage, { context }: ServedNode): Route | HttpRejection {
+    const { authentication, table } = this.#node;
+    const caller = callerOf(request);
+    const rejection = authentication.check(caller);
+    if (rejection !== undefined) {
+      const headers = rejection === 'wrongSecret' ? { 'www-authenticate': 'Bearer' } : {};
+      return { rejection, message: NOT_AUTHENTICATED[rejection], headers };
+    }
     const route = ROUTES.get(name);
     if (route === undefined) {
-      return { rejection: 'unknownRoute', message: `there is no ${describe(name)} under ${this.#settings.prefix}` };
+      return {
+        rejection: 'unknownRoute',
+        message: `there is no ${describe(name)} under ${this.#node.settings.prefix}`,
+      };
     }
     if (route.method !== request.method) {
       return { rejection: 'wrongMethod', message: `/${name} is for ${route.method}`, headers: { allow: route.method } };
     }
-    // Nodes always name the receiver. Operators need not.
-    const { [CLUSTER_HEADER]: toCluster = cluster, [TO_HEADER]: to = id, [FROM_HEADER]: from } = request.headers;
-    if (toCluster !== cluster || to !== id) {
-      const meant = `node ${describe(to)} of cluster ${describe(toCluster)}`;
-      return { rejection: 'misdirected', message: `this is node ${id} of cluster ${cluster}, and ${meant} was meant` };
-    }
-    if (from !== undefined && !(isNodeId(from) && this.#authentication.maySpeakAs(from, request, table)))
-      return forgedId(from);
-    if ((route.use === 'stepDown' || route.use === 'admin') && this.#authentication.isFromAnotherSite(request, id)) {
+    const refusal = authentication.checkNames(caller, context, table);
+    if (refusal !== undefined) return refusal;
+    if ((route.use === 'stepDown' || route.use === 'admin') && this.#isFromAnotherSite(request, context.id)) {
       return { rejection: 'webPage', message: `a page of ${describe(request.headers.origin)} may not send commands` };
     }
+    noteSender(caller, context.id, table);
     return route;
+  }
+
+  /**
+   * Detects cross-site request forgery. A browser presents an operator's certificate for any open page, and a command
+   * needs no body or content type that would trigger a preflight request. But browsers always send the page's origin,
+   * and other programs do not.
+   */
+  #isFromAnotherSite({ headers: { origin } }: IncomingMessage, id: NodeId): boolean {
+    const { address, peers } = this.#node.settings;
+    return origin !== undefined && origin !== (address ?? peers.get(id))?.origin;
   }
 
   #serve({ use }: Route, exchange: Exchange): Promise<Outcome> | undefined {
@@ -151,15 +152,12 @@ export class RequestHandler {
     if (use === 'stepDown') return this.#stepDown(exchange);
     if (use === 'admin') return this.#administer(exchange);
     if (use !== 'id' && use !== 'status') return this.#receiveMessage(use, exchange);
-    const { id, cluster, node } = exchange.context;
-    const status = use === 'status' && node !== undefined ? statusResponse({ id, cluster, node }) : { id, cluster };
-    const { response, driver, admin, table } = exchange;
-    const details = use === 'status' && { ...admin.statusFields, addresses: table.addresses, transport: driver.counts };
-    answerJson(response, { ...status, ...details });
+    const { id, cluster } = exchange.context;
+    answerJson(exchange.response, use === 'id' ? { id, cluster } : this.#node.status(exchange, this.#driver.counts));
     return undefined;
   }
 
-  async #receiveMessage(kind: MessageKind, { context, table, request, response }: Exchange): Promise<Outcome> {
+  async #receiveMessage(kind: MessageKind, { context, request, response }: Exchange): Promise<Outcome> {
     const type = request.headers['content-type']?.split(';')[0]?.trim().toLowerCase();
     if (type !== JSON_TYPE && type !== PROTOBUF_TYPE) {
       return { rejection: 'unknownType', message: `give content-type ${JSON_TYPE} or ${PROTOBUF_TYPE}` };
@@ -171,12 +169,13 @@ export class RequestHandler {
       message = type === JSON_TYPE ? decodeJson(kind, body.toString('utf8')) : decodeMessage(kind, body);
     } catch (cause) {
       const error = cause instanceof GraftError ? cause : new GraftError('INTERNAL', causeText(cause), { cause });
-      this.served?.context.report(error);
+      this.#node.served?.context.report(error);
       return { rejection: 'malformed', message: error.message };
     }
     const sender = senderOf(message);
-    if (sender === undefined || !this.#authentication.maySpeakAs(sender, request, table)) return forgedId(sender);
-    if (this.served === undefined) return NOT_SERVING;
+    const { authentication, table } = this.#node;
+    if (sender === undefined || !authentication.maySpeakAs(sender, callerOf(request), table)) return forgedId(sender);
+    if (this.#node.served === undefined) return NOT_SERVING;
     context.receive(message);
     accept(response);
     return undefined;
@@ -188,7 +187,7 @@ export class RequestHandler {
     if (!isNodeId(from)) return forgedId(from);
     const body = await this.#readBody(request, MAX_CHANNEL_BODY);
     if ('rejection' in body) return body;
-    const { served, receiver } = this;
+    const { served, receiver } = this.#node;
     if (served === undefined) return NOT_SERVING;
     if (receiver === undefined) return { rejection: 'unknownRoute', message: `node ${context.id} is not a replica` };
     const payloads = channelPayloads(body);
@@ -208,7 +207,11 @@ export class RequestHandler {
     if (node === undefined) return { rejection: 'stepDownOff', message: 'no node is served here' };
     const body = await this.#readBody(request, MAX_QUESTION_BYTES);
     if ('rejection' in body) return body;
-    const result = await respond({ id, cluster, node, allowStepDown: this.#settings.allowStepDown }, 'stepDown', body);
+    const result = await respond(
+      { id, cluster, node, allowStepDown: this.#node.settings.allowStepDown },
+      'stepDown',
+      body,
+    );
     if ('error' in result && result.error === 'malformed') return { rejection: 'malformed', message: result.message };
     if ('error' in result) this.#rejections.count(result.error);
     answerJson(response, result, 'error' in result ? REJECTION_STATUS[result.error] : 200);
@@ -226,7 +229,7 @@ export class RequestHandler {
   }
 
   async #readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer | HttpRejection> {
-    const body = await readBody(request, { maxBytes, timeoutMs: this.#settings.bodyTimeoutMs });
+    const body = await readBody(request, { maxBytes, timeoutMs: this.#node.settings.bodyTimeoutMs });
     if ('bytes' in body) return body.bytes;
     const { rejection } = body;
     const message = rejection === 'bodyTooLarge' ? `a body is ${maxBytes} bytes at most here` : NO_BODY[rejection];
@@ -244,22 +247,10 @@ function accept(response: ServerResponse): void {
   response.writeHead(202, { 'content-length': 0 }).end();
 }
 
-function forgedId(id: unknown): HttpRejection {
-  const message = `${describe(id)} is not among the peers or tls.members, or not the name in the certificate`;
-  return { rejection: 'forgedId', message };
-}
-
 const NOT_SERVING: HttpRejection = {
   rejection: 'notServing',
   message: 'no node is started on this driver',
   headers: { 'retry-after': '1' },
-};
-
-const NOT_AUTHENTICATED: Readonly<Record<AuthenticationRejection, Omit<HttpRejection, 'rejection'>>> = {
-  notLoopback: { message: 'without secret or tls only this machine is served: give the nodes a secret, or tls' },
-  webPage: { message: 'without secret or tls no browser is served, and no host but 127.0.0.1, [::1] and localhost' },
-  wrongSecret: { message: 'give the header authorization: Bearer <secret>', headers: { 'www-authenticate': 'Bearer' } },
-  noCertificate: { message: "present a certificate that the cluster's ca has signed" },
 };
 
 const NO_BODY: Readonly<Record<Exclude<BodyRejection, 'bodyTooLarge'>, string>> = {

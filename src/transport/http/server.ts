@@ -1,33 +1,20 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
+import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { causeText, GraftError, isError } from '../../base/errors.js';
+import { TLSSocket, type TlsOptions } from 'node:tls';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import type { PresentedTls } from '../peers/credentials.js';
+import type { Caller, Denial, RejectionCounts } from '../peers/authentication.js';
 import type { HttpSettings } from './options.js';
-import {
-  JSON_TYPE,
-  MAX_HEADER_BYTES,
-  REJECTION_STATUS,
-  type RejectionCounts,
-  type RequestRejection,
-} from './protocol.js';
+import { JSON_TYPE, MAX_HEADER_BYTES, REJECTION_STATUS, type Rejection, type RequestRejection } from './protocol.js';
 
 /** Counted from the start of the connection or, on an open one, from the first byte of the request. */
 const HEADERS_TIMEOUT_MS = 5_000;
-const HANDSHAKE_TIMEOUT_MS = 5_000;
-const TLS_VERSION = { minVersion: 'TLSv1.3' } as const;
 /** With Node's default of 30 s, a timeout of 5 s would become one of 35 s. */
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
 /** How long a rejected client has to read the reason before its connection is closed. */
 const LINGER_MS = 1_000;
 /** Peers send something every second, so a connection that is idle this long has been abandoned. */
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
-/** A peer has one connection, briefly two, and a replica has one more. */
-const CONNECTIONS_PER_PEER = 4;
-const CONNECTIONS_FOR_OPERATORS = 64;
-/** The hosts that listen on every interface, and so on a node's own address too. */
-const EVERY_INTERFACE: readonly string[] = ['0.0.0.0', '::'];
 
 /** A request handler for Node's own servers and for Express. */
 export type HttpHandler = (
@@ -36,119 +23,29 @@ export type HttpHandler = (
   next?: (error?: unknown) => void,
 ) => void;
 
-interface OwnServerOptions {
-  readonly settings: HttpSettings;
-  /** The server's own certificate, and the authority that it trusts. */
-  readonly tls: PresentedTls | undefined;
-  /** This node's own address among the peers. */
-  readonly address: URL;
-  /** The greatest number of nodes that may connect. */
-  readonly peerCount: number;
-  readonly handler: HttpHandler;
-  readonly rejections: RejectionCounts;
-  readonly report: (error: GraftError) => void;
+/** Creates the server of a driver that is not mounted into another server. */
+export function createOwnServer(
+  settings: HttpSettings,
+  tls: TlsOptions | undefined,
+  handler: HttpHandler,
+  rejections: RejectionCounts<Rejection>,
+): Server {
+  const listener = requireHost(handler, rejections);
+  const server = create(settings, tls, listener);
+  // By default Node would respond with 417 itself, and the rejection would not be counted.
+  server.on('checkExpectation', listener);
+  countEarlyRejections(server, rejections);
+  return server;
 }
 
-/** The server of a driver that is not mounted into another server. */
-export class OwnServer {
-  readonly #server: Server;
-
-  private constructor(server: Server) {
-    this.#server = server;
-  }
-
-  /**
-   * @throws GraftError `DRIVER_FAILED` when it cannot listen at the address, or when the certificate cannot be used;
-   *   `INVALID_OPTION` when the address is `https:` and nothing would speak TLS there.
-   */
-  static async listen(options: OwnServerOptions): Promise<OwnServer> {
-    const { settings, tls, address, peerCount, handler, rejections, report } = options;
-    checkTlsAtOwnAddress(settings, address);
-    const { host, port } = listenAt(settings, address);
-    try {
-      const listener = requireHost(handler, rejections);
-      const server = create(settings, tls, listener);
-      // By default Node would respond with 417 itself, and the rejection would not be counted.
-      server.on('checkExpectation', listener);
-      server.maxConnections = CONNECTIONS_FOR_OPERATORS + CONNECTIONS_PER_PEER * peerCount;
-      countEarlyRejections(server, rejections);
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject).listen({ host, port }, resolve);
-      });
-      server.on('error', (cause) => {
-        report(new GraftError('DRIVER_FAILED', `the server at ${host}:${port} failed: ${cause.message}`, { cause }));
-      });
-      return new OwnServer(server);
-    } catch (cause) {
-      const why = causeText(cause);
-      throw new GraftError('DRIVER_FAILED', `cannot serve at ${host}:${port}: ${why}${adviceFor(cause)}`, { cause });
-    }
-  }
-
-  /** Uses another certificate for new connections. Those that are open stay. */
-  renew({ pem }: PresentedTls): void {
-    if (this.#server instanceof TlsServer) this.#server.setSecureContext({ ...pem, ...TLS_VERSION });
-  }
-
-  /** Stops listening, closes all connections, and resolves when the last one has ended. */
-  async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    this.#server.closeAllConnections();
-    await closed;
-  }
-}
-
-interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
-
-function endpointOf({ protocol, hostname, port }: URL): Endpoint {
-  const standardPort = protocol === 'https:' ? 443 : 80;
-  // An IPv6 address has brackets only in a URL.
-  return { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: port === '' ? standardPort : Number(port) };
-}
-
-function listenAt({ listen }: HttpSettings, address: URL): Endpoint {
-  const own = endpointOf(address);
-  const { host = own.host, port = own.port } = listen === 'mounted' ? {} : listen;
-  return { host, port };
-}
-
-/**
- * Rejects plain HTTP at the very address where the peers expect TLS. No handshake would succeed there, and the cluster
- * would never have a leader. A gateway that terminates TLS listens at another host or port.
- */
-function checkTlsAtOwnAddress(settings: HttpSettings, address: URL): void {
-  if (settings.tls !== undefined || address.protocol !== 'https:') return;
-  const [own, { host, port }] = [endpointOf(address), listenAt(settings, address)];
-  if (port !== own.port || (host !== own.host && !EVERY_INTERFACE.includes(host))) return;
-  throw new GraftError(
-    'INVALID_OPTION',
-    `this node's address is ${address.href} and its own server would speak plain HTTP there, since there is no tls: give ` +
-      'tls, or, where a gateway ends TLS at that address, set listen to another port or host, at which it reaches this node',
-  );
-}
-
-/** The errors that suggest that the address belongs to a published port or a gateway, and not to this machine. */
-const FOREIGN_ADDRESS_CODES: ReadonlySet<unknown> = new Set([
-  'EADDRNOTAVAIL',
-  'EADDRINUSE',
-  'EACCES',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-]);
-
-function adviceFor(cause: unknown): string {
-  if (!(isError(cause) && 'code' in cause && FOREIGN_ADDRESS_CODES.has(cause.code))) return '';
-  return (
-    '. If the address among peers is that of a published port or a gateway, say in listen (graft run --listen) where ' +
-    'requests arrive on this machine, such as 0.0.0.0:7400'
-  );
+export function callerOf({ headers, socket }: IncomingMessage): Caller {
+  const certificate = () =>
+    socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : undefined;
+  return { headers, remoteAddress: socket.remoteAddress, certificate };
 }
 
 /** Rejects HTTP/1.1 requests without a host, as the standard requires. Node would too, but without counting them. */
-function requireHost(handler: HttpHandler, rejections: RejectionCounts): RequestListener {
+function requireHost(handler: HttpHandler, rejections: RejectionCounts<Rejection>): RequestListener {
   return (request, response) => {
     // Node calls with two arguments. The handler would mistake a third one for Express's `next`.
     if (request.headers.host !== undefined || request.httpVersion !== '1.1') handler(request, response);
@@ -159,7 +56,7 @@ function requireHost(handler: HttpHandler, rejections: RejectionCounts): Request
   };
 }
 
-function create({ bodyTimeoutMs }: HttpSettings, tls: PresentedTls | undefined, listener: RequestListener): Server {
+function create({ bodyTimeoutMs }: HttpSettings, tls: TlsOptions | undefined, listener: RequestListener): Server {
   const limits = {
     maxHeaderSize: MAX_HEADER_BYTES,
     headersTimeout: HEADERS_TIMEOUT_MS,
@@ -170,22 +67,11 @@ function create({ bodyTimeoutMs }: HttpSettings, tls: PresentedTls | undefined, 
     noDelay: true,
     requireHostHeader: false,
   };
-  if (tls === undefined) return createServer(limits, listener);
-  return createTlsServer(
-    {
-      ...limits,
-      ...tls.pem,
-      requestCert: true,
-      rejectUnauthorized: true,
-      ...TLS_VERSION,
-      handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
-    },
-    listener,
-  );
+  return tls === undefined ? createServer(limits, listener) : createTlsServer({ ...limits, ...tls }, listener);
 }
 
 /** Responds to errors that occur before there is a request, and so never reach the handler. */
-function countEarlyRejections(server: Server, rejections: RejectionCounts): void {
+function countEarlyRejections(server: Server, rejections: RejectionCounts<Rejection>): void {
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     const rejection = rejectionFor(error);
     if (rejection === undefined || !socket.writable) {
@@ -217,10 +103,7 @@ export function answerJson(response: ServerResponse, value: object, status = 200
     .end(`${JSON.stringify(value)}\n`);
 }
 
-export interface HttpRejection {
-  readonly rejection: RequestRejection;
-  /** The problem, and how to avoid it. */
-  readonly message: string;
+export interface HttpRejection extends Denial<RequestRejection> {
   readonly headers?: Readonly<Record<string, string>>;
 }
 

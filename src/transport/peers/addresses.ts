@@ -11,18 +11,35 @@ export function isLoopback(host: string): boolean {
   return LOOPBACK.test(host);
 }
 
-export const PEERS_ADVICE = "give { peers: { a: 'https://a:7400', b: 'https://b:7400', c: 'https://c:7400' }, ... }";
+/** A transport on which nodes reach each other by address. */
+export interface PeerProtocol {
+  readonly name: string;
+  readonly driver: string;
+  /** The schemes of its addresses, without and with TLS. */
+  readonly plain: string;
+  readonly secure: string;
+}
+
+export const HTTP: PeerProtocol = { name: 'HTTP', driver: 'HttpRpcDriver', plain: 'http:', secure: 'https:' };
+export const GRPC: PeerProtocol = { name: 'gRPC', driver: 'GrpcRpcDriver', plain: 'grpc:', secure: 'grpcs:' };
+
+export function peersAdvice({ secure }: PeerProtocol): string {
+  return `give { peers: { a: '${secure}//a:7400', b: '${secure}//b:7400', c: '${secure}//c:7400' }, ... }`;
+}
 
 /**
  * Parses the option `peers` of a node.
  * @throws GraftError `INVALID_OPTION` or `INVALID_ID`.
  */
-export function parsePeerAddresses(peers: Readonly<Record<string, string>> | undefined): ReadonlyMap<NodeId, URL> {
-  if (!isRecord(peers) || peers instanceof Map) throw invalidOption('peers', peers, PEERS_ADVICE);
+export function parsePeerAddresses(
+  peers: Readonly<Record<string, string>> | undefined,
+  protocol: PeerProtocol,
+): ReadonlyMap<NodeId, URL> {
+  if (!isRecord(peers) || peers instanceof Map) throw invalidOption('peers', peers, peersAdvice(protocol));
   const parsed = new Map<NodeId, URL>();
   for (const [key, address] of Object.entries(peers)) {
     const id = parseNodeId(key, 'an id among peers');
-    const url = parseUrl(`peers.${id}`, address);
+    const url = parseUrl(`peers.${id}`, address, protocol);
     const [owner] = [...parsed].find(([, { href }]) => href === url.href) ?? [];
     if (owner !== undefined) {
       throw new GraftError(
@@ -32,20 +49,42 @@ export function parsePeerAddresses(peers: Readonly<Record<string, string>> | und
     }
     parsed.set(id, url);
   }
-  if (parsed.size === 0) throw new GraftError('INVALID_OPTION', `peers is empty: ${PEERS_ADVICE}`);
+  if (parsed.size === 0) throw new GraftError('INVALID_OPTION', `peers is empty: ${peersAdvice(protocol)}`);
   return parsed;
 }
 
-function parseUrl(name: string, address: unknown): URL {
+/** @throws GraftError `INVALID_OPTION`. */
+export function parseUrl(name: string, address: unknown, protocol: PeerProtocol): URL {
   const url = typeof address === 'string' && URL.canParse(address) ? new URL(address) : undefined;
-  const isPlain = url !== undefined && `${url.username}${url.password}${url.search}${url.hash}` === '';
-  if (isPlain && (url.protocol === 'http:' || url.protocol === 'https:')) return url;
-  // Show only part of a URL, since a password in it must not reach a log.
-  throw invalidOption(
-    name,
-    url === undefined ? withoutLogin(address) : `${url.protocol}//${url.host}…`,
-    "give an http: or https: address without user, query and fragment, such as 'https://a:7400'",
+  const { plain, secure } = protocol;
+  const isBare = url !== undefined && `${url.username}${url.password}${url.search}${url.hash}` === '';
+  if (isBare && (url.protocol === plain || url.protocol === secure)) {
+    if (protocol === HTTP) return url;
+    // `URL` normalizes only the schemes of the web, and addresses are compared as text.
+    if (Number(url.port) > 0 && url.pathname.length <= 1) return new URL(`${url.protocol}//${url.host.toLowerCase()}`);
+  }
+  const form =
+    protocol === HTTP
+      ? 'an http: or https: address without user, query and fragment'
+      : 'a grpc: or grpcs: address with a port, and without user, path and query';
+  const other = [HTTP, GRPC].find(
+    (each) => each !== protocol && [each.plain, each.secure].includes(url?.protocol ?? ''),
   );
+  const hint = other === undefined ? '' : `, or use ${other.driver} on all nodes`;
+  // Show only part of a URL, since a password in it must not reach a log.
+  const shown = url === undefined ? withoutLogin(address) : `${url.protocol}//${url.host}…`;
+  throw invalidOption(name, shown, `give ${form}, such as '${secure}//a:7400'${hint}`);
+}
+
+export interface HostAndPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+export function endpointOf({ protocol, hostname, port }: URL): HostAndPort {
+  const standardPort = protocol === 'https:' ? 443 : 80;
+  // An IPv6 address has brackets only in a URL.
+  return { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: port === '' ? standardPort : Number(port) };
 }
 
 /** Hides what may be a password in an address that cannot be parsed. */
@@ -53,8 +92,9 @@ export function withoutLogin(address: unknown): unknown {
   return typeof address === 'string' ? address.replace(/^.*@/s, '…@').replace(/\?.*/s, '?…') : address;
 }
 
-/** The credentials of a driver, which decide the addresses that it may use. */
+/** The protocol and credentials of a driver, which decide the addresses that it may use. */
 export interface AddressPolicy {
+  readonly protocol: PeerProtocol;
   readonly hasSecret: boolean;
   readonly tls: object | undefined;
 }
@@ -67,7 +107,7 @@ const MAX_ADDRESS_LENGTH = 512;
  * @throws GraftError `INVALID_OPTION`.
  */
 export function parseAddress(name: string, address: unknown, policy: AddressPolicy): URL {
-  const url = parseUrl(name, address);
+  const url = parseUrl(name, address, policy.protocol);
   if (url.href.length > MAX_ADDRESS_LENGTH) {
     throw invalidOption(name, url.href, `give at most ${MAX_ADDRESS_LENGTH} characters`);
   }
@@ -80,8 +120,9 @@ export function parseAddress(name: string, address: unknown, policy: AddressPoli
 
 /** @throws GraftError `INVALID_OPTION`. */
 export function checkAgainstPolicy(name: string, url: URL, policy: AddressPolicy): void {
-  if (policy.tls !== undefined && url.protocol !== 'https:') {
-    throw new GraftError('INVALID_OPTION', `${name} is ${url.href} and tls is given: give https: addresses`);
+  const { secure } = policy.protocol;
+  if (policy.tls !== undefined && url.protocol !== secure) {
+    throw new GraftError('INVALID_OPTION', `${name} is ${url.href} and tls is given: give ${secure} addresses`);
   }
   requireLoopback(url.hostname, `${name} is ${url.href}`, policy);
 }
@@ -107,12 +148,12 @@ type Lookup = (host: string, options: { readonly all: true }) => Promise<readonl
  */
 export async function resolveTarget(
   url: URL,
-  { tls }: AddressPolicy,
+  { protocol, tls }: AddressPolicy,
   resolve: Lookup = lookup,
 ): Promise<readonly URL[]> {
   // A gateway that terminates TLS has a certificate for its name, and not for its IP addresses.
-  if (url.protocol === 'https:' && tls === undefined) return [url];
-  const found = await resolve(url.hostname.replace(/^\[(.*)\]$/, '$1'), { all: true }).catch(() => []);
+  if (url.protocol === protocol.secure && tls === undefined) return [url];
+  const found = await resolve(endpointOf(url).host, { all: true }).catch(() => []);
   if (found.length <= 1) return [url];
   return found.slice(0, MAX_RESOLVED).map(({ address }) => {
     const one = new URL(url);

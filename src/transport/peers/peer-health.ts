@@ -30,7 +30,8 @@ export class PeerHealth {
   readonly #observer: PeerObserver;
   #hasResponded = false;
   #failingSinceMs: number | undefined;
-  #reported: number | 'outage' | undefined;
+  /** The status of a rejection, or `outage`. */
+  #reported: number | string | undefined;
 
   constructor(destination: Destination, observer: PeerObserver) {
     this.#destination = destination;
@@ -49,7 +50,7 @@ export class PeerHealth {
   }
 
   /** A peer that rejects messages is misconfigured. That will not pass, so it is reported at once. */
-  rejected(status: number, reason: string): void {
+  rejected(status: number | string, reason: string): void {
     this.#hasResponded = true;
     this.#failingSinceMs = undefined;
     if (this.#reported === status) return;
@@ -79,4 +80,14 @@ export function isRefusedConnection(cause: unknown): boolean {
     return cause.errors.length > 0 && cause.errors.every(isRefusedConnection);
   }
   return isError(cause) && 'code' in cause && cause.code === 'ECONNREFUSED';
+}
+
+/**
+ * OpenSSL's messages name its source files, so its `reason` is used. A name with several addresses fails with one error
+ * for each and no message, so the first is used.
+ */
+export function reasonOf(cause: unknown): string {
+  if (!isError(cause)) return causeText(cause);
+  if ('errors' in cause && Array.isArray(cause.errors) && cause.errors.length > 0) return reasonOf(cause.errors[0]);
+  return 'reason' in cause && typeof cause.reason === 'string' ? cause.reason : cause.message;
 }

@@ -1,7 +1,7 @@
 // Who the peers of a node are, and where they are (rule 41, addresses are hints). A wrong address loses messages, and
 // nothing else: a request names its receiver, and any other node rejects it.
 import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
+import { describe, type NodeId } from '../../base/names.js';
 import type { DriverPeer } from '../rpc-driver.js';
 import { type AddressPolicy, parseAddress } from './addresses.js';
 import { HandshakeBackoff } from './handshake-backoff.js';
@@ -107,6 +107,7 @@ export class PeerTable {
   #members: ReadonlySet<NodeId> | undefined;
   #audience: readonly NodeId[];
   readonly #reported = new Set<string>();
+  readonly #unknownIds = new Set<string>();
 
   constructor(options: PeerTableOptions) {
     this.#options = options;
@@ -173,6 +174,19 @@ export class PeerTable {
   sendToAddress(address: string, payload: Uint8Array): void {
     const url = this.#parse('an address in join', address);
     if (url !== undefined) this.links?.sendToAddress(url, payload);
+  }
+
+  /**
+   * Reports each id once, and only a bounded number of them, since ids come from the wire. A replica that has its own
+   * `address` expects to find its peers later.
+   */
+  reportUnknown(to: NodeId): void {
+    const { peers, address } = this.#options;
+    if (this.isOpen && address !== undefined) return;
+    if (this.#unknownIds.has(to) || this.#unknownIds.size >= Math.max(1, peers.size)) return;
+    this.#unknownIds.add(to);
+    const text = `there is no address of ${describe(to)} in peers: give all nodes all addresses`;
+    this.links?.report(new GraftError('DRIVER_FAILED', text));
   }
 
   /** Forgets the guests that have been idle. `nowMs` is by `performance.now()`. */

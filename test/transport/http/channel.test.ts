@@ -4,8 +4,8 @@ import { createServer, type RequestListener, request } from 'node:http';
 import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { openPeerChannel } from '../../../src/replica/replica-channel.js';
-import { ChannelQueue } from '../../../src/transport/http/channel-link.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
+import { ChannelQueue } from '../../../src/transport/peers/queues.js';
 import { encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { Authority } from './certificates.js';
 import { HttpCluster, type Member } from './http-cluster.js';
@@ -152,14 +152,14 @@ test('a gateway that refuses entries is reported once', async () => {
 
 describe('the queue for a peer', () => {
   test('holds a bounded number of short messages, and puts no more into a request than the peer takes', () => {
-    const queue = new ChannelQueue();
+    const queue = new ChannelQueue(channelFrame);
     for (let count = 0; count < 16_385; count++) queue.push(Uint8Array.of(1));
     expect(queue.dropped).toBe(1);
     expect(channelPayloads(queue.take() ?? Buffer.of())?.length).toBe(1_024);
   });
 
   test('holds a long message once; control: it takes it again when that has left', () => {
-    const [queue, part] = [new ChannelQueue(), new Uint8Array(20_000)];
+    const [queue, part] = [new ChannelQueue(channelFrame), new Uint8Array(20_000)];
     queue.push(part);
     queue.push(part);
     expect(queue.take()?.length).toBe(20_004);

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { resolveTarget } from '../../../src/transport/peers/addresses.js';
+import { HTTP, resolveTarget } from '../../../src/transport/peers/addresses.js';
 import { GUEST_IDLE_MS, MAX_GUESTS, type Peer, PeerTable } from '../../../src/transport/peers/peer-table.js';
 
 const B = parseNodeId('b');
 
 function tableWith({ hasSecret = true } = {}) {
   const peers = new Map([[B, new URL('http://127.0.0.1:1')]]);
-  const table = new PeerTable({ peers, address: undefined, hasSecret, tls: undefined });
+  const table = new PeerTable({ peers, address: undefined, protocol: HTTP, hasSecret, tls: undefined });
   const links = { report: vi.fn(), forget: vi.fn(), sendToAddress: vi.fn() };
   table.links = links;
   table.setMembers([]);
@@ -37,7 +37,13 @@ test('an address that answers stays in use, also if an older request fails', () 
 });
 
 test('a node whose peers are fixed ignores announced addresses', () => {
-  const table = new PeerTable({ peers: new Map(), address: undefined, hasSecret: true, tls: undefined });
+  const table = new PeerTable({
+    peers: new Map(),
+    address: undefined,
+    protocol: HTTP,
+    hasSecret: true,
+    tls: undefined,
+  });
   table.onRequestFrom(B, 'http://announced');
   expect(table.use(B)).toBeUndefined();
 });
@@ -63,7 +69,9 @@ test('guests are bounded and expire; members are kept', () => {
 test('a join address stands for every machine behind its name, except behind a gateway that ends TLS', async () => {
   const lookup = async () => [{ address: '192.0.2.1' }, { address: '2001:db8::2' }];
   const resolved = async (url: string) =>
-    (await resolveTarget(new URL(url), { hasSecret: true, tls: undefined }, lookup)).map(({ href }) => href);
+    (await resolveTarget(new URL(url), { protocol: HTTP, hasSecret: true, tls: undefined }, lookup)).map(
+      ({ href }) => href,
+    );
   expect(await resolved('http://kv:7400')).toEqual(['http://192.0.2.1:7400/', 'http://[2001:db8::2]:7400/']);
   expect(await resolved('https://kv:7400')).toEqual(['https://kv:7400/']);
 });

@@ -5,9 +5,9 @@ import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/na
 import { Node } from '../../../src/node/node.js';
 import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { encodeQuestion } from '../../../src/transport/control/protocol.js';
-import { senderOf } from '../../../src/transport/http/protocol.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { ClusterSubjects, type ControlSubject, type MessageSubject } from '../../../src/transport/nats/subjects.js';
+import { senderOf } from '../../../src/transport/peers/authentication.js';
 import { decodeMessage } from '../../../src/wire/election/codec.js';
 import { isMachineDelay } from '../../support/machine-delays.js';
 import { payloads } from './corpus.js';
