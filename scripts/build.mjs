@@ -31,15 +31,12 @@ const CHUNKS = {
     /^(?!\w+\/(?:pool|journal|raft|replication|replica|segments|nats|http)\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
   'chunks/nats': /^transport\/nats\//,
   'chunks/http': /^transport\/http\//,
-  'chunks/client': /^client\//,
+  'chunks/monitoring': /^(?:client|metrics)\//,
   'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
   'chunks/replica': /^(?:replica|core\/raft|core\/replication|wire\/replica|storage\/segments)\b/,
-  'chunks/metrics': /^metrics\//,
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
   'thread/user/threaded-node': /^thread\/(?!worker\/)/,
-  'chunks/testing': /^testing\//,
-  // Only the demo loads the simulated network.
-  'chunks/cli': /^cli\/(?!main|demo)/,
+  'chunks/cli': /^cli\/(?!main)/,
 };
 
 // `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.
@@ -51,7 +48,7 @@ await writeDeclarations();
 await bundle([...ENTRIES, ...PROGRAMS], {
   dir: dist,
   format: 'esm',
-  codeSplitting: sharedChunks(),
+  codeSplitting: sharedChunks(['thread/user/threaded-node', 'chunks/cli']),
 });
 await bundle([GUARD], { dir: dist, format: 'esm' });
 // For `require` in tools that cannot load ES modules (Jest), and for TypeScript projects that compile to CommonJS.
@@ -61,7 +58,7 @@ await bundle(ENTRIES, {
   exports: 'named',
   strict: true,
   dynamicImportInCjs: false,
-  codeSplitting: sharedChunks(),
+  codeSplitting: sharedChunks([]),
 });
 write('cjs/package.json', '{ "type": "commonjs" }\n');
 
@@ -149,12 +146,12 @@ async function bundle(entries, output) {
   });
 }
 
-/** A layer that only one entry point uses stays in the file of that entry point. */
-function sharedChunks() {
+/** A layer that only one entry point uses stays in the file of that entry point, unless it is among `always`. */
+function sharedChunks(always) {
   const groups = Object.entries(CHUNKS).map(([name, paths], index) => ({
     name,
     priority: Object.keys(CHUNKS).length - index,
-    minShareCount: /^thread|cli$/.test(name) ? 1 : 2,
+    minShareCount: always.includes(name) ? 1 : 2,
     test: (id) => paths.test(withSlashes(relative(source, id))),
   }));
   return { groups };

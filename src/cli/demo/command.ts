@@ -2,7 +2,6 @@ import { Node } from '../../node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
 import { MemoryLog } from '../../storage/vote-file/term-log.js';
-import { MemoryNetwork, MockRpcDriver } from '../../testing/index.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 import type { Terminal } from '../output/terminal.js';
@@ -40,9 +39,16 @@ export const poolDemoCommand: Command = {
   run: runPoolDemo,
 };
 
+/** Imports the simulated network on demand, so that no other command loads the simulator. */
+async function memoryNetwork() {
+  const { MemoryNetwork, MockRpcDriver } = await import('../../testing/index.js');
+  const network = new MemoryNetwork({ delayMs: [0.2, 1] });
+  return { network, MockRpcDriver };
+}
+
 async function runClusterDemo({ terminal, signal }: CommandCall): Promise<number> {
   const print = printerFor(terminal);
-  const network = new MemoryNetwork({ delayMs: [0.2, 1] });
+  const { network, MockRpcDriver } = await memoryNetwork();
   const voters = ['a', 'b', 'c'];
   // Errors are ignored, since the demo cuts off the leader on purpose.
   const options = { cluster: { name: 'demo', voters }, handler: { asyncError: () => undefined }, firstTerm: 1 };
@@ -85,7 +91,7 @@ async function runClusterDemo({ terminal, signal }: CommandCall): Promise<number
 
 async function runPoolDemo({ terminal, signal }: CommandCall): Promise<number> {
   const print = printerFor(terminal);
-  const network = new MemoryNetwork({ delayMs: [0.2, 1] });
+  const { network, MockRpcDriver } = await memoryNetwork();
   const voters = ['v1', 'v2', 'v3'];
   print('starts', { voters }, `${voters.join(', ')} start: three voters, shared by all services`);
   const started = await Promise.all(
