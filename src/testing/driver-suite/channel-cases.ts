@@ -163,16 +163,14 @@ const PEER_CHANNEL: readonly DriverCase[] = [
     },
   },
   {
-    title: 'a node joins: it reaches a member that does not know it, by its address if it has one, and is answered',
+    title: 'a node joins: it reaches a member that does not know it, by its address, and is answered',
     claimedBy: ({ changingPeers }) => changingPeers === true,
     async run(bench) {
       const a = await replica(bench, 'a');
       const b = await replica(bench, 'b');
       const { address } = a.driver;
-      await a.inbox.expect('b', patternOf(1), () => {
-        if (address === undefined) b.channel.send(a.id, patternOf(1));
-        else b.channel.sendToAddress?.(address, patternOf(1));
-      });
+      assert.ok(address !== undefined && b.channel.sendToAddress, 'a join needs address and sendToAddress()');
+      await a.inbox.expect('b', patternOf(1), () => b.channel.sendToAddress?.(address, patternOf(1)));
       await carry(a, b, patternOf(2));
     },
   },
