@@ -185,7 +185,7 @@ export class MemberRequests implements ReplicaMembers {
     if (leader === undefined) return 'noLeader';
     const request = { ...original, version: this.#calls.get(original.serial)?.version ?? original.version };
     if (leader === request.from) loop.post({ kind: 'changeRequest', request });
-    // An older release would report the request as malformed.
+    // An older release would ignore the request.
     else if (group.leaderKnowsRoles) channel.send(leader, request);
     else return upgradeNeeded([leader]);
     return 'sent';

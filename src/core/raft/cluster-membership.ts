@@ -8,9 +8,10 @@ import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { Admission, MembershipOptions } from './admission.js';
 import type { OwnLog } from './candidate.js';
 import { ClusterFilter, senderNamedIn } from './cluster-filter.js';
+import { describeMembers, type LeaderView } from './leader-view.js';
 import type { Leadership } from './leadership.js';
 import { MajorityWatch } from './majority-watch.js';
-import { describeMembers, type LeaderView, type MemberChanges } from './member-changes.js';
+import type { MemberChanges } from './member-changes.js';
 import type { RaftGroupOptions, RaftState } from './raft-state.js';
 import { type Succession, YIELDING_TEXT } from './succession.js';
 
@@ -209,10 +210,19 @@ export class ClusterMembership {
     while (!this.#leadership.isTransferring && changes.hasWork(view.list)) {
       const voters = changes.next(this.#leaderView(at) ?? view);
       this.#state.emit(changes.takeEffects());
-      if (voters === undefined) return;
+      if (voters === undefined) {
+        this.#prepareChange(changes, view, at);
+        return;
+      }
       this.#state.stepReplicator({ kind: 'reconfigure', voters, nowMs: at.nowMs }, at);
       this.#state.syncConfiguration(at);
     }
+  }
+
+  /** Brings about what a change waits for. */
+  #prepareChange(changes: MemberChanges, { replicator }: LeaderView, at: Instant): void {
+    if (replicator.position.index >= changes.awaitedIndex) return;
+    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
   }
 
   #leaderView(at: Instant): LeaderView | undefined {

@@ -1,27 +1,15 @@
 import type { HeartbeatResponse, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
-import type { ReplicaMember } from '../../base/states.js';
-import type { Elector } from '../election/elector.js';
-import type { LeaderState } from '../election/leader-state.js';
 import { memberAt } from '../membership/configuration.js';
-import type { ChangeAnswer, ChangeOutcome, ChangeRequest, Hello, HelloVerdict } from '../membership/messages.js';
+import type { ChangeAnswer, ChangeRequest, Hello, HelloVerdict } from '../membership/messages.js';
 import { planChange } from '../membership/plan-change.js';
 import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.js';
 import type { Roster, RosterMember, SeatList } from '../membership/seats.js';
 import type { LogIndex } from '../replication/log.js';
 import type { SeatNotice } from '../replication/messages.js';
-import type { Replicator } from '../replication/replicator.js';
-
-/** A leader at the instant of an input. */
-export interface LeaderView {
-  readonly elector: Elector;
-  readonly heartbeats: LeaderState;
-  readonly replicator: Omit<Replicator, 'handle'>;
-  /** Its newest committed configuration. */
-  readonly list: SeatList;
-  readonly nowMs: number;
-}
+import { FormatUpgrade } from './format-upgrade.js';
+import { describeMembers, type LeaderView, type Obstacle } from './leader-view.js';
 
 export type ChangeEffect =
   | { readonly kind: 'answerChange'; readonly to: NodeId; readonly message: ChangeAnswer }
@@ -47,12 +35,6 @@ interface Applicant {
   round: number;
 }
 
-/** Why a configuration cannot be appended now. */
-interface Obstacle {
-  readonly outcome: ChangeOutcome;
-  readonly ids: readonly NodeId[];
-}
-
 /** A request is repeated while its caller waits, so one that is not repeated has been given up. */
 const REQUEST_LIFETIME_MS = 300;
 const HELLO_LIFETIME_MS = 1_500;
@@ -70,6 +52,7 @@ export class MemberChanges {
   readonly #applicants = new Map<NodeId, Applicant>();
   /** For each member that is catching up: the commit index that it has to reach, and since when. */
   readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
+  readonly #upgrade = new FormatUpgrade();
   #handOverAtMs = Number.NEGATIVE_INFINITY;
   #effects: ChangeEffect[] = [];
 
@@ -120,6 +103,11 @@ export class MemberChanges {
     // A catch-up that begins once this configuration is committed includes it.
     this.#catchUps.clear();
     return listOf(view.list.version + 1, roster);
+  }
+
+  /** The leader has to append an entry if its log ends before this index. */
+  get awaitedIndex(): LogIndex {
+    return this.#upgrade.awaitedIndex;
   }
 
   takeEffects(): readonly ChangeEffect[] {
@@ -193,7 +181,7 @@ export class MemberChanges {
     if (list.roster === undefined && !hello.join) return 'unknown';
     if (!this.mayBeAdded(notice.voter, hello, roster)) return 'removed';
     if (roster.members.length >= MAX_MEMBERS) return 'full';
-    return this.findOldMembers(roster, view)?.outcome === 'oldRelease' ? 'upgradeNeeded' : 'pending';
+    return this.#upgrade.needsOperator(view) ? 'upgradeNeeded' : 'pending';
   }
 
   #serveApplicants(view: LeaderView): Roster | undefined {
@@ -291,9 +279,9 @@ export class MemberChanges {
    * of an older release could not store the configuration, so it does not count.
    */
   protected findSilentVoters(next: Roster, view: LeaderView): Obstacle | undefined {
-    const { elector, replicator, list } = view;
+    const { elector } = view;
     if (view.heartbeats.quorumRound === 0) return WAITING;
-    const knowsFormat = (id: NodeId): boolean => list.roster !== undefined || replicator.progressOf(id)?.format === 2;
+    const knowsFormat = (id: NodeId): boolean => this.#upgrade.knowsFormat(id, view);
     const voters = votersOf(next);
     const ids = voters.filter((id) => id !== elector.settings.id && !(this.hasAnswered(id, view) && knowsFormat(id)));
     return voters.length - ids.length >= quorumSize(voters.length) ? undefined : { outcome: 'unsafe', ids };
@@ -304,34 +292,9 @@ export class MemberChanges {
   }
 
   /** Rule 45: the first configuration of format 2 waits until every member that stays has said that it knows that format. */
-  protected findOldMembers(next: Roster, { list, replicator }: LeaderView): Obstacle | undefined {
-    if (list.roster !== undefined) return undefined;
-    const staying = replicator.configuration.peers.filter((id) => findMember(next, id) !== undefined);
-    const old = staying.filter((id) => replicator.progressOf(id)?.format === 1);
-    if (old.length > 0) return { outcome: 'oldRelease', ids: old };
-    const unknown = staying.filter((id) => replicator.progressOf(id)?.format === undefined);
-    return unknown.length > 0 ? { outcome: 'formatUnknown', ids: unknown } : undefined;
+  protected findOldMembers(next: Roster, view: LeaderView): Obstacle | undefined {
+    return this.#upgrade.findObstacle(next, view);
   }
-}
-
-/** The members of a leader's configuration, with what it knows about them. */
-export function describeMembers({
-  elector,
-  heartbeats,
-  replicator,
-  list,
-  nowMs,
-}: LeaderView): readonly ReplicaMember[] {
-  return rosterOf(list).members.map(({ id, role, address }) => {
-    const isLeader = id === elector.settings.id;
-    if (isLeader) return { id, role, address, isLeader, isActive: true, lastHeardMs: 0, entriesBehind: 0 };
-    const lastHeardMs = heartbeats.lastHeardMs(id, nowMs);
-    const progress = replicator.progressOf(id);
-    const entriesBehind =
-      progress?.storageId === undefined ? undefined : Math.max(0, replicator.commitIndex - progress.matchIndex);
-    const isActive = lastHeardMs !== undefined && !heartbeats.isSilent(id);
-    return { id, role, address, isLeader, isActive, lastHeardMs, entriesBehind };
-  });
 }
 
 function isStaging({ role }: RosterMember): boolean {

@@ -222,7 +222,8 @@ export class EntrySender {
     const follower = this.#progressOf(voter, storageId);
     if (follower === undefined || matchIndex > this.state.log.last.index) return;
     follower.isVoter = isSeated;
-    follower.format = format >= 2 ? 2 : 1;
+    // A late acknowledgement may come from the process before a rollback.
+    if (matchIndex >= follower.matchIndex) follower.format = format >= 2 ? 2 : 1;
     follower.acknowledged(matchIndex, commitIndex);
     const isComplete = matchIndex >= this.lastIndexFor(follower) && commitIndex >= this.state.commitIndex;
     // A follower that is up to date may restart and lose its commit index, and nobody would tell the leader.

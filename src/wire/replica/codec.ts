@@ -44,18 +44,11 @@ function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): Replica
       const { lastTerm, lastIndex, ...part } = message;
       return { ...part, last: { term: lastTerm, index: lastIndex } };
     }
-    case 'changeRequest':
-      checkAddress(message.kind, message.address);
-      return message;
     case 'seatNotice':
       for (const { address } of [message, ...(message.answer?.addresses ?? [])]) checkAddress(message.kind, address);
       return { ...message, voters: message.voters && fromWireList(message.kind, message.voters) };
-    case 'changeAnswer': {
-      const members = message.members.map(({ lastHeardMs, entriesBehind, ...member }) => {
-        return { ...member, lastHeardMs: lastHeardMs?.value, entriesBehind: entriesBehind?.value };
-      });
-      return { ...message, members };
-    }
+    case 'readAnswer':
+      return carriedBy(message) ?? message;
     case 'proposal':
       fillEmptyBatch(message.batch);
       return message;
@@ -64,13 +57,34 @@ function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): Replica
   }
 }
 
+/** A `ReadAnswer` to no request, which carries the messages that release 03c27d7 does not know (rule 45, formats). */
+const CARRIER = Object.freeze({ kind: 'readAnswer', origin: 0, serial: 0, index: 0 } as const);
+
+function carriedBy({
+  changeRequest,
+  changeAnswer,
+}: ReturnType<typeof wire.checkReadAnswer>): ReplicaMessage | undefined {
+  if (changeRequest !== undefined) {
+    checkAddress('changeRequest', changeRequest.address);
+    return { ...changeRequest, kind: 'changeRequest' };
+  }
+  if (changeAnswer === undefined) return undefined;
+  const members = changeAnswer.members.map(({ lastHeardMs, entriesBehind, ...member }) => {
+    return { ...member, lastHeardMs: lastHeardMs?.value, entriesBehind: entriesBehind?.value };
+  });
+  return { ...changeAnswer, kind: 'changeAnswer', members };
+}
+
 /** Most messages have the shape of their schema. */
 function toWire(message: ReplicaMessage): wire.ReplicaMessage {
   if (message.kind === 'snapshotPart') {
     return { ...message, lastTerm: message.last.term, lastIndex: message.last.index };
   }
   if (message.kind === 'seatNotice') return { ...message, voters: message.voters && toWireList(message.voters) };
-  if (message.kind === 'changeAnswer') return { ...message, members: message.members.map(toWireMember) };
+  if (message.kind === 'changeRequest') return { ...CARRIER, changeRequest: message };
+  if (message.kind === 'changeAnswer') {
+    return { ...CARRIER, changeAnswer: { ...message, members: message.members.map(toWireMember) } };
+  }
   if (message.kind !== 'appendRequest') return message;
   const { kind, term, leader, previous, commitIndex, acknowledgedBy } = message;
   const { term: previousTerm, index: previousIndex } = previous;

@@ -397,9 +397,7 @@ export type ReplicaMessage =
   | ({ kind: 'snapshotProgress' } & SnapshotProgress)
   | ({ kind: 'seatNotice' } & SeatNotice)
   | ({ kind: 'readRound' } & ReadRound)
-  | ({ kind: 'readRoundAnswer' } & ReadRoundAnswer)
-  | ({ kind: 'changeRequest' } & ChangeRequest)
-  | ({ kind: 'changeAnswer' } & ChangeAnswer);
+  | ({ kind: 'readRoundAnswer' } & ReadRoundAnswer);
 export type RawReplicaMessage =
   | { kind: 'appendRequest'; fields: RawAppendRequest }
   | { kind: 'acknowledgement'; fields: RawAcknowledgement }
@@ -413,8 +411,6 @@ export type RawReplicaMessage =
   | { kind: 'seatNotice'; fields: RawSeatNotice }
   | { kind: 'readRound'; fields: RawReadRound }
   | { kind: 'readRoundAnswer'; fields: RawReadRoundAnswer }
-  | { kind: 'changeRequest'; fields: RawChangeRequest }
-  | { kind: 'changeAnswer'; fields: RawChangeAnswer }
   | { kind: undefined };
 export function writeReplicaMessage(w: WireWriter, m: ReplicaMessage): WireWriter {
   if (m.kind === 'appendRequest') writeAppendRequest(w.begin(10), m).ldelim();
@@ -429,8 +425,6 @@ export function writeReplicaMessage(w: WireWriter, m: ReplicaMessage): WireWrite
   else if (m.kind === 'seatNotice') writeSeatNotice(w.begin(82), m).ldelim();
   else if (m.kind === 'readRound') writeReadRound(w.begin(114), m).ldelim();
   else if (m.kind === 'readRoundAnswer') writeReadRoundAnswer(w.begin(122), m).ldelim();
-  else if (m.kind === 'changeRequest') writeChangeRequest(w.begin(130), m).ldelim();
-  else if (m.kind === 'changeAnswer') writeChangeAnswer(w.begin(138), m).ldelim();
   return w;
 }
 export function readReplicaMessage(r: WireReader, m?: RawReplicaMessage): RawReplicaMessage {
@@ -449,8 +443,6 @@ export function readReplicaMessage(r: WireReader, m?: RawReplicaMessage): RawRep
     else if (tag === 82) m = { kind: 'seatNotice', fields: r.nested(readSeatNotice, m.kind === 'seatNotice' ? m.fields : undefined) };
     else if (tag === 114) m = { kind: 'readRound', fields: r.nested(readReadRound, m.kind === 'readRound' ? m.fields : undefined) };
     else if (tag === 122) m = { kind: 'readRoundAnswer', fields: r.nested(readReadRoundAnswer, m.kind === 'readRoundAnswer' ? m.fields : undefined) };
-    else if (tag === 130) m = { kind: 'changeRequest', fields: r.nested(readChangeRequest, m.kind === 'changeRequest' ? m.fields : undefined) };
-    else if (tag === 138) m = { kind: 'changeAnswer', fields: r.nested(readChangeAnswer, m.kind === 'changeAnswer' ? m.fields : undefined) };
     else r.skipField(tag);
   }
   return m;
@@ -468,8 +460,6 @@ export function checkReplicaMessage(what: string, m: RawReplicaMessage) {
   if (m.kind === 'seatNotice') return checkSeatNotice(m.kind, m.fields);
   if (m.kind === 'readRound') return checkReadRound(m.kind, m.fields);
   if (m.kind === 'readRoundAnswer') return checkReadRoundAnswer(m.kind, m.fields);
-  if (m.kind === 'changeRequest') return checkChangeRequest(m.kind, m.fields);
-  if (m.kind === 'changeAnswer') return checkChangeAnswer(m.kind, m.fields);
   return refuse(what, 'Message', undefined, 'a message of a kind that this version knows');
 }
 
@@ -818,7 +808,7 @@ export function readChangeRequest(r: WireReader, m?: RawChangeRequest): RawChang
 }
 export function checkChangeRequest(what: string, m: RawChangeRequest) {
   return {
-    kind: 'changeRequest' as const, from: readId(what, 'From', m.from), origin: readInteger(what, 'Origin', m.origin),
+    from: readId(what, 'From', m.from), origin: readInteger(what, 'Origin', m.origin),
     serial: readInteger(what, 'Serial', m.serial), version: readInteger(what, 'Version', m.version),
     action: readEnum(what, 'Action', m.action, ACTIONS), ids: m.ids.map((each) => readId(what, 'Ids', each)),
     role: readEnum(what, 'Role', m.role, ROLES), address: m.address ? m.address : undefined,
@@ -858,9 +848,9 @@ export function readChangeAnswer(r: WireReader, m?: RawChangeAnswer): RawChangeA
 }
 export function checkChangeAnswer(what: string, m: RawChangeAnswer) {
   return {
-    kind: 'changeAnswer' as const, origin: readInteger(what, 'Origin', m.origin),
-    serial: readInteger(what, 'Serial', m.serial), outcome: readEnum(what, 'Outcome', m.outcome, OUTCOMES),
-    version: readInteger(what, 'Version', m.version), ids: m.ids.map((each) => readId(what, 'Ids', each)),
+    origin: readInteger(what, 'Origin', m.origin), serial: readInteger(what, 'Serial', m.serial),
+    outcome: readEnum(what, 'Outcome', m.outcome, OUTCOMES), version: readInteger(what, 'Version', m.version),
+    ids: m.ids.map((each) => readId(what, 'Ids', each)),
     members: m.members.map((each) => checkMemberReport(what, each)),
   };
 }
@@ -1063,25 +1053,33 @@ export function checkReadRoundAnswer(what: string, m: RawReadRoundAnswer) {
   };
 }
 
-export interface ReadAnswer { origin: number; serial: number; index: number; comparison?: Comparison | undefined }
+export interface ReadAnswer {
+  origin: number; serial: number; index: number; comparison?: Comparison | undefined;
+  changeRequest?: ChangeRequest | undefined; changeAnswer?: ChangeAnswer | undefined;
+}
 export interface RawReadAnswer {
   origin: WireInteger; serial: WireInteger; index: WireInteger; comparison: RawComparison | undefined;
+  changeRequest: RawChangeRequest | undefined; changeAnswer: RawChangeAnswer | undefined;
 }
 export function writeReadAnswer(w: WireWriter, m: ReadAnswer): WireWriter {
   if (m.origin) w.tag(8).integer(m.origin);
   if (m.serial) w.tag(16).integer(m.serial);
   if (m.index) w.tag(24).integer(m.index);
   if (m.comparison) writeComparison(w.begin(34), m.comparison).ldelim();
+  if (m.changeRequest) writeChangeRequest(w.begin(42), m.changeRequest).ldelim();
+  if (m.changeAnswer) writeChangeAnswer(w.begin(50), m.changeAnswer).ldelim();
   return w;
 }
 export function readReadAnswer(r: WireReader, m?: RawReadAnswer): RawReadAnswer {
-  m ??= { origin: 0, serial: 0, index: 0, comparison: undefined };
+  m ??= { origin: 0, serial: 0, index: 0, comparison: undefined, changeRequest: undefined, changeAnswer: undefined };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.origin = r.integer();
     else if (tag === 16) m.serial = r.integer();
     else if (tag === 24) m.index = r.integer();
     else if (tag === 34) m.comparison = r.nested(readComparison, m.comparison);
+    else if (tag === 42) m.changeRequest = r.nested(readChangeRequest, m.changeRequest);
+    else if (tag === 50) m.changeAnswer = r.nested(readChangeAnswer, m.changeAnswer);
     else r.skipField(tag);
   }
   return m;
@@ -1091,6 +1089,8 @@ export function checkReadAnswer(what: string, m: RawReadAnswer) {
     kind: 'readAnswer' as const, origin: readInteger(what, 'Origin', m.origin),
     serial: readInteger(what, 'Serial', m.serial), index: readInteger(what, 'Index', m.index),
     ...(m.comparison ? { comparison: checkComparison(what, m.comparison) } : undefined),
+    ...(m.changeRequest ? { changeRequest: checkChangeRequest(what, m.changeRequest) } : undefined),
+    ...(m.changeAnswer ? { changeAnswer: checkChangeAnswer(what, m.changeAnswer) } : undefined),
   };
 }
 

@@ -1,4 +1,5 @@
 // Configurations of format 2, and the messages about members (docs/internals/replication.md, rule 45, formats).
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { listOf } from '../../../src/core/membership/roster.js';
@@ -12,9 +13,10 @@ const VOTER = { id: a, storageId: 1, role: 'voter', address: 'http://a' } as con
 const LEARNER = { id: b, storageId: 0, role: 'learner', address: undefined } as const;
 const ROSTER = { clusterId: 2 ** 48 - 1, recoveredAtMs: 5, members: [VOTER, LEARNER], removed: [c], isChanged: true };
 const NOTICE = { kind: 'seatNotice', voter: a, storageId: 1, voters: listOf(7, ROSTER), format: 2 } as const;
+const FIELDS_OF_03C27D7 = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 14, 15];
 const ID = { origin: 3, serial: 4, version: 7, clusterId: 9 };
 
-test.each<ReplicaMessage>([
+const MESSAGES: readonly ReplicaMessage[] = [
   { ...NOTICE, hello: { incarnation: 1, toldVersion: 2, role: 'learner', join: true, rejoin: false, wasMember: true } },
   {
     ...NOTICE,
@@ -36,8 +38,21 @@ test.each<ReplicaMessage>([
       },
     ],
   },
-])('a $kind is read as it was written', (message) => {
+];
+
+test.each(MESSAGES)('a $kind is read as it was written', (message) => {
   expect(decodeReplicaMessage(encodeReplicaMessage(message))).toEqual(message);
+});
+
+// The receiver may be rolled back while a message is in flight, whatever it has announced (replica seed 1238).
+test.each(MESSAGES)('a $kind travels as a kind of message that release 03c27d7 knows', (message) => {
+  expect(FIELDS_OF_03C27D7).toContain((encodeReplicaMessage(message)[0] ?? 0) >> 3);
+});
+
+test('the schema has no kind of message that release 03c27d7 would report as malformed', () => {
+  const schema = readFileSync(new URL('../../../proto/replica.proto', import.meta.url), 'utf8');
+  const [kinds = ''] = /oneof Message \{[^}]*/.exec(schema) ?? [];
+  expect([...kinds.matchAll(/= (\d+);/g)].map(([, field]) => Number(field))).toEqual(FIELDS_OF_03C27D7);
 });
 
 test('a reader that skips the roster finds one seat without an id, which release 03c27d7 refuses', () => {
