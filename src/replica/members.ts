@@ -2,10 +2,11 @@ import { GraftError } from '../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { checkOptions, invalidOption, type OptionTable, oneOf } from '../base/options.js';
 import type { ReplicaMember } from '../base/states.js';
-import type { ChangeAnswer, ChangeRequest, MemberChange } from '../core/membership/messages.js';
+import { type ChangeAnswer, type ChangeRequest, isFinal, type MemberChange } from '../core/membership/messages.js';
 import { MAX_MEMBERS } from '../core/membership/roster.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
+import { tooDistantText } from '../core/raft/round-trips.js';
 import { instantOf } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { ABORT_SIGNAL, checkWaiting, type Waiting } from '../runtime/timeouts.js';
@@ -139,8 +140,7 @@ export class MemberRequests implements ReplicaMembers {
     if (outcome === 'stale' && version !== call.version) {
       call.version = version;
       this.#requests.retryAll();
-    } else if (!['stale', 'waiting', 'unsafe', 'formatUnknown'].includes(outcome))
-      this.#requests.settle(answer, answer);
+    } else if (outcome !== 'stale' && isFinal(outcome)) this.#requests.settle(answer, answer);
   }
 
   leaderChanged(): void {
@@ -208,6 +208,8 @@ function errorFor({ outcome, ids }: ChangeAnswer, change: MemberChange, timeoutM
       const text = `cannot ${what}: the remaining voters would have no quorum without ${named}, which did not answer`;
       return new GraftError('UNSAFE_CHANGE', `${text} for ${timeoutMs} ms. Start or remove ${named} first`);
     }
+    case 'tooDistant':
+      return new GraftError('UNSAFE_CHANGE', `cannot ${what}: ${tooDistantText(ids)}`);
     case 'lastVoter':
       return new GraftError('UNSAFE_CHANGE', `cannot ${what}: no voter would remain. Add another one first`);
     case 'unknownMember':

@@ -260,6 +260,9 @@ export class Elector {
       case 'seats':
         this.#onSeats(input.seats, input);
         break;
+      case 'pauseRenewal':
+        this.#election.leaderState?.pauseRenewal(input.untilMs);
+        break;
       case 'close':
         this.#onClose(input);
         break;

@@ -45,5 +45,7 @@ export type Input = InputContext &
     | { readonly kind: 'canLead'; readonly canLead: boolean }
     /** A replica has started, or has learned of a new configuration (rule 22, lost disk). */
     | { readonly kind: 'seats'; readonly seats: Seats }
+    /** A leader is to renew its lease no earlier than this, or than its next configuration (rule 35). */
+    | { readonly kind: 'pauseRenewal'; readonly untilMs: number }
     | { readonly kind: 'close' }
   );

@@ -1,4 +1,4 @@
-import type { Instant } from '../../base/instants.js';
+import { type Instant, isPast } from '../../base/instants.js';
 import { SentRounds } from '../../base/lease.js';
 import type { HeartbeatResponse, Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
@@ -28,6 +28,7 @@ export class LeaderState {
   #isQuorumAlone: boolean;
   /** The voters that granted a lease with their vote, if the first lease came from the election. */
   #grantors: readonly NodeId[] = [];
+  #pausedUntilMs: number | undefined;
 
   constructor(settings: Settings, electorate: Electorate) {
     this.#settings = settings;
@@ -46,6 +47,7 @@ export class LeaderState {
     const own = this.#settings.id;
     this.#electorate = electorate;
     this.#isQuorumAlone = electorate.isQuorum([own]);
+    this.#pausedUntilMs = undefined;
     this.#grantors = this.#grantors.filter((id) => electorate.includes(id));
     this.peers = members
       .filter(({ id }) => id !== own)
@@ -56,6 +58,11 @@ export class LeaderState {
         peer.storageId = storageId;
         return peer;
       });
+  }
+
+  /** Keeps the lease on its current heartbeat, so that distant members have time to answer that one (rule 35). */
+  pauseRenewal(untilMs: number): void {
+    this.#pausedUntilMs = untilMs;
   }
 
   /** The latest round that a member has acknowledged; 0 for none. */
@@ -185,9 +192,10 @@ export class LeaderState {
 
   /**
    * Extends the lease to `leaseMs` after the *send* time of the latest heartbeat acknowledged by a quorum (rule 8,
-   * lease). `_at` is for mutants that override this method.
+   * lease).
    */
-  protected extendLease(_at: Instant): void {
+  protected extendLease({ nowMs }: Instant): void {
+    if (!isPast(this.#pausedUntilMs, nowMs)) return;
     const round = this.#newestQuorumRound();
     if (round > this.quorumRound) this.#countFrom(round);
   }

@@ -59,9 +59,16 @@ export type ChangeOutcome =
   | 'waiting'
   /** The change waits for members that are silent (rule 35). */
   | 'unsafe'
+  /** The change waits for members whose round trip is too long for the lease (rule 35). */
+  | 'tooDistant'
   /** The change waits for members that have not said whether they know format 2 (rule 45). */
   | 'formatUnknown'
   | ChangeRefusal;
+
+/** Whether a request with this outcome is over. Otherwise its sender repeats it. */
+export function isFinal(outcome: ChangeOutcome): boolean {
+  return outcome !== 'waiting' && outcome !== 'unsafe' && outcome !== 'tooDistant' && outcome !== 'formatUnknown';
+}
 
 export interface ChangeAnswer {
   readonly kind: 'changeAnswer';

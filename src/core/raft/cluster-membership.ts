@@ -96,7 +96,10 @@ export class ClusterMembership {
 
   /** Takes note of an election message of this cluster. */
   onElectionMessage(message: Message, at: Instant): void {
-    if (message.kind === 'heartbeatResponse') this.#changes?.onHeartbeatResponse(message);
+    if (message.kind === 'heartbeatResponse') {
+      const view = this.#leaderView(at);
+      if (view !== undefined) this.#changes?.onHeartbeatResponse(message, view);
+    }
     if (message.kind === 'heartbeat' && message.format !== undefined) {
       this.#termWithRoles = Math.max(this.#termWithRoles ?? 0, message.term);
       if (message.format >= 2 && !this.#state.hasCluster) this.onForeign(message, at);
@@ -221,8 +224,11 @@ export class ClusterMembership {
 
   /** Brings about what a change waits for. */
   #prepareChange(changes: MemberChanges, { replicator }: LeaderView, at: Instant): void {
+    const { nowMs, wallMs } = at;
+    const untilMs = changes.pausesRenewalUntilMs;
+    if (untilMs !== undefined) this.#state.stepElector({ kind: 'pauseRenewal', untilMs, nowMs, wallMs });
     if (replicator.position.index >= changes.awaitedIndex) return;
-    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
+    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs }, at);
   }
 
   #leaderView(at: Instant): LeaderView | undefined {

@@ -2,7 +2,13 @@ import type { HeartbeatResponse, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import { memberAt } from '../membership/configuration.js';
-import type { ChangeAnswer, ChangeRequest, Hello, HelloVerdict } from '../membership/messages.js';
+import {
+  type ChangeAnswer,
+  type ChangeRequest,
+  type Hello,
+  type HelloVerdict,
+  isFinal,
+} from '../membership/messages.js';
 import { planChange } from '../membership/plan-change.js';
 import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.js';
 import type { Roster, RosterMember, SeatList } from '../membership/seats.js';
@@ -10,11 +16,13 @@ import type { LogIndex } from '../replication/log.js';
 import type { SeatNotice } from '../replication/messages.js';
 import { FormatUpgrade } from './format-upgrade.js';
 import { describeMembers, type LeaderView, type Obstacle } from './leader-view.js';
+import { RoundTrips, tooDistantText } from './round-trips.js';
 
 export type ChangeEffect =
   | { readonly kind: 'answerChange'; readonly to: NodeId; readonly message: ChangeAnswer }
   /** This leader is to be removed or demoted. Drain its work, and transfer leadership to `to` (rule 39, removal). */
-  | { readonly kind: 'handOver'; readonly to: NodeId };
+  | { readonly kind: 'handOver'; readonly to: NodeId }
+  | { readonly kind: 'report'; readonly code: 'UNSAFE_CHANGE'; readonly text: string };
 
 interface PendingChange {
   readonly request: ChangeRequest;
@@ -53,6 +61,11 @@ export class MemberChanges {
   /** For each member that is catching up: the commit index that it has to reach, and since when. */
   readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
   readonly #upgrade = new FormatUpgrade();
+  readonly #roundTrips = new RoundTrips();
+  /** The staging members that were reported as too distant for a vote. */
+  readonly #tooDistant = new Set<NodeId>();
+  /** Until when the leader should not renew its lease, as of the last {@link next}. */
+  pausesRenewalUntilMs: number | undefined;
   #handOverAtMs = Number.NEGATIVE_INFINITY;
   #effects: ChangeEffect[] = [];
 
@@ -82,9 +95,12 @@ export class MemberChanges {
     return verdict;
   }
 
-  onHeartbeatResponse({ term, voter, storageId, round }: HeartbeatResponse): void {
+  onHeartbeatResponse({ term, voter, storageId, round }: HeartbeatResponse, view: LeaderView): void {
+    if (term !== this.term || storageId === undefined) return;
+    const isListed = memberAt(view.list, { voter, storageId }) !== undefined;
+    if (isListed && round > view.heartbeats.roundOf(voter)) this.#roundTrips.record(voter, round, view);
     const applicant = this.#applicants.get(voter);
-    if (term !== this.term || applicant === undefined || applicant.notice.storageId !== storageId) return;
+    if (applicant?.notice.storageId !== storageId) return;
     applicant.round = Math.max(applicant.round, round);
   }
 
@@ -96,12 +112,17 @@ export class MemberChanges {
   /** Answers the requests, and returns the configuration to append now, if any. */
   next(view: LeaderView): SeatList | undefined {
     const mayChange = this.mayChange(view);
+    this.pausesRenewalUntilMs = undefined;
     const roster =
       this.#serveRequests(view, mayChange) ??
       (mayChange ? (this.#serveApplicants(view) ?? this.#promote(view)) : undefined);
     if (roster === undefined) return undefined;
     // A catch-up that begins once this configuration is committed includes it.
     this.#catchUps.clear();
+    for (const id of roster.removed) {
+      this.#roundTrips.forget(id);
+      this.#tooDistant.delete(id);
+    }
     return listOf(view.list.version + 1, roster);
   }
 
@@ -131,11 +152,10 @@ export class MemberChanges {
         pending.version += 1;
       }
       const { outcome, ids } = 'members' in step ? WAITING : step;
-      const isFinal = outcome !== 'waiting' && outcome !== 'unsafe' && outcome !== 'formatUnknown';
-      if (isFinal) this.#requests.delete(key);
+      if (isFinal(outcome)) this.#requests.delete(key);
       else if (!pending.isAnswerDue) continue;
       pending.isAnswerDue = false;
-      const members = action === 'list' && isFinal ? describeMembers(view) : [];
+      const members = action === 'list' && isFinal(outcome) ? describeMembers(view) : [];
       const { version } = view.list;
       const message = { kind: 'changeAnswer', origin, serial, outcome, version, ids, members } as const;
       this.#effects.push({ kind: 'answerChange', to: from, message });
@@ -152,7 +172,10 @@ export class MemberChanges {
     const ids = [...new Set(request.ids)].sort((one, other) => rank(one) - rank(other));
     const plan = planChange(rosterOf(list), { ...request, ids });
     if (plan.kind === 'done') return { outcome: 'done', ids: [] };
-    if (plan.kind === 'waiting') return { outcome: 'waiting', ids: plan.ids };
+    if (plan.kind === 'waiting') {
+      const isTooDistant = plan.ids.some((id) => this.#tooDistant.has(id) && this.#roundTrips.isTooDistant(id, view));
+      return { outcome: isTooDistant ? 'tooDistant' : 'waiting', ids: plan.ids };
+    }
     if (!this.isBasedOn(version, list)) return { outcome: 'stale', ids: [] };
     if (plan.kind === 'refused') return { outcome: plan.reason, ids: plan.ids };
     const { next, final } = plan;
@@ -218,12 +241,22 @@ export class MemberChanges {
   #promote(view: LeaderView): Roster | undefined {
     const { list, heartbeats, nowMs } = view;
     for (const member of list.roster?.members.filter(isStaging) ?? []) {
+      const { id } = member;
+      const hasCaughtUp = this.hasCaughtUp(member, view);
       // A distant member may never answer a heartbeat before a quorum has answered the next one.
-      if (!this.hasCaughtUp(member, view) || !heartbeats.isRecent(heartbeats.roundOf(member.id), nowMs)) continue;
+      const isAlive = heartbeats.isRecent(heartbeats.roundOf(id), nowMs);
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
-      if (this.findSilentVoters(next, view) === undefined) return next;
+      if (hasCaughtUp && isAlive && this.findSilentVoters(next, view) === undefined) return next;
+      if (hasCaughtUp || !isAlive) this.#reportIfTooDistant(id, view);
     }
     return undefined;
+  }
+
+  /** Nobody waits for an automatic promotion, so no call could fail in its place. */
+  #reportIfTooDistant(id: NodeId, view: LeaderView): void {
+    if (this.#tooDistant.has(id) || !this.#roundTrips.isTooDistant(id, view)) return;
+    this.#tooDistant.add(id);
+    this.#effects.push({ kind: 'report', code: 'UNSAFE_CHANGE', text: `${id} stays staging: ${tooDistantText([id])}` });
   }
 
   // ---------------------------------------------------------------- the conditions
@@ -284,7 +317,13 @@ export class MemberChanges {
     const knowsFormat = (id: NodeId): boolean => this.#upgrade.knowsFormat(id, view);
     const voters = votersOf(next);
     const ids = voters.filter((id) => id !== elector.settings.id && !(this.hasAnswered(id, view) && knowsFormat(id)));
-    return voters.length - ids.length >= quorumSize(voters.length) ? undefined : { outcome: 'unsafe', ids };
+    const missing = quorumSize(voters.length) - (voters.length - ids.length);
+    if (missing <= 0) return undefined;
+    const late = ids.filter((id) => knowsFormat(id) && this.#roundTrips.needsPause(id, view));
+    if (late.length >= missing) this.pausesRenewalUntilMs = this.#roundTrips.pauseEndMs(view);
+    const distant = ids.filter((id) => this.#roundTrips.isTooDistant(id, view));
+    const isDistanceAlone = late.length < missing && late.length + distant.length >= missing;
+    return isDistanceAlone ? { outcome: 'tooDistant', ids: distant } : { outcome: 'unsafe', ids };
   }
 
   protected hasAnswered(id: NodeId, { heartbeats }: LeaderView): boolean {

@@ -14,7 +14,7 @@ import type { ChangeEffect } from './member-changes.js';
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &
   (
-    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' }>
+    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' }>
     | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }

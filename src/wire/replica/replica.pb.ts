@@ -9,7 +9,7 @@ export const VERDICTS = ['unknown', 'pending', 'listed', 'removed', 'full', 'upg
 
 export const ACTIONS = ['list', 'add', 'update', 'promote', 'demote', 'remove'] as const;
 
-export const OUTCOMES = ['waiting', 'done', 'stale', 'unsafe', 'formatUnknown', 'unknownMember', 'lastVoter', 'tooManyMembers', 'otherRole', 'oldRelease'] as const;
+export const OUTCOMES = ['waiting', 'done', 'stale', 'unsafe', 'formatUnknown', 'unknownMember', 'lastVoter', 'tooManyMembers', 'otherRole', 'oldRelease', 'tooDistant'] as const;
 
 export interface LogWrite { storageId: number; records: readonly LogRecord[] }
 export interface RawLogWrite { storageId: WireInteger; records: RawLogRecord[] }
