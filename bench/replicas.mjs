@@ -19,7 +19,7 @@ const CRUDE = ['ceiling', 'floor'];
 const IN_NODE = ['ours', ...CRUDE];
 /** For each number of outstanding proposals, the least ratio of our commits to those of another system. */
 const AIMS = {
-  1: { etcd: 1 },
+  1: { etcd: 1, wal: 0.9 },
   16: {},
   256: { etcd: 5, jetstream: 5, boltdb: 2.5, wal: 1 },
   2048: {},

@@ -7,6 +7,7 @@ import { durableVote } from './durable-vote.mjs';
 import { failover3, failover5, failoverFast } from './failover.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
+import { kv } from './kv.mjs';
 import { membership } from './membership.mjs';
 import { model } from './model.mjs';
 import { pairs } from './pairs.mjs';
@@ -37,6 +38,7 @@ export const BENCHMARKS = [
   jetstream,
   shards,
   balance,
+  kv,
   replicas,
   replicaPairs,
   replicaRestart,

@@ -25,9 +25,9 @@ export async function eventually(attempt) {
   }
 }
 
-const urlOf = (port) => `http://127.0.0.1:${port}`;
+export const urlOf = (port) => `http://127.0.0.1:${port}`;
 
-class Cluster {
+export class Cluster {
   /** The running voters, by id. */
   members = new Map();
   /** The commands that an operator has had to give. Repeating one that was refused does not count. */
@@ -110,7 +110,7 @@ export class GraftCluster extends Cluster {
 const base64 = (text) => Buffer.from(text).toString('base64');
 
 /** etcd's JSON gateway. Calling it for `member add` and `promote` spares etcd the start of etcdctl. */
-class EtcdStore extends HttpClient {
+export class EtcdStore extends HttpClient {
   async call(port, path, body = {}) {
     const text = await this.send('POST', port, `/v3/${path}`, JSON.stringify(body));
     if (text === undefined) throw new Error(`${path}: 404`);
