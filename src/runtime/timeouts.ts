@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { GraftError } from '../base/errors.js';
 import { MAX_TIMER_MS } from '../base/instants.js';
 import { describe } from '../base/names.js';
@@ -66,13 +67,14 @@ export function checkWaiting(
 
 /**
  * Calls `listener` when `signal` aborts. Any number of callers may share one signal: Node warns of a leak at eleven
- * listeners, so each caller listens to a derived signal.
+ * listeners, so all but the first listen to a derived signal. That costs more than the rest of a replicated read.
  * @returns a function that removes the listener.
  */
 export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal === undefined) return () => undefined;
   // `AbortSignal.any` accepts only Node's own signals.
-  const own = signal instanceof AbortSignal ? AbortSignal.any([signal]) : signal;
+  const isShared = signal instanceof AbortSignal && getEventListeners(signal, 'abort').length > 0;
+  const own = isShared ? AbortSignal.any([signal]) : signal;
   own.addEventListener('abort', listener, { once: true });
   return () => own.removeEventListener('abort', listener);
 }

@@ -77,6 +77,7 @@ function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[
  * value.
  */
 function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefixes' | 'isStale'> {
+  if (search === '') return { prefixes: [''], isStale: false };
   const query = new URLSearchParams(search);
   const unknown = [...query.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { answerJson, callerOf } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import { PeerAuthentication } from '../../transport/peers/authentication.js';
@@ -30,6 +31,7 @@ export class KvServer implements AsyncDisposable {
   readonly #listener: HttpListener;
   readonly #access: KvAccess;
   readonly #limits: typeof KV_LIMITS;
+  readonly #disconnects = new WeakMap<Socket, AbortSignal>();
   #routes: KvRoutes | undefined;
 
   /**
@@ -72,10 +74,9 @@ export class KvServer implements AsyncDisposable {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const over = new AbortController();
-    response.once('close', () => {
-      over.abort();
-      if (!this.#listener.isListening) request.socket.end();
+    const { socket } = request;
+    response.on('close', () => {
+      if (!this.#listener.isListening) socket.end();
     });
     response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
     this.#access.check(request);
@@ -86,8 +87,25 @@ export class KvServer implements AsyncDisposable {
     request.resume();
     if (this.#routes === undefined)
       throw new KvError('NODE_CLOSED', 'this node is starting or shutting down: use another one');
-    await this.#routes.answer(parsed, response, over.signal);
+    const isStream = parsed.kind === 'list' || parsed.kind === 'changes';
+    await this.#routes.answer(parsed, response, isStream ? abortsOnClose(response) : this.#disconnectOf(socket));
   }
+
+  /** The requests of a connection share a signal. Creating and aborting one for each would cost more than the request. */
+  #disconnectOf(socket: Socket): AbortSignal {
+    const known = this.#disconnects.get(socket);
+    if (known !== undefined) return known;
+    const signal = abortsOnClose(socket);
+    this.#disconnects.set(socket, signal);
+    return signal;
+  }
+}
+
+function abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
+  if (stream.destroyed) return AbortSignal.abort();
+  const closed = new AbortController();
+  stream.once('close', () => closed.abort());
+  return closed.signal;
 }
 
 function sendError(request: IncomingMessage, response: ServerResponse, { code, message, headers }: KvError): void {

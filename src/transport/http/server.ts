@@ -98,9 +98,10 @@ function rejectionFor({ code = '' }: NodeJS.ErrnoException): RequestRejection | 
 
 /** Responds with JSON and a final newline, for use from a shell. */
 export function answerJson(response: ServerResponse, value: object, status = 200): void {
-  response
-    .writeHead(status, { 'content-type': JSON_TYPE, 'cache-control': 'no-store' })
-    .end(`${JSON.stringify(value)}\n`);
+  const body = `${JSON.stringify(value)}\n`;
+  // Without a length, Node.js would frame the body as chunks, in several writes.
+  const headers = { 'content-type': JSON_TYPE, 'content-length': Buffer.byteLength(body), 'cache-control': 'no-store' };
+  response.writeHead(status, headers).end(body);
 }
 
 export interface HttpRejection extends Denial<RequestRejection> {
