@@ -3,8 +3,8 @@ import type { Incarnation } from '../base/messages.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { Proposal, ReadRequest, RequestId } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
-import { onAbort } from '../runtime/timeouts.js';
 import type { ApplyQueue } from './apply-queue.js';
+import { Callers } from './callers.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 /** What proposals and reads need from their replica. */
@@ -28,8 +28,11 @@ export interface RequestKind<Request> {
   readonly retryAfterMs: number;
   /** The error code when a leader may have received the request, and no response came. */
   readonly unansweredCode: 'OUTCOME_UNKNOWN' | 'NO_ANSWER';
-  /** Gets the request to the leader, which may be this replica. */
-  deliver(request: Request): Delivery;
+  /**
+   * Gets the request to the leader, which may be this replica.
+   * @param isRetry whether a leader may have received it before.
+   */
+  deliver(request: Request, isRetry: boolean): Delivery;
 }
 
 interface PendingRequest<Request, Response> {
@@ -68,23 +71,37 @@ export class LeaderRequests<Request, Response> {
     this.#kind = kind;
   }
 
+  /** Whether no request is pending. */
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
+  }
+
   /**
    * @throws GraftError `NO_LEADER` when nobody led until the timeout; {@link RequestKind.unansweredCode}; the reason for
    *   which the request was rejected; `NODE_CLOSED`; the reason of `signal` when that aborts.
    */
   send(create: (id: RequestId) => Request, signal: AbortSignal | undefined): Promise<Response> {
     if (signal?.aborted) return Promise.reject(signal.reason);
+    const callers = new Callers<Response>();
+    const response = callers.add(signal);
+    callers.follow(this.sendShared(create, callers));
+    return response;
+  }
+
+  /** Like {@link send}, for a request that several calls wait for. It is given up when all of them have been aborted. */
+  sendShared(create: (id: RequestId) => Request, callers: Pick<Callers<unknown>, 'onAbandoned'>): Promise<Response> {
     this.#serial += 1;
     const serial = this.#serial;
     const sinceMs = this.#deps.clock.nowMs();
     const request = create({ origin: this.#deps.origin, serial });
-    const response = new Promise<Response>((resolve, reject) => {
+    // Every caller has been rejected by then, so none sees this reason.
+    callers.onAbandoned = () => this.#fail(serial, undefined);
+    return new Promise<Response>((resolve, reject) => {
       const pending = { serial, request, resolve, reject, sinceMs, sentAtMs: Number.NEGATIVE_INFINITY, deliveries: 0 };
       this.#pending.set(serial, pending);
       this.#deliver(pending, sinceMs);
       this.#arm();
     });
-    return signal === undefined ? response : response.finally(onAbort(signal, () => this.#fail(serial, signal.reason)));
   }
 
   /** Resolves the request `id`, if it belongs to this process and is still pending. */
@@ -121,7 +138,7 @@ export class LeaderRequests<Request, Response> {
   }
 
   #deliver(pending: PendingRequest<Request, Response>, nowMs: number): void {
-    const delivery = this.#kind.deliver(pending.request);
+    const delivery = this.#kind.deliver(pending.request, pending.deliveries > 0);
     if (delivery === 'sent') {
       pending.deliveries += 1;
       pending.sentAtMs = nowMs;

@@ -1,16 +1,18 @@
 import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
+import type { NodeId } from '../base/names.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/recent-proposals.js';
-import { instantOf } from '../runtime/clock.js';
+import { instantOf, type Timer } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
+import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
-import type { AppliedProposal, CommandOutcome, ProposalOutcome } from './replicated-state.js';
+import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 
 export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
@@ -20,12 +22,18 @@ export interface ProposalDeps extends RequestDeps {
   readonly forward: boolean;
 }
 
-/** Commands that will share a proposal, and their callers. */
-interface OpenBatch<Result> {
-  readonly signal: AbortSignal | undefined;
-  readonly commands: Uint8Array[];
-  readonly callers: { readonly resolve: (result: Result) => void; readonly reject: (error: unknown) => void }[];
+/** Commands that share a proposal, and their callers in the same order. */
+interface Batch<Result> {
+  commands: Uint8Array[];
+  readonly callers: Callers<Result>;
   freeBytes: number;
+  /** What its commands have added to the pending bytes. */
+  pendingBytes: number;
+}
+
+interface OwnProposal<Result> extends RequestId {
+  readonly appliedIndex: LogIndex;
+  readonly batch: Batch<Result>;
 }
 
 /** The callers of a batch wait until its last command is applied, so batches are kept small. */
@@ -46,9 +54,12 @@ const PENDING_COMMAND_BYTES = 512;
  */
 export class Proposals<Result> {
   readonly #deps: ProposalDeps;
-  readonly #requests: LeaderRequests<Proposal, ProposalOutcome<Result>>;
+  readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
-  #batch: OpenBatch<Result> | undefined;
+  /** The batches that wait for {@link #flush}, in order. The last one is open. */
+  #unsent: Batch<Result>[] = [];
+  #isFlushQueued = false;
+  #turn: Timer | undefined;
   #pendingBytes = 0;
   #isClosed = false;
 
@@ -59,19 +70,20 @@ export class Proposals<Result> {
       name: 'proposal',
       retryAfterMs: 500,
       unansweredCode: 'OUTCOME_UNKNOWN',
-      deliver: (proposal) => this.#deliver(proposal),
+      deliver: (proposal, isRetry) => this.#deliverOwn(proposal, isRetry),
     });
   }
 
   /**
    * Resolves with the command's result when this replica has applied it. Rejects with the error of `apply`; as
-   * {@link LeaderRequests.send}; with `BUSY` when too many commands are pending, or this one came too late to be applied.
+   * {@link LeaderRequests.send}; with `BUSY` when too many commands are pending, or this one came too late to be applied;
+   * with the reason of `signal` when that aborts.
    */
   propose(command: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
-    const open = this.#batch;
+    const open = this.#unsent.at(-1);
     const bytes = command.length + COMMAND_FRAME_BYTES;
     // The open batch fits into a message, so most commands skip the slow call into the driver.
-    const fits = open !== undefined && bytes <= open.freeBytes;
+    const fits = open !== undefined && bytes <= open.freeBytes && open.commands.length < MAX_BATCH_COMMANDS;
     if (!fits) {
       const { maxDataBytes } = this.#deps.channel;
       if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
@@ -79,13 +91,14 @@ export class Proposals<Result> {
     if (this.#pendingBytes >= MAX_PENDING_BYTES) {
       return Promise.reject(busy('too many proposals of this replica are pending'));
     }
-    this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
-    // A signal aborts a whole proposal, so commands with different signals cannot share one.
-    const batch = fits && open.signal === signal ? open : this.#openBatch(signal);
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    const batch = fits ? open : this.#openBatch();
     batch.commands.push(command);
     batch.freeBytes -= bytes;
-    if (batch.commands.length === MAX_BATCH_COMMANDS) this.#batch = undefined;
-    return new Promise((resolve, reject) => batch.callers.push({ resolve, reject }));
+    batch.pendingBytes += command.length + PENDING_COMMAND_BYTES;
+    this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
+    if (batch.commands.length === MAX_BATCH_COMMANDS) this.#scheduleFlush({ isUrgent: true });
+    return batch.callers.add(signal);
   }
 
   receive(message: Proposal | ProposalRefusal): void {
@@ -116,56 +129,68 @@ export class Proposals<Result> {
 
   close(): void {
     this.#isClosed = true;
+    this.#flush();
     this.#requests.close();
   }
 
-  /** The batch is proposed in a microtask, so no timer delays a single command. */
-  #openBatch(signal: AbortSignal | undefined): OpenBatch<Result> {
+  #openBatch(): Batch<Result> {
     const freeBytes = Math.min(MAX_BATCH_BYTES, this.#deps.channel.maxDataBytes);
-    const batch = { signal, commands: [], callers: [], freeBytes };
-    this.#batch = batch;
-    void Promise.resolve().then(() => this.#closeBatch(batch));
+    const batch = { commands: [], callers: new Callers<Result>(), freeBytes, pendingBytes: 0 };
+    this.#scheduleFlush({ isUrgent: this.#requests.isIdle || this.#unsent.length > 0 });
+    this.#unsent.push(batch);
     return batch;
   }
 
-  #closeBatch(batch: OpenBatch<Result>): void {
-    if (this.#batch === batch) this.#batch = undefined;
-    const { callers } = batch;
-    this.#proposeBatch(batch).then(
-      (outcomes) => {
-        outcomes.forEach((outcome, at) => {
-          if (outcome.kind === 'applied') callers[at]?.resolve(outcome.result);
-          else callers[at]?.reject(outcome.error);
-        });
-      },
-      (error) => {
-        for (const { reject } of callers) reject(error);
-      },
-    );
+  /**
+   * An idle replica flushes in a microtask, so nothing delays a single command. A busy one waits for the end of this turn
+   * of the event loop: the requests of a server's clients each arrive in a callback of their own, and would share nothing.
+   */
+  #scheduleFlush({ isUrgent }: { readonly isUrgent: boolean }): void {
+    if (this.#isFlushQueued) return;
+    if (isUrgent || this.#isClosed) {
+      this.#isFlushQueued = true;
+      void Promise.resolve().then(this.#flush);
+    } else this.#turn ??= this.#deps.clock.afterPendingInput(this.#flush);
   }
 
-  async #proposeBatch({ commands, signal }: OpenBatch<Result>): Promise<readonly CommandOutcome<Result>[]> {
-    const { group, queue, reads } = this.#deps;
-    const from = group.elector.settings.id;
-    const bytes = commands.reduce((sum, { length }) => sum + length + PENDING_COMMAND_BYTES, 0);
+  /** Proposes the batches, and on the leader appends them together with those that others have forwarded. */
+  readonly #flush = (): void => {
+    this.#turn?.cancel();
+    this.#turn = undefined;
+    this.#isFlushQueued = true;
+    const batches = this.#unsent;
+    this.#unsent = [];
+    for (const batch of batches) void this.#settle(batch);
+    this.#isFlushQueued = false;
+    // Appending may apply entries, and the user's code may have proposed since the batches were taken.
+    if (this.#unsent.length > 0) this.#scheduleFlush({ isUrgent: true });
+    if (!this.#isClosed) this.#appender.flush();
+  };
+
+  /** Proposes a batch, and settles its callers. Never rejects. */
+  async #settle(batch: Batch<Result>): Promise<void> {
+    const { queue, reads } = this.#deps;
+    const { callers } = batch;
     try {
       if (this.#isClosed) throw closed();
-      const appliedIndex = Math.max(reads.lastIndex ?? (await this.#fetchCommitIndex(signal)), queue.applied);
+      if (callers.isAbandoned) return;
+      const appliedIndex = Math.max(reads.lastIndex ?? (await this.#fetchCommitIndex(callers)), queue.applied);
       if (this.#isClosed) throw closed();
-      const outcome = await this.#requests.send(
-        ({ origin, serial }) => ({
-          kind: 'proposal',
-          from,
-          batch: { origin, serial, appliedIndex, timeMs: 0, commands },
-        }),
-        signal,
+      if (callers.isAbandoned) return;
+      const outcomes = await this.#requests.sendShared(
+        ({ origin, serial }) => ({ origin, serial, appliedIndex, batch }),
+        callers,
       );
-      if (outcome !== 'unknown') return outcome;
-      // An earlier duplicate would have settled the request, unless a snapshot hid it. Later ones expire like this one.
-      if (queue.restored <= appliedIndex) throw busy('too many other commands came first');
-      throw new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
+      if (outcomes === 'unknown') throw lostOutcome({ maybeApplied: queue.restored > appliedIndex });
+      callers.finish().forEach(({ resolve, reject }, at) => {
+        const outcome = outcomes[at];
+        if (outcome?.kind === 'applied') resolve(outcome.result);
+        else reject(outcome?.error);
+      });
+    } catch (error) {
+      callers.rejectAll(error);
     } finally {
-      this.#pendingBytes -= bytes;
+      this.#pendingBytes -= batch.pendingBytes;
     }
   }
 
@@ -173,15 +198,25 @@ export class Proposals<Result> {
    * A replica that has just started has applied little or nothing. In a long log, its command would be rejected as too old
    * (rule 26, exactly once).
    */
-  async #fetchCommitIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
+  async #fetchCommitIndex(callers: Callers<Result>): Promise<LogIndex> {
+    const abandoned = new AbortController();
+    callers.onAbandoned = () => abandoned.abort();
     try {
-      return await this.#deps.reads.readIndex(signal);
+      return await this.#deps.reads.readIndex(abandoned.signal);
     } catch (cause) {
-      if (signal?.aborted) throw cause;
       if (this.#isClosed) throw closed();
       const text = `the proposal was not sent: no leader answered for ${this.#deps.timeoutMs} ms`;
       throw new GraftError('NO_LEADER', text, { cause });
     }
+  }
+
+  #deliverOwn({ origin, serial, appliedIndex, batch }: OwnProposal<Result>, isRetry: boolean): Delivery {
+    // Once a leader may have the proposal, it must stay the same: any copy may be the one that is applied, and callers
+    // find their outcomes by position.
+    if (!isRetry) batch.commands = batch.callers.dropAborted(batch.commands);
+    const from = this.#deps.group.elector.settings.id;
+    const { commands } = batch;
+    return this.#deliver({ kind: 'proposal', from, batch: { origin, serial, appliedIndex, timeMs: 0, commands } });
   }
 
   #deliver(proposal: Proposal): Delivery {
@@ -189,7 +224,12 @@ export class Proposals<Result> {
     // Checked on every attempt: this replica may have reconnected to a server with a smaller limit.
     const length = bytesOf(proposal.batch.commands);
     if (length > channel.maxDataBytes) return tooLarge(length, channel.maxDataBytes);
-    if (group.elector.isLeader(instantOf(clock))) return this.#appender.accept(proposal.batch);
+    if (group.elector.isLeader(instantOf(clock))) {
+      const delivery = this.#appender.accept(proposal);
+      const { position, commitIndex } = group.replicator ?? {};
+      if (delivery === 'sent') this.#scheduleFlush({ isUrgent: position?.index === commitIndex });
+      return delivery;
+    }
     if (this.#deps.forward) return forwardToLeader(this.#deps, proposal);
     // A proposal that this replica has appended stays pending after this error, since the next leader may commit it.
     const { leader, settings } = group.elector;
@@ -218,12 +258,15 @@ class ProposalAppender {
   #unapplied = new UnappliedBytes();
   #group: CommandBatch[] = [];
   #groupBytes = 0;
+  /** The replicas whose proposals are in the group. */
+  #proposers: NodeId[] = [];
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
   }
 
-  accept(batch: CommandBatch): Delivery {
+  /** Adds a proposal to the group. Call {@link flush} soon afterwards. */
+  accept({ from, batch }: Proposal): Delivery {
     const { group, queue } = this.#deps;
     if (group.elector.term !== this.#term) {
       this.#term = group.elector.term;
@@ -239,24 +282,30 @@ class ProposalAppender {
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
     this.#group.push(batch);
     this.#groupBytes += bytesOf(batch.commands);
-    if (this.#groupBytes >= MAX_GROUP_BYTES || this.#group.length >= MAX_GROUP_PROPOSALS) this.#appendGroup();
-    else if (this.#group.length === 1) void Promise.resolve().then(() => this.#appendGroup());
+    if (!this.#proposers.includes(from)) this.#proposers.push(from);
+    if (this.#groupBytes >= MAX_GROUP_BYTES || this.#group.length >= MAX_GROUP_PROPOSALS) this.flush();
     return 'sent';
   }
 
-  #appendGroup(): void {
+  flush(): void {
     if (this.#group.length === 0) return;
-    const { clock, group, loop, comparison } = this.#deps;
+    const { clock, group, loop, channel, comparison } = this.#deps;
     const payloads = encodeCommandBatches(this.#group, Math.floor(clock.wallMs()), comparison.takeReset());
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
+    const proposers = this.#proposers;
     this.#group = [];
     this.#groupBytes = 0;
+    this.#proposers = [];
     const before = group.replicator?.position.index ?? Number.POSITIVE_INFINITY;
     loop.post({ kind: 'propose', payloads });
     const position = group.replicator?.position;
-    if (position !== undefined && position.index > before) this.#unapplied.add(position, bytes);
-    // A log that has just failed appends nothing. The proposals will be retried, and must not pass for duplicates.
-    else this.#accepted = new ProposalQueue();
+    if (position === undefined || position.index <= before) {
+      // A log that has just failed appends nothing. The proposals will be retried, and must not pass for duplicates.
+      this.#accepted = new ProposalQueue();
+      return;
+    }
+    this.#unapplied.add(position, bytes);
+    for (const proposer of proposers) channel.expedite(proposer, position.index);
   }
 }
 
@@ -291,6 +340,12 @@ export class UnappliedBytes {
 
 function closed(): GraftError {
   return new GraftError('NODE_CLOSED', 'the node closed before the proposal was sent');
+}
+
+/** An earlier duplicate would have settled the request, unless a snapshot hid it. Later ones expire like this one. */
+function lostOutcome({ maybeApplied }: { readonly maybeApplied: boolean }): GraftError {
+  if (!maybeApplied) return busy('too many other commands came first');
+  return new GraftError('OUTCOME_UNKNOWN', 'the command was applied, or may have been, and its result is lost');
 }
 
 function busy(why = 'the leader has too much to write or to apply'): GraftError {

@@ -1,8 +1,10 @@
+import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { LogIndex } from '../core/replication/log.js';
-import type { ReadAnswer, ReadRequest, ReadRound, ReadRoundAnswer } from '../core/replication/messages.js';
+import type { ReadAnswer, ReadRequest, ReadRound, ReadRoundAnswer, RequestId } from '../core/replication/messages.js';
 import { answerRound, ReadIndex } from '../core/replication/read-index.js';
-import { instantOf } from '../runtime/clock.js';
+import { instantOf, type Timer } from '../runtime/clock.js';
+import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 
 /**
@@ -19,6 +21,8 @@ export class Reads {
   /** Lasts for a whole term. If the round numbers started again, a late response could pass for a new one. */
   #rounds: ReadIndex<ReadRequest> | undefined;
   #couldServe = false;
+  /** The reads that will share the next request. One that is in flight is too old for them: its answer may miss a write. */
+  #gathered: { readonly callers: Callers<LogIndex>; readonly turn: Timer } | undefined;
 
   constructor(deps: RequestDeps, mode: 'lease' | 'quorum') {
     this.#deps = deps;
@@ -38,11 +42,18 @@ export class Reads {
     return index !== undefined && index <= this.#deps.queue.applied;
   }
 
-  /** @throws GraftError as {@link LeaderRequests.send}. */
-  async readIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
-    const [from, byQuorum] = [this.#id, this.#byQuorum];
-    this.lastIndex = await this.#requests.send((id) => ({ kind: 'readRequest', from, byQuorum, ...id }), signal);
-    return this.lastIndex;
+  /**
+   * A single read is sent at once. While another is pending, those of one turn of the event loop share a request.
+   * @throws GraftError as {@link LeaderRequests.send}; the reason of `signal` when that aborts.
+   */
+  readIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    if (this.#gathered !== undefined) return this.#gathered.callers.add(signal);
+    const callers = new Callers<LogIndex>();
+    const index = callers.add(signal);
+    if (this.#requests.isIdle) this.#request(callers);
+    else this.#gathered = { callers, turn: this.#deps.clock.afterPendingInput(() => this.#requestGathered()) };
+    return index;
   }
 
   receive(message: ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer): void {
@@ -67,7 +78,23 @@ export class Reads {
   }
 
   close(): void {
+    this.#gathered?.turn.cancel();
+    this.#gathered?.callers.rejectAll(new GraftError('NODE_CLOSED', 'the node closed before the read was answered'));
+    this.#gathered = undefined;
     this.#requests.close();
+  }
+
+  #requestGathered(): void {
+    const callers = this.#gathered?.callers;
+    this.#gathered = undefined;
+    if (callers?.isAbandoned === false) this.#request(callers);
+  }
+
+  #request(callers: Callers<LogIndex>): void {
+    const [from, byQuorum] = [this.#id, this.#byQuorum];
+    const create = ({ origin, serial }: RequestId) =>
+      ({ kind: 'readRequest', from, byQuorum, origin, serial }) as const;
+    callers.follow(this.#requests.sendShared(create, callers).then((index) => (this.lastIndex = index)));
   }
 
   #leaseIndex(): LogIndex | undefined {
@@ -109,6 +136,9 @@ export class Reads {
 
   #answer({ from, origin, serial }: ReadRequest, index: LogIndex): void {
     if (from === this.#id) this.#requests.settle({ origin, serial }, index);
-    else this.#deps.channel.send(from, { kind: 'readAnswer', origin, serial, index });
+    else {
+      this.#deps.channel.expedite(from, index);
+      this.#deps.channel.send(from, { kind: 'readAnswer', origin, serial, index });
+    }
   }
 }

@@ -9,6 +9,7 @@ import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.
 import type { PeerChannel, PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import { type Codec, TypedChannel } from '../transport/typed-channel.js';
 import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/replica/codec.js';
+import { type AddressedNotice, CommitNotices } from './commit-notices.js';
 
 export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;
@@ -40,11 +41,9 @@ export class ReplicaChannel {
   /** Set while the channel is open. Messages are dropped before and after that. */
   #channel: OpenChannel | undefined;
   readonly #options: ReplicaChannelOptions;
-  /** For each follower, the request without entries that waits for the end of this turn of the event loop. */
-  readonly #held = new Map<NodeId, AppendRequest>();
+  readonly #notices: CommitNotices;
   /** The requests with entries that wait for {@link flush}. */
   #gathered: AddressedRequest[] = [];
-  #turn: Timer | undefined;
   /** The last entry that was reported as too long. */
   #reported: LogIndex | undefined;
   #voters: readonly NodeId[];
@@ -58,6 +57,7 @@ export class ReplicaChannel {
   constructor(options: ReplicaChannelOptions) {
     this.#options = options;
     this.#voters = options.peers;
+    this.#notices = new CommitNotices(options.clock, (notices) => this.#sendNotices(notices));
   }
 
   /** Resolves when messages of the others will arrive. Rejects as `ChannelDriver.openChannel` does. */
@@ -71,6 +71,7 @@ export class ReplicaChannel {
   setVoters(voters: readonly NodeId[], { mayBroadcast }: { readonly mayBroadcast: boolean }): void {
     this.#voters = voters;
     this.#mayBroadcast = mayBroadcast;
+    this.#notices.reset();
     this.#resubscribeIfNeeded();
   }
 
@@ -86,21 +87,19 @@ export class ReplicaChannel {
   }
 
   /**
-   * A request with entries waits for {@link flush}, since other followers may get the same one.
-   *
-   * A request that only carries the commit index waits for the end of the turn. A commit is often followed at once by the
-   * next proposal, whose request carries it too.
+   * A request with entries waits for {@link flush}, since other followers may get the same one. A message that only
+   * carries the commit index may wait longer: see {@link CommitNotices}.
    */
   send(to: NodeId, message: ReplicaMessage): void {
-    if (message.kind !== 'appendRequest') {
-      this.#channel?.send(to, encodeReplicaMessage(message, this.#options.group));
-    } else if (message.entries.length === 0) {
-      this.#held.set(to, message);
-      this.#turn ??= this.#options.clock.afterPendingInput(() => this.#sendHeld());
-    } else {
-      this.#held.delete(to);
-      this.#gathered.push([to, message]);
-    }
+    const mayBeNotice = message.kind === 'appendRequest' || message.kind === 'acknowledgement';
+    if (mayBeNotice && this.#notices.hold(to, message)) return;
+    if (message.kind === 'appendRequest') this.#gathered.push([to, message]);
+    else this.#channel?.send(to, encodeReplicaMessage(message, this.#options.group));
+  }
+
+  /** {@inheritDoc CommitNotices.expedite} */
+  expedite(follower: NodeId, index: LogIndex): void {
+    if (this.#options.group?.replicator?.progressOf(follower) !== undefined) this.#notices.expedite(follower, index);
   }
 
   /** Sends the requests with entries. Call it after the effects of each input. */
@@ -113,7 +112,7 @@ export class ReplicaChannel {
 
   async close(): Promise<void> {
     this.flush();
-    this.#sendHeld();
+    this.#notices.flush();
     const channel = this.#channel;
     this.#channel = undefined;
     this.#retry?.cancel();
@@ -151,12 +150,13 @@ export class ReplicaChannel {
     }
   }
 
-  #sendHeld(): void {
-    this.#turn?.cancel();
-    this.#turn = undefined;
-    const requests = [...this.#held];
-    this.#held.clear();
-    this.#sendRequests(requests);
+  #sendNotices(notices: readonly AddressedNotice[]): void {
+    const requests: AddressedRequest[] = [];
+    for (const [to, notice] of notices) {
+      if (notice.kind === 'appendRequest') requests.push([to, notice]);
+      else this.#channel?.send(to, encodeReplicaMessage(notice, this.#options.group));
+    }
+    if (requests.length > 0) this.#sendRequests(requests);
   }
 
   /** Encodes a request once for all followers that keep up. If all of them do, it is also sent once. */

@@ -31,7 +31,11 @@ function replica({ leads, isDiskSlow }: { readonly leads: boolean; readonly isDi
     ...{ clock, origin: 9, timeoutMs: 1_000, queue: machine, loop: { post } },
     comparison: { awaitsVersions: false, takeReset: () => false },
     group: { replicator, elector: { term: 1, settings: { id: A }, isLeader: () => leads }, readIndex: () => undefined },
-    channel: { maxDataBytes: MIB.length, send: (_to: unknown, message: ReplicaMessage) => void sent.push(message) },
+    channel: {
+      maxDataBytes: MIB.length,
+      expedite: () => undefined,
+      send: (_to: unknown, message: ReplicaMessage) => void sent.push(message),
+    },
   };
   const proposals = new Proposals({ ...deps, reads: new Reads(deps, 'lease') });
   let serial = 0;

@@ -1,5 +1,6 @@
 // The messages that proposals and reads cost. `npm run bench -- replicas` measures the time.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CommitNotices } from '../../../src/replica/commit-notices.js';
 import { publishedIn } from '../../../src/testing/network/memory-channel.js';
 import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
@@ -41,4 +42,18 @@ test('a read on the leader is answered while time stands still', async () => {
   const { replica, requests } = await start();
   expect(await replica.read(({ commands }) => commands)).toBe(1);
   expect(requests).toEqual([]);
+});
+
+test('a follower learns at once that its own proposal is committed, and that of another replica later', async () => {
+  const { world, replica, follower } = await start();
+  const flush = vi.spyOn(CommitNotices.prototype, 'flush').mockImplementation(() => undefined);
+  onTestFinished(() => flush.mockRestore());
+  // Each call would otherwise wait for a resend, which takes 100 ms or more.
+  const beganMs = follower.clock.nowMs();
+  expect(await world.settled(follower.replica.propose('own'))).toBe(2);
+  await world.settled(replica.propose("the leader's"));
+  await world.clock.advance(10);
+  expect(follower.tally.commands).toBe(2);
+  expect(await world.settled(follower.replica.read(({ commands }) => commands))).toBe(3);
+  expect(follower.clock.nowMs() - beganMs).toBeLessThan(100);
 });
