@@ -40,6 +40,8 @@ export type GraftErrorCode =
   | 'REPLICAS_DIFFER'
   | 'ENTRIES_LOST'
   | 'CHANGES_MISSED'
+  | 'VERSION_TOO_OLD'
+  | 'MAP_FULL'
   // The members of a cluster of replicas.
   | 'UNSAFE_CHANGE'
   | 'INVALID_CHANGE'

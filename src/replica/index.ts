@@ -29,7 +29,20 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { SnapshotOptions } from './backups.js';
-export type { MapChange } from './map/map-machine.js';
+export type { MapChange, MapChanges, VersionedChange } from './map/change-history.js';
+export type { MapWatcher } from './map/change-readers.js';
+export type { KeyVersion } from './map/commands.js';
+export type {
+  ListOptions,
+  MapOptions,
+  MapTransaction,
+  RenewOptions,
+  SetOptions,
+  TransactionResult,
+  WatchOptions,
+} from './map/map-options.js';
+export type { MapUsage } from './map/map-size.js';
+export type { MapEntry, MapPage } from './map/map-state.js';
 export { ReplicatedMap } from './map/replicated-map.js';
 export { mapScheduleStore } from './map/schedule-store.js';
 export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './members.js';

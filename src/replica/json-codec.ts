@@ -24,6 +24,43 @@ export function jsonCodec<Command>(
   };
 }
 
+/**
+ * Returns the JSON of what `JSON.parse` has returned, at any depth. `JSON.stringify` recurses, and needs more stack for a
+ * frozen value than for the original. So a value that was written once could otherwise fail in every snapshot.
+ */
+export function stringifyData(data: unknown): string {
+  try {
+    return JSON.stringify(data);
+  } catch (error) {
+    if (Object(error).name !== 'RangeError') throw error;
+    return stringifyWithoutRecursion(data);
+  }
+}
+
+function stringifyWithoutRecursion(data: unknown): string {
+  const parts: string[] = [];
+  /** Finished text, and objects that are still to be written, last first. */
+  const pending: (string | object)[] = [textOrObject(data)];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    if (typeof next === 'string') {
+      parts.push(next);
+      continue;
+    }
+    const isArray = Array.isArray(next);
+    const members = Object.entries(next).filter(([, value]) => isArray || value !== undefined);
+    parts.push(isArray ? '[' : '{');
+    pending.push(isArray ? ']' : '}');
+    for (const [at, [name, value]] of [...members.entries()].reverse()) {
+      pending.push(textOrObject(value), (at > 0 ? ',' : '') + (isArray ? '' : `${JSON.stringify(name)}:`));
+    }
+  }
+  return parts.join('');
+}
+
+function textOrObject(value: unknown): string | object {
+  return typeof value === 'object' && value !== null ? value : JSON.stringify(value);
+}
+
 /** A way in which JSON changes a value. */
 interface Change {
   /** Whether the content is lost. Other changes only cause a warning, since working programs may rely on them. */

@@ -12,7 +12,7 @@ export interface MachineVersionDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly state: Pick<
     ReplicatedState<unknown, unknown>,
-    'checksums' | 'codeVersion' | 'machineVersion' | 'hasCommands'
+    'checksums' | 'codeVersion' | 'machineVersion' | 'defersVersion' | 'hasCommands'
   >;
 }
 
@@ -32,7 +32,9 @@ export class MachineVersions {
   /** Whether this replica leads, and its code is newer than the version in effect. */
   get couldRaise(): boolean {
     const { group, state } = this.#deps;
-    return state.codeVersion > state.machineVersion && group.elector.state === 'LEADER';
+    if (state.codeVersion <= state.machineVersion || group.elector.state !== 'LEADER') return false;
+    // Format 2 has already ended the option to roll back (rule 45, formats).
+    return !state.defersVersion || group.replicator?.configuration.hasRoles === true;
   }
 
   /** @param answers those of one round. An older answer may come from a process that has been rolled back since. */

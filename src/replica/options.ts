@@ -175,11 +175,17 @@ const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;
 
+/** Checks the names of a replica's options and those of `more`, and the values that have a rule. */
+export function checkStartOptions(options: object, more: OptionGroup['names'] = {}): void {
+  const names = { ...REPLICA_OPTIONS, ...more };
+  checkOptions(options, { call: 'start', prefix: '', names }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+}
+
 /** Validates all options before anything is opened. */
 export function parseReplicaOptions<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): ReplicaSettings<Command, Result> {
-  checkOptions(options, { call: 'start', prefix: '', names: REPLICA_OPTIONS }, [TIMINGS_GROUP, REPLICA_CLUSTER]);
+  checkStartOptions(options);
   const join = options.join !== undefined && options.join !== false;
   const { name, voters } = parseReplicaCluster(options.cluster, join);
   const { machine, rpc, priority, codec = jsonCodec<Command>(), reads = 'lease' } = options;

@@ -80,6 +80,10 @@ export class ReplicatedState<Command, Result> {
     return this.#machineVersion;
   }
 
+  get defersVersion(): boolean {
+    return this.#machine.defersVersion === true;
+  }
+
   get hasCommands(): boolean {
     return this.#commandIndex > 0;
   }
@@ -150,7 +154,7 @@ export class ReplicatedState<Command, Result> {
     this.#commandIndex = commandIndex;
     this.#voters = voters;
     this.#recent = new RecentProposals(recentProposals);
-    return restoreChunks(this.#machine, chunks);
+    return restoreChunks(this.#machine, chunks, this.#context());
   }
 
   /** Puts a version into effect. @throws GraftError `MACHINE_TOO_OLD`. */
@@ -260,7 +264,11 @@ function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
  * Replaces the state. Returns a promise if `restore()` does: the state must not be touched before that resolves.
  * @throws GraftError `STATE_MACHINE_FAILED`, also as the rejection of that promise.
  */
-function restoreChunks(machine: Snapshotting, chunks: Iterable<Uint8Array>): Promise<unknown> | undefined {
+function restoreChunks(
+  machine: Snapshotting,
+  chunks: Iterable<Uint8Array>,
+  entry: Entry,
+): Promise<unknown> | undefined {
   const fail = (cause: unknown): never => {
     const text = `restore() of the state machine failed: ${causeText(cause)}`;
     const advice = 'The snapshot is kept: start a version that can read it';
@@ -271,7 +279,7 @@ function restoreChunks(machine: Snapshotting, chunks: Iterable<Uint8Array>): Pro
       yield* chunks;
     };
     const returned: unknown =
-      machine.restoreStream === undefined ? machine.restore(chunks) : machine.restoreStream(stream());
+      machine.restoreStream === undefined ? machine.restore(chunks) : machine.restoreStream(stream(), entry);
     if (tagOf(returned).endsWith('Generator')) throw new TypeError('it is a generator, so its body never runs');
     return isThenable(returned) ? Promise.resolve(returned).catch(fail) : undefined;
   } catch (cause) {

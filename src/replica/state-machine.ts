@@ -33,6 +33,12 @@ export interface StateMachine<Command, Result> {
   readonly machineVersion?: number | undefined;
 
   /**
+   * While this is true on the leader, a cluster that could still be rolled back to release 03c27d7 keeps its version.
+   * Default false.
+   */
+  readonly defersVersion?: boolean | undefined;
+
+  /**
    * Returns a number that is equal on replicas with equal states. It is called after every entry, so keep a running value
    * instead of reading the whole state. Raise {@link machineVersion} when its formula changes.
    */
@@ -66,8 +72,9 @@ export interface StateMachine<Command, Result> {
   /**
    * Is called in place of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
    * and the event loop runs between them. The snapshot's checksum is verified before the call.
+   * @param entry the index and time of the last command in the snapshot, and the version in effect.
    */
-  restoreStream?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  restoreStream?(chunks: AsyncIterable<Uint8Array>, entry: Entry): Promise<void>;
 
   /**
    * Called in log order, on every replica, where `restoreSnapshot` or `forceNewCluster` has begun a new cluster. Commands

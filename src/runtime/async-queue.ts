@@ -15,7 +15,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   readonly #options: AsyncQueueOptions<T>;
   readonly #values: T[] = [];
   /** Pending calls of `next()`, oldest first. Empty while values are buffered. */
-  readonly #pending: ((result: IteratorResult<T, undefined>) => void)[] = [];
+  readonly #pending: ((result: Promise<IteratorResult<T, undefined>> | IteratorResult<T, undefined>) => void)[] = [];
   #end: { readonly error: Error | undefined } | undefined;
 
   constructor(options: AsyncQueueOptions<T>) {
@@ -33,7 +33,14 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   end(): void {
     this.#end ??= { error: undefined };
     this.#options.onEnd();
-    for (const resolve of this.#pending.splice(0)) resolve({ done: true, value: undefined });
+    for (const resolve of this.#pending.splice(0)) resolve(this.next());
+  }
+
+  /** Drops the buffered values, and ends the iteration with `error`. */
+  fail(error: Error): void {
+    this.#values.length = 0;
+    this.#end ??= { error };
+    this.end();
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
@@ -60,8 +67,6 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
       this.#values.unshift(this.#values.splice(0, 2).reduce((older, newer) => overflow.merge(older, newer)));
       return;
     }
-    this.#values.length = 0;
-    this.#end = { error: overflow.fail() };
-    this.end();
+    this.fail(overflow.fail());
   }
 }

@@ -55,6 +55,12 @@ describe('docs/reference/options.md', () => {
     expect([...(await namesIn(PAGE, section))].sort()).toEqual([...fields].sort());
   });
 
+  test('lists under "Maps" the fields that a map adds to those of a replica', async () => {
+    const source = await readFile(new URL('../../src/replica/map/map-options.ts', import.meta.url), 'utf8');
+    const [body = ''] = /^export interface MapOptions[^}]*/m.exec(source) ?? [];
+    expect(await namesIn(PAGE, 'Maps')).toEqual(body.match(/(?<=^ {2}readonly )\w+/gm));
+  });
+
   test('gives the default and relaxed timings as they are', async () => {
     const rows = new Map((await rowsOf(PAGE, 'Timings')).map(([name, ...cells]) => [name, cells]));
     for (const [column, timings] of [DEFAULT_TIMINGS, RELAXED_TIMINGS].entries()) {

@@ -291,7 +291,7 @@ describe('checksums', () => {
   });
 
   test('of a map depend on its keys and versions, not on how it got them', () => {
-    const [map, restored] = [new MapMachine<number>(() => undefined), new MapMachine<number>(() => undefined)];
+    const [map, restored] = [new MapMachine<number>(), new MapMachine<number>()];
     const seen = [map.stateChecksum()];
     for (const [at, command] of [
       { key: 'x', value: 1 },

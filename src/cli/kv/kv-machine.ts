@@ -1,5 +1,6 @@
 import type { Entry, Replica, StateMachine } from '../../replica/index.js';
-import { MapMachine, type VersionedValue } from '../../replica/map/map-machine.js';
+import { MapMachine } from '../../replica/map/map-machine.js';
+import type { MapEntry } from '../../replica/map/map-state.js';
 
 /** A change of a key. Without `value` the key is removed. */
 export interface KvCommand {
@@ -25,40 +26,48 @@ export type KvReplica = Pick<Replica<KvCommand, KvResult, KvMachine>, 'propose' 
 export class KvMachine implements StateMachine<KvCommand, KvResult> {
   /** Each listener receives all changes in order, and must not throw. */
   readonly listeners = new Set<(change: KvChange) => void>();
-  readonly #map = new MapMachine<string>(({ key }) => this.#changed(key));
+  readonly map = new MapMachine<string>();
 
-  get values(): ReadonlyMap<string, VersionedValue<string>> {
-    return this.#map.values;
+  /** A copy of all keys. */
+  get values(): ReadonlyMap<string, MapEntry<string>> {
+    return new Map([...this.map.view().entries([''])].map((entry) => [entry.key, entry]));
   }
 
-  apply({ key, value, only }: KvCommand, entry: Entry): KvResult {
-    const version = this.values.get(key)?.version;
-    const isMet = only === undefined || only === version || only === (version === undefined ? 'absent' : 'present');
-    if (!isMet) return { outcome: 'conditionFailed', version };
-    const isChanged = this.#map.apply({ key, value }, entry);
-    return { outcome: isChanged ? 'changed' : 'noSuchKey', version: this.values.get(key)?.version };
+  apply(command: KvCommand, entry: Entry): KvResult {
+    const after = this.map.version;
+    const result = this.map.apply(command, entry);
+    this.#report(after);
+    return 'version' in result ? result : { outcome: 'conditionFailed', version: undefined };
   }
 
   stateChecksum(): number {
-    return this.#map.stateChecksum();
+    return this.map.stateChecksum();
   }
 
   recovered(entry: Entry): void {
-    this.#map.recovered(entry);
+    this.map.recovered(entry);
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return this.#map.snapshot();
+    return this.map.snapshot();
   }
 
   restore(chunks: Iterable<Uint8Array>): void {
-    this.#map.restore(chunks);
+    const before = this.values;
+    this.map.restore(chunks);
+    if (this.listeners.size === 0) return;
+    for (const [key, { version }] of this.values) if (before.get(key)?.version !== version) this.#changed(key);
+    for (const key of before.keys()) if (this.map.get(key) === undefined) this.#changed(key);
+  }
+
+  #report(after: number): void {
+    if (this.listeners.size === 0) return;
+    for (const { key } of this.map.history.find({ after, prefixes: [''] })?.changes ?? []) this.#changed(key);
   }
 
   #changed(key: string): void {
-    if (this.listeners.size === 0) return;
-    const now = this.values.get(key);
-    const change: KvChange = now === undefined ? { kind: 'delete', key } : { kind: 'set', key, ...now };
+    const now = this.map.get(key);
+    const change: KvChange = now === undefined ? { kind: 'delete', key } : { kind: 'set', ...now };
     for (const listener of this.listeners) listener(change);
   }
 }

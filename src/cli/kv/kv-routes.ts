@@ -41,7 +41,7 @@ export class KvRoutes {
     if (request.kind === 'change') return await this.#change(request, response, signal);
     if (request.isStale) await this.#checkLocalState(response, signal);
     if (request.kind !== 'get') return await this.#stream(request, response, signal);
-    const found = await this.#read(request, signal, ({ values }) => values.get(request.key));
+    const found = await this.#read(request, signal, ({ map }) => map.get(request.key));
     if (found === undefined) throw noSuchKey(request.key);
     response.setHeader('etag', `"${found.version}"`);
     if (answerIfUnmodified(request.preconditions, found.version, response)) return;
@@ -69,7 +69,7 @@ export class KvRoutes {
     const { appliedIndex = 0, lastIndex = 0 } = log ?? {};
     const unapplied = Math.max(0, lastIndex - appliedIndex);
     response.setHeader('graft-unapplied-entries', unapplied);
-    if (machine.values.size > 0 || (appliedIndex > 0 && (unapplied === 0 || leader !== undefined))) return;
+    if (machine.map.size > 0 || (appliedIndex > 0 && (unapplied === 0 || leader !== undefined))) return;
     const text = `this node has no values yet: it needs a leader to apply the ${unapplied} entries in its log, or to fill it`;
     throw new KvError('NO_LEADER', `${text}. If a majority is lost for good, see graft force-new-cluster --help`);
   }
@@ -94,7 +94,7 @@ export class KvRoutes {
     const { replica } = this.#options;
     const simple = asOneCondition(preconditions);
     if (simple !== undefined) return await replica.propose({ key, value, ...simple }, { signal });
-    let version = await replica.read(({ values }) => values.get(key)?.version, { signal });
+    let version = await replica.read(({ map }) => map.get(key)?.version, { signal });
     for (let attempt = 1; failedPrecondition(preconditions, version) === undefined; attempt++) {
       if (attempt > MAX_ATTEMPTS) throw new KvError('BUSY', 'the key changes too often to evaluate the ETags: retry');
       const result = await replica.propose({ key, value, only: version ?? 'absent' }, { signal });
@@ -185,12 +185,8 @@ function hasPrefix(key: string, prefixes: readonly string[]): boolean {
   return prefixes.some((prefix) => key.startsWith(prefix));
 }
 
-function valuesWith(prefixes: readonly string[], { values }: KvMachine): readonly KvChange[] {
-  const found: KvChange[] = [];
-  for (const [key, { value, version }] of values) {
-    if (hasPrefix(key, prefixes)) found.push({ kind: 'set', key, value, version });
-  }
-  return found;
+function valuesWith(prefixes: readonly string[], { map }: KvMachine): readonly KvChange[] {
+  return Array.from(map.view().entries(prefixes), (entry) => ({ kind: 'set', ...entry }));
 }
 
 function noSuchKey(key: string): KvError {

@@ -1,129 +1,274 @@
-import { hashNumber, mixChecksum } from '../checksums.js';
+// The state machine of `ReplicatedMap` and `graft kv`.
+//
+//   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
+//                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
 import type { Entry, StateMachine } from '../state-machine.js';
+import { ChangeHistory, removalOf } from './change-history.js';
+import {
+  type KeyCommand,
+  type KeyVersion,
+  type MapCommand,
+  type MapOutcome,
+  type MapWrite,
+  TRANSACTIONS_VERSION,
+  type TransactionCommand,
+} from './commands.js';
+import { ExpiryClock } from './expiry.js';
+import { DEADLINE_BYTES, freezeAndMeasure } from './map-size.js';
+import { chunksOf, SnapshotLoader } from './map-snapshot.js';
+import {
+  type EntryFields,
+  type MapEntry,
+  MapState,
+  MapView,
+  publish,
+  type StoredEntry,
+  storedEntry,
+} from './map-state.js';
 
-/** A change of a map. Without `value` the key is removed. */
-export interface MapCommand<Value> {
-  readonly key: string;
-  readonly value?: Value | undefined;
-  /** If given, the change is made only if this is still the key's version. */
-  readonly version?: number | undefined;
+export const DEFAULT_HISTORY_BYTES = 32 * 1_048_576;
+/** How many keys one command removes when they are due. Replicas must agree on it. */
+const MAX_EXPIRED_KEYS = 1_000;
+
+interface MapMachineOptions {
+  readonly historyBytes?: number | undefined;
+  /** Gives the event loop a turn. */
+  readonly pause?: (() => Promise<void>) | undefined;
 }
 
-/** A value, and the index of the command that has set it. No other value of the key ever has the same version. */
-export interface VersionedValue<Value> {
-  readonly value: Value;
-  readonly version: number;
-}
-
-/** A change that has been made. */
-export interface MapChange<Value> {
-  readonly key: string;
-  /** The new value; undefined when the key was removed. */
-  readonly value: Value | undefined;
+/** The entry of a key before and after a write. */
+interface Update<Value> {
+  readonly former: StoredEntry<Value> | undefined;
+  readonly next: StoredEntry<Value> | undefined;
 }
 
 /** The state of a replicated map. */
-export class MapMachine<Value> implements StateMachine<MapCommand<Value>, boolean> {
-  readonly #values = new Map<string, VersionedValue<Value>>();
-  readonly #changed: (change: MapChange<Value>) => void;
-  /** The exclusive or of {@link checksumOf} over all keys. */
-  #checksum = 0;
+export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOutcome> {
+  readonly machineVersion = TRANSACTIONS_VERSION;
+  readonly snapshotIsRepeatable = true;
+  readonly history: ChangeHistory<Value>;
+  /** Called when {@link nextExpiryMs} may have become earlier. Must not throw. */
+  onDeadline: (() => void) | undefined;
+  readonly #pause: MapMachineOptions['pause'];
+  #state = new MapState<Value>();
+  #clock = new ExpiryClock();
+  #releasedBytes = 0;
+  #hasTransactions = false;
+  #isUpgradeWanted = false;
 
-  /** @param changed receives each change, in order. Must not throw. */
-  constructor(changed: (change: MapChange<Value>) => void) {
-    this.#changed = changed;
+  constructor({ historyBytes = DEFAULT_HISTORY_BYTES, pause }: MapMachineOptions = {}) {
+    this.history = new ChangeHistory(historyBytes);
+    this.#pause = pause;
   }
 
-  get values(): ReadonlyMap<string, VersionedValue<Value>> {
-    return this.#values;
+  /** An upgraded cluster keeps its way back until a program needs the new version. */
+  get defersVersion(): boolean {
+    return !this.#isUpgradeWanted;
   }
 
-  /** @returns whether something was changed. */
-  apply({ key, value, version }: MapCommand<Value>, { index }: Entry): boolean {
-    const before = this.#values.get(key);
-    if (version !== undefined && version !== (before?.version ?? 0)) return false;
-    if (value === undefined) {
-      if (!this.#values.delete(key)) return false;
-    } else this.#values.set(key, { value: frozen(value), version: index });
-    const hash = hashKey(key);
-    if (before !== undefined) this.#checksum ^= checksumOf(hash, before.version);
-    if (value !== undefined) this.#checksum ^= checksumOf(hash, index);
-    this.#changed({ key, value });
-    return true;
+  /** Whether the last command was applied at the version that has transactions and enforces `limit`. */
+  get hasTransactions(): boolean {
+    return this.#hasTransactions;
   }
 
-  /** Covers keys and versions. A version names the command that has set the value, which nothing can change afterwards. */
+  /** The index of the last command. */
+  get version(): number {
+    return this.history.version;
+  }
+
+  get size(): number {
+    return this.#state.size;
+  }
+
+  get bytes(): number {
+    return this.#state.bytes;
+  }
+
+  get releasedBytes(): number {
+    return this.#releasedBytes;
+  }
+
+  get clock(): ExpiryClock {
+    return this.#clock;
+  }
+
+  get aheadMs(): number {
+    return this.#clock.aheadMs;
+  }
+
+  /** The earliest `expiresAtMs` of a key. */
+  get nextExpiryMs(): number | undefined {
+    const deadline = this.#state.nextDue?.deadline;
+    return deadline === undefined ? undefined : deadline - this.aheadMs;
+  }
+
+  get(key: string): MapEntry<Value> | undefined {
+    const stored = this.#state.get(key);
+    return stored && publish(stored, { minVersion: this.#state.minVersion, aheadMs: this.aheadMs });
+  }
+
+  view(): MapView<Value> {
+    return new MapView(this.#state, this);
+  }
+
+  /** By how many bytes the map would grow if the key were set now. Freezes the value. */
+  growthOf(key: string, value: Value): number {
+    return freezeAndMeasure(key, value) - (this.#state.get(key)?.bytes ?? 0);
+  }
+
+  apply(command: MapCommand<Value>, entry: Entry): MapOutcome {
+    this.#enter(entry);
+    try {
+      if ('key' in command) return this.#applyToKey(command, entry.index);
+      if (!this.hasTransactions) {
+        this.#isUpgradeWanted = true;
+        return { outcome: 'unsupported' };
+      }
+      if ('writes' in command) return this.#transact(command, entry.index);
+      if (command.stall !== undefined) this.#clock.tick(command.stall);
+      this.#expire(command.expire, entry.index);
+      return { outcome: 'changed', version: entry.index };
+    } finally {
+      this.history.commit(entry.index);
+    }
+  }
+
+  /** Covers keys, versions and deadlines. A version names the command that has set the value. */
   stateChecksum(): number {
-    return this.#checksum;
+    return this.#state.checksum + this.aheadMs;
   }
 
   /** A client may have seen a later version of any key, which was lost. Its version must not appear to go back. */
-  recovered({ index }: Entry): void {
-    this.#checksum = 0;
-    for (const [key, { value }] of this.#values) {
-      this.#values.set(key, { value, version: index });
-      this.#checksum ^= checksumOf(hashKey(key), index);
-    }
+  recovered(entry: Entry): void {
+    this.#enter(entry);
+    this.#state.raiseVersions(entry.index);
+    this.history.skipTo(entry.index);
   }
 
-  /** The values are frozen, so only the list of them is copied. */
   snapshot(): Iterable<Uint8Array> {
-    return chunksOf([...this.#values]);
+    const [view, clock] = [this.view(), this.#clock.state];
+    return { [Symbol.iterator]: () => chunksOf(view, clock) };
   }
 
-  /** Each key that differs afterwards is reported as a change. */
+  /** Replicas call {@link restoreStream}. Here the version after the snapshot is that of its newest key. */
   restore(chunks: Iterable<Uint8Array>): void {
-    const before = new Map(this.#values);
-    this.#values.clear();
-    this.#checksum = 0;
-    for (const chunk of chunks) {
-      const values: readonly StoredValue<Value>[] = JSON.parse(new TextDecoder().decode(chunk));
-      for (const [key, value, version] of values) {
-        this.#values.set(key, { value: frozen(value), version });
-        this.#checksum ^= checksumOf(hashKey(key), version);
-        if (before.get(key)?.version !== version) this.#changed({ key, value });
-        before.delete(key);
-      }
+    const loader = new SnapshotLoader(this.#state);
+    for (const chunk of chunks) loader.add(chunk);
+    Array.from(loader.compare(loader.version));
+    this.#replace(loader, { index: loader.version, timeMs: 0 });
+  }
+
+  /** The former state stays readable until the last step, so `peek()` never sees a part of a snapshot. */
+  async restoreStream(chunks: AsyncIterable<Uint8Array>, entry: Entry): Promise<void> {
+    const loader = new SnapshotLoader(this.#state);
+    for await (const chunk of chunks) loader.add(chunk);
+    // At a start there is nobody to tell what differs.
+    if (this.version > 0 || this.history.listeners.size > 0) {
+      for (const _step of loader.compare(entry.index)) await this.#pause?.();
     }
-    for (const key of before.keys()) this.#changed({ key, value: undefined });
+    this.#replace(loader, entry);
+  }
+
+  #replace({ state, clock, differences }: SnapshotLoader<Value>, entry: Entry): void {
+    this.#releasedBytes += this.#state.bytes;
+    this.#state = state;
+    this.#clock = new ExpiryClock(clock);
+    this.#enter(entry);
+    this.history.skipTo(entry.index, differences);
+    this.onDeadline?.();
+  }
+
+  #enter({ timeMs, machineVersion = 1 }: Entry): void {
+    this.#clock.logMs = timeMs;
+    this.#hasTransactions = machineVersion >= TRANSACTIONS_VERSION;
+  }
+
+  #applyToKey({ key, value, version, only, keepsExpiry, limit }: KeyCommand<Value>, index: number): MapOutcome {
+    const former = this.#current(key, index);
+    const found = former && this.#state.versionOf(former);
+    const isMet =
+      (version === undefined || version === (found ?? 0)) &&
+      (only === undefined || only === found || only === (found === undefined ? 'absent' : 'present'));
+    if (!isMet) return { outcome: 'conditionFailed', version: found };
+    if (value === undefined && former === undefined) return { outcome: 'noSuchKey', version: undefined };
+    const deadline = keepsExpiry === true ? former?.deadline : undefined;
+    const next = value === undefined ? undefined : entryOf({ key, value, version: index, deadline }, former);
+    return this.#write([{ former, next }], index, limit) ?? { outcome: 'changed', version: next?.version };
+  }
+
+  #transact({ conditions, writes, limit }: TransactionCommand<Value>, index: number): MapOutcome {
+    const conflicts: KeyVersion[] = [];
+    for (const { key, version: wanted } of conditions) {
+      const version = this.#state.versionOf(this.#current(key, index));
+      if (wanted === 'present' ? version === 0 : version !== wanted) conflicts.push({ key, version });
+    }
+    if (conflicts.length > 0) return { outcome: 'conditionFailed', version: undefined, conflicts };
+    const updates = writes.map((write) => this.#updateFor(write, index)).filter(({ former, next }) => former ?? next);
+    if (updates.length === 0) return { outcome: 'noSuchKey', version: index };
+    const refusal = this.#write(updates, index, limit);
+    if (refusal !== undefined) return refusal;
+    const only = updates.length === 1 ? updates[0]?.next : undefined;
+    const version = only === undefined ? index : this.#state.versionOf(only);
+    const deadline = updates.findLast(({ next }) => next?.deadline !== undefined)?.next?.deadline;
+    if (deadline === undefined) return { outcome: 'changed', version };
+    this.onDeadline?.();
+    return { outcome: 'changed', version, expiresAtMs: deadline - this.aheadMs };
+  }
+
+  #updateFor({ key, value, ttlMs }: MapWrite<Value>, index: number): Update<Value> {
+    const former = this.#current(key, index);
+    const deadline = ttlMs === undefined ? undefined : this.#clock.deadlineAfter(ttlMs);
+    if (value !== undefined) return { former, next: entryOf({ key, value, version: index, deadline }, former) };
+    if (former === undefined || deadline === undefined) return { former, next: undefined };
+    const { version, created } = former;
+    const bytes = former.bytes + (former.deadline === undefined ? DEADLINE_BYTES : 0);
+    return { former, next: { key: former.key, value: former.value, version, created, bytes, deadline } };
+  }
+
+  /** Makes all updates, or returns why it has made none. */
+  #write(updates: readonly Update<Value>[], index: number, limit = Infinity): MapOutcome | undefined {
+    let growth = 0;
+    for (const { former, next } of updates) growth += (next?.bytes ?? 0) - (former?.bytes ?? 0);
+    if (growth > 0 && this.hasTransactions && this.bytes + growth > limit) return { outcome: 'full', growth };
+    for (const { former, next } of updates) {
+      if (next !== undefined) {
+        this.#state.put(next);
+        this.#releasedBytes += former?.bytes ?? 0;
+        // A renewal keeps the version, and is no change.
+        if (next.version === index) this.history.add(next);
+      } else if (former !== undefined) this.#remove(former, index, 'deleted');
+    }
+    return undefined;
+  }
+
+  /** Returns the entry of a key. One that is due is removed first, so that no command depends on the leader's timer. */
+  #current(key: string, index: number): StoredEntry<Value> | undefined {
+    const stored = this.#state.get(key);
+    if (stored === undefined || !this.#clock.isDue(stored.deadline)) return stored;
+    this.#remove(stored, index, 'expired');
+    return undefined;
+  }
+
+  #expire(keys: readonly string[], index: number): void {
+    for (const key of keys) this.#current(key, index);
+    for (let count = 0; count < MAX_EXPIRED_KEYS; count++) {
+      const stored = this.#state.nextDue;
+      if (stored === undefined || !this.#clock.isDue(stored.deadline)) return;
+      this.#remove(stored, index, 'expired');
+    }
+  }
+
+  #remove(stored: StoredEntry<Value>, index: number, cause: 'deleted' | 'expired'): void {
+    this.#state.delete(stored);
+    this.#releasedBytes += stored.bytes;
+    this.history.add(removalOf(stored.key, index, cause));
   }
 }
 
-// Replicas of different releases compare these checksums, so the formulas must never change.
-
-/** FNV-1a. */
-function hashKey(key: string): number {
-  let hash = 0x811c_9dc5 | 0;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
-  return hash;
-}
-
-function checksumOf(keyHash: number, version: number): number {
-  return mixChecksum(keyHash, hashNumber(version));
-}
-
-type StoredValue<Value> = readonly [key: string, value: Value, version: number];
-
-const MAX_CHUNK_VALUES = 1_000;
-/** In characters. Heartbeats wait while a chunk is encoded (rule 28, snapshots). */
-const MAX_CHUNK_LENGTH = 256 * 1_024;
-
-function* chunksOf<Value>(values: readonly (readonly [string, VersionedValue<Value>])[]): Iterable<Uint8Array> {
-  const encoded: string[] = [];
-  let length = 0;
-  for (const [at, [key, { value, version }]] of values.entries()) {
-    const json = JSON.stringify([key, value, version] satisfies StoredValue<Value>);
-    encoded.push(json);
-    length += json.length;
-    if (encoded.length < MAX_CHUNK_VALUES && length < MAX_CHUNK_LENGTH && at < values.length - 1) continue;
-    yield new TextEncoder().encode(`[${encoded.splice(0).join()}]`);
-    length = 0;
-  }
-}
-
-/** Freezes a value deeply. The user gets this very object, and changing it would make the replicas diverge. */
-function frozen<Value>(value: Value): Value {
-  if (typeof value !== 'object' || value === null) return value;
-  for (const part of Object.values(value)) frozen(part);
-  return Object.freeze(value);
+function entryOf<Value>(
+  write: Omit<EntryFields<Value>, 'created'>,
+  former: StoredEntry<Value> | undefined,
+): StoredEntry<Value> {
+  const { value, version, deadline } = write;
+  return storedEntry({ key: former?.key ?? write.key, value, version, created: former?.created ?? version, deadline });
 }

@@ -3,14 +3,32 @@
 import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { AsyncQueue } from '../../runtime/async-queue.js';
-import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import type { SnapshotOptions } from '../backups.js';
-import { JsonCheck, jsonCodec } from '../json-codec.js';
-import type { ReplicationOptions } from '../options.js';
-import { Replica } from '../replica.js';
+import { JsonCheck } from '../json-codec.js';
+import type { Replica } from '../replica.js';
 import { isThenable } from '../state-machine.js';
-import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from './map-machine.js';
+import type { MapChange } from './change-history.js';
+import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
+import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.js';
+import {
+  checkKey,
+  LIST_OPTIONS,
+  type ListOptions,
+  type MapOptions,
+  type MapTransaction,
+  parseTransaction,
+  RENEW_OPTIONS,
+  type RenewOptions,
+  SET_OPTIONS,
+  type SetOptions,
+  type TransactionResult,
+  WATCH_OPTIONS,
+  type WatchOptions,
+} from './map-options.js';
+import type { MapUsage } from './map-size.js';
+import type { MapEntry, MapPage } from './map-state.js';
+import { MapStore } from './map-store.js';
 
 /**
  * A map that several processes share. Each has all of it in memory. A change is committed once a majority has it on disk.
@@ -21,47 +39,33 @@ import { type MapChange, type MapCommand, MapMachine, type VersionedValue } from
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */
   readonly replica: Pick<
-    Replica<MapCommand<Value>, boolean>,
+    Replica<unknown, unknown>,
     'id' | 'election' | 'lead' | 'schedule' | 'snapshot' | 'members' | 'leave'
   >;
-  readonly #replica: Replica<MapCommand<Value>, boolean, MapMachine<Value>>;
-  readonly #machine: MapMachine<Value>;
-  readonly #feeds: ChangeFeeds<MapChange<Value>>;
+  readonly #store: MapStore<Value>;
   readonly #json = new JsonCheck('value');
 
   /** Starts a replica of the map, as {@link Replica.start} does. */
-  static async start<Value>(options: ReplicationOptions): Promise<ReplicatedMap<Value>> {
-    const feeds = new ChangeFeeds<MapChange<Value>>();
-    const machine = new MapMachine<Value>((change) => feeds.push(change));
-    // The map checks each value itself, before it waits for a leader.
-    const codec = jsonCodec<MapCommand<Value>>(JSON);
-    const replica = await Replica.start<MapCommand<Value>, boolean, MapMachine<Value>>({ codec, ...options, machine });
-    // The replica may also close by itself.
-    replica.election.on('stateChange', ({ to }) => {
-      if (to === 'CLOSED') feeds.close();
-    });
-    const map = new ReplicatedMap(replica, machine, feeds);
+  static async start<Value>(options: MapOptions): Promise<ReplicatedMap<Value>> {
+    const map = new ReplicatedMap(await MapStore.start<Value>(options));
     void map.#catchUp();
     return map;
   }
 
-  private constructor(
-    replica: Replica<MapCommand<Value>, boolean, MapMachine<Value>>,
-    machine: MapMachine<Value>,
-    feeds: ChangeFeeds<MapChange<Value>>,
-  ) {
-    this.replica = replica;
-    this.#replica = replica;
-    this.#machine = machine;
-    this.#feeds = feeds;
+  private constructor(store: MapStore<Value>) {
+    this.replica = store.replica;
+    this.#store = store;
   }
 
   /**
-   * Sets the value of a key. Resolves when a majority has it on disk, and this process has it in memory.
-   * @throws GraftError as {@link Replica.propose} and {@link Replica.read}.
+   * Sets the value of a key. Resolves when a majority has it on disk, and this process has it in memory. Without `ttlMs`
+   * the key never expires, even if its former value would have.
+   * @throws GraftError as {@link Replica.propose} and {@link Replica.read}; `MAP_FULL`; with `ttlMs`, `UPGRADE_NEEDED`.
    */
-  async set(key: string, value: Value, options?: Waiting): Promise<void> {
-    await this.#propose({ key: checkKey(key), value: this.#checkValue(value) }, options);
+  async set(key: string, value: Value, options?: SetOptions): Promise<void> {
+    const write = { key: checkKey(key), value: this.#copyValue(value) };
+    const { ttlMs, waiting } = parseSetOptions('set', options);
+    await this.#store.write(ttlMs === undefined ? write : { conditions: [], writes: [{ ...write, ttlMs }] }, waiting);
   }
 
   /**
@@ -70,7 +74,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws GraftError as {@link Replica.propose} and {@link Replica.read}.
    */
   async delete(key: string, options?: Waiting): Promise<boolean> {
-    return await this.#propose({ key: checkKey(key) }, options);
+    return (await this.#store.write({ key: checkKey(key) }, options)).outcome === 'changed';
   }
 
   /**
@@ -78,31 +82,56 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws GraftError as {@link Replica.read}.
    */
   async get(key: string, options?: Waiting): Promise<Value | undefined> {
-    return (await this.#read(key, options))?.value;
+    return (await this.#store.get(checkKey(key), options))?.value;
+  }
+
+  /** Reads as {@link get} does, and also returns the key's version and when it expires. */
+  async getEntry(key: string, options?: Waiting): Promise<MapEntry<Value> | undefined> {
+    return await this.#store.get(checkKey(key), options);
+  }
+
+  /**
+   * Returns a page of keys in the order of `<`. Each page is a linearizable read of its own.
+   * @throws GraftError as {@link Replica.read}.
+   */
+  async list(options: ListOptions = {}): Promise<MapPage<Value>> {
+    const signal = checkWaiting('list', options, LIST_OPTIONS);
+    const { prefix = '', after, limit = MAP_LIMITS.defaultPageKeys } = options;
+    return await this.#store.list({ prefixes: [prefix], after, limit }, { signal });
   }
 
   /** Returns the local value without waiting. It may be a moment old, or older where no leader is reached. */
   peek(key: string): Value | undefined {
-    return this.#machine.values.get(key)?.value;
+    return typeof key === 'string' ? this.#store.machine.get(key)?.value : undefined;
   }
 
-  /** Lists all local keys and values, as {@link peek} returns them. */
+  /**
+   * Lists all local keys and values, as {@link peek} returns them, in the order in which the keys were created. It copies
+   * and sorts them in one step, so use {@link list} for a large map.
+   */
   peekAll(): readonly (readonly [key: string, value: Value])[] {
-    return [...this.#machine.values].map(([key, { value }]) => [key, value]);
+    const entries = [...this.#store.machine.view().stored()];
+    return entries.sort((one, other) => one.created - other.created).map(({ key, value }) => [key, value]);
+  }
+
+  /** Returns the local number of keys, their size and its limit, without waiting. */
+  usage(): MapUsage {
+    return this.#store.usage;
   }
 
   /**
    * Replaces a value by one that is computed from it, so that no change by others is lost. `change` is called again with the
    * newest value whenever somebody else was quicker. It gets undefined for a key that is not there, and returns undefined
-   * to remove it. Nothing is written if it returns the same value. It may be async.
+   * to remove it. Nothing is written if it returns the same value. It may be async. Without `ttlMs` the key expires when
+   * it would have before.
    *
    * @returns the value that the key has now.
-   * @throws GraftError as {@link Replica.propose} and {@link Replica.read}; whatever `change` throws.
+   * @throws GraftError as {@link set}; whatever `change` throws.
    */
   async update(
     key: string,
     change: (now: Value | undefined) => Value | undefined | PromiseLike<Value | undefined>,
-    options?: Waiting,
+    options?: SetOptions,
   ): Promise<Value | undefined> {
     if (typeof change !== 'function') {
       throw new GraftError(
@@ -110,15 +139,59 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
         'the second argument of update() is not a function: use set() to give a value',
       );
     }
+    const { ttlMs, waiting } = parseSetOptions('update', options);
     for (;;) {
-      const now = await this.#read(key, options);
+      const now = await this.#store.get(checkKey(key), waiting);
       const changed = change(now?.value);
-      const value = isThenable(changed) ? await untilAborted(Promise.resolve(changed), options?.signal) : changed;
+      const value = isThenable(changed) ? await untilAborted(Promise.resolve(changed), waiting?.signal) : changed;
       if (value === now?.value) return value;
-      const version = now?.version ?? 0;
-      const command = value === undefined ? { key, version } : { key, version, value: this.#checkValue(value) };
-      if (await this.#propose(command, options)) return value;
+      const command = replacement(key, now, value === undefined ? undefined : this.#copyValue(value), ttlMs);
+      if ((await this.#store.write(command, waiting)).outcome === 'changed') return value;
     }
+  }
+
+  /**
+   * Makes a key expire `ttlMs` from now. Its value and version stay, and readers of changes are not told.
+   * @returns false if the key does not exist, has expired, or does not have `version`.
+   * @throws GraftError as {@link set}.
+   */
+  async renew(key: string, options: RenewOptions): Promise<boolean> {
+    const signal = checkWaiting('renew', options, RENEW_OPTIONS);
+    const { ttlMs, version } = options;
+    const conditions = version === undefined ? [] : [{ key, version }];
+    const writes = [{ key: checkKey(key), ttlMs }];
+    return (await this.#store.write({ conditions, writes }, { signal })).outcome === 'changed';
+  }
+
+  /**
+   * Makes all writes atomically if all conditions hold, and otherwise none.
+   *
+   * @example
+   * const job = await map.getEntry('queued/7');
+   * if (job !== undefined) await map.transaction({
+   *   conditions: [{ key: job.key, version: job.version }],
+   *   writes: [{ key: job.key, delete: true }, { key: 'running/7', value: job.value }],
+   * });
+   * @throws GraftError as {@link Replica.propose} and {@link Replica.read}; `MAP_FULL`; `UPGRADE_NEEDED`.
+   */
+  async transaction(transaction: MapTransaction<Value>, options?: Waiting): Promise<TransactionResult> {
+    const command = parseTransaction(transaction, (value) => this.#copyValue(value));
+    const { version = 0, conflicts } = await this.#store.write(command, options);
+    return conflicts === undefined ? { succeeded: true, version } : { succeeded: false, conflicts };
+  }
+
+  /**
+   * Returns the changes after a version, in order and without gaps, with those of one transaction together. They end when
+   * the map closes. The iteration fails with `VERSION_TOO_OLD` if this replica does not have all of them, at the start or
+   * because the reader has fallen behind, and at the start as {@link Replica.read} does.
+   *
+   * @example
+   * const { entries, version } = await map.list({ prefix: 'flags/' });
+   * for await (const { changes } of map.watch({ prefix: 'flags/', after: version })) console.log(changes);
+   */
+  watch(options: WatchOptions = {}): MapWatcher<Value> {
+    checkWaiting('watch', options, WATCH_OPTIONS);
+    return new HistoryWatcher(this.#store, options);
   }
 
   /**
@@ -130,17 +203,17 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * for await (const { key, value } of owners.changes()) console.log(key, value);
    */
   changes(): AsyncIterableIterator<MapChange<Value>> {
-    return this.#feeds.open();
+    return openChangeFeed(this.#store);
   }
 
   /** Makes a backup, as {@link Replica.snapshot} does. */
   snapshot(options?: SnapshotOptions): Promise<SnapshotStream> {
-    return this.#replica.snapshot(options);
+    return this.#store.replica.snapshot(options);
   }
 
   /** Closes the replica, as {@link Replica.close} does. */
   async close(): Promise<void> {
-    await this.#replica.close();
+    await this.#store.replica.close();
   }
 
   /** Closes the map when an `await using` block ends. */
@@ -148,35 +221,22 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.close();
   }
 
-  #checkValue(value: Value): Value {
+  /** Returns what JSON makes of the value. The caller may change its own before the command is encoded. */
+  #copyValue(value: Value): Value {
     if (value === undefined || value === null) {
       throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: use delete() to remove a key`);
     }
     // JSON leaves functions and symbols out, which would remove the key. It makes null of numbers like NaN.
     const kept = this.#json.stringify(value);
-    if (kept !== undefined && kept !== 'null') return value;
+    if (kept !== undefined && kept !== 'null') return typeof value === 'string' ? value : JSON.parse(kept);
     throw new GraftError('INVALID_OPTION', `the value is ${describe(value)}: give one that JSON keeps`);
-  }
-
-  async #read(key: string, options: Waiting | undefined): Promise<VersionedValue<Value> | undefined> {
-    checkKey(key);
-    return await this.#replica.read(({ values }) => {
-      this.#feeds.begin();
-      return values.get(key);
-    }, options);
-  }
-
-  /** Proposes a change. The first one waits until this process has caught up, so that `changes()` includes it. */
-  async #propose(command: MapCommand<Value>, options: Waiting | undefined): Promise<boolean> {
-    if (!this.#feeds.hasBegun) await this.#read(command.key, options);
-    return await this.#replica.propose(command, options);
   }
 
   /** Reads until a leader answers, or the replica closes. Then this process has caught up. */
   async #catchUp(): Promise<void> {
-    while (!this.#feeds.hasBegun) {
+    while (this.#store.caughtUpAt === undefined) {
       try {
-        await this.#read('', undefined);
+        await this.#store.catchUp();
       } catch (error) {
         if (!(error instanceof GraftError && NOT_YET.has(error.code))) return;
       }
@@ -187,55 +247,24 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 /** The codes of a read that has timed out without a leader. */
 const NOT_YET: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_ANSWER']);
 
-function checkKey(key: unknown): string {
-  if (typeof key === 'string') return key;
-  throw new GraftError('INVALID_OPTION', `the key is ${describe(key)}: a key is a string`);
+function parseSetOptions(
+  call: string,
+  options: SetOptions | undefined,
+): { ttlMs?: number | undefined; waiting?: Waiting } {
+  if (options === undefined) return {};
+  return { waiting: { signal: checkWaiting(call, options, SET_OPTIONS) }, ttlMs: options.ttlMs };
 }
 
-/**
- * The consumers of `changes()`. They receive nothing before the state has caught up: until then, a restarted process
- * replays old changes.
- */
-class ChangeFeeds<Change> {
-  readonly #feeds = new Set<AsyncQueue<Change>>();
-  #hasBegun = false;
-  #isClosed = false;
-
-  get hasBegun(): boolean {
-    return this.#hasBegun;
-  }
-
-  begin(): void {
-    this.#hasBegun = true;
-  }
-
-  /** Adds a reader. After {@link close}, its changes end at once. */
-  open(): AsyncQueue<Change> {
-    const feed = new AsyncQueue<Change>({
-      capacity: MAX_BUFFERED_CHANGES,
-      overflow: { fail: changesMissed },
-      onEnd: () => this.#feeds.delete(feed),
-    });
-    if (this.#isClosed) feed.end();
-    else this.#feeds.add(feed);
-    return feed;
-  }
-
-  push(change: Change): void {
-    if (!this.#hasBegun) return;
-    for (const feed of this.#feeds) feed.push(change);
-  }
-
-  /** Ends the changes of all readers, after those that wait. */
-  close(): void {
-    this.#isClosed = true;
-    for (const feed of [...this.#feeds]) feed.end();
-  }
-}
-
-const MAX_BUFFERED_CHANGES = 10_000;
-
-function changesMissed(): GraftError {
-  const text = `more than ${MAX_BUFFERED_CHANGES} changes waited to be read: read the whole state, and then the changes again`;
-  return new GraftError('CHANGES_MISSED', text);
+/** Returns the command that replaces `now`, unless it has changed. Only one with `ttlMs` needs machine version 2. */
+function replacement<Value>(
+  key: string,
+  now: MapEntry<Value> | undefined,
+  value: Value | undefined,
+  ttlMs: number | undefined,
+): KeyCommand<Value> | TransactionCommand<Value> {
+  const version = now?.version ?? 0;
+  if (value === undefined) return { key, version };
+  // A renewal keeps the version, so the key may have got a deadline since it was read.
+  if (ttlMs === undefined) return { key, version, value, keepsExpiry: true };
+  return { conditions: [{ key, version }], writes: [{ key, value, ttlMs }] };
 }

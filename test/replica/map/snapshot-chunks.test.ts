@@ -7,11 +7,12 @@ test.each([
   [2_500, 1],
   [41, 128 * 1_024],
 ])('%i values of %i bytes come back from chunks of less than 1 MiB', (count, length) => {
-  const [map, copy] = [new MapMachine<string>(() => undefined), new MapMachine<string>(() => undefined)];
+  const [map, copy] = [new MapMachine<string>(), new MapMachine<string>()];
   const value = 'x'.repeat(length);
   for (let index = 1; index <= count; index++) map.apply({ key: `k${index}`, value }, { index, timeMs: 0 });
   const chunks = [...map.snapshot()];
   expect(Math.max(0, ...chunks.map((chunk) => chunk.length))).toBeLessThan(1_048_576);
   copy.restore(chunks);
-  expect([...copy.values]).toEqual([...map.values]);
+  expect(copy.size).toBe(count);
+  expect([...copy.view().stored()]).toEqual([...map.view().stored()]);
 });

@@ -10,7 +10,8 @@ afterEach(() => void vi.restoreAllMocks());
 test('a world notices that an acknowledged change is missing, though no client has read it', async () => {
   const { apply } = MapMachine.prototype;
   vi.spyOn(MapMachine.prototype, 'apply').mockImplementation(function (this: MapMachine<string>, command, entry) {
-    return !KEYS.some((key) => key === command.key) || apply.call(this, command, entry);
+    const isKept = KEYS.some((key) => key === command.key);
+    return isKept ? apply.call(this, command, entry) : { outcome: 'changed', version: entry.index };
   });
   const calm = { maxSyncMs: 8, network: CALM_NETWORK, worksAlone: undefined, schedule: [], quietAtMs: 4_000 };
   const world = new MapWorld({ ...drawReplicaPlan(1), ...calm });

@@ -7,7 +7,7 @@ import { checkRegisters, type RegisterOperation } from '../../../../src/testing/
 import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.js';
 import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
-import { decodeCommandBatch, decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
+import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/wire/replica/codec.js';
 import { LogWatch } from './log-watch.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
 
@@ -168,7 +168,9 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   #noteBatch({ entries }: AppendRequest): void {
     if (this.#hasSeenBatch) return;
-    this.#hasSeenBatch = entries.some(({ payload }) => decodeCommandBatch(payload).commands.length > 1);
+    this.#hasSeenBatch = entries.some(
+      ({ payload }) => machineVersionIn(payload) === undefined && decodeCommandBatch(payload).commands.length > 1,
+    );
     if (this.#hasSeenBatch) this.emit({ kind: 'note', text: 'commands share an entry' });
   }
 

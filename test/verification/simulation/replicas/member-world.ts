@@ -374,13 +374,13 @@ export class MemberWorld extends MapWorld {
   /** A client may know any version up to the old cluster's last entry. */
   async #checkVersions(map: StringMap, lastOldIndex: number): Promise<void> {
     const file = decodeSnapshotFile(await backupOf(map));
-    const machine = new MapMachine<string>(() => undefined);
+    const machine = new MapMachine<string>();
     machine.restore([...splitChunks(file.snapshot.state)].slice(1));
-    const [key, found] = [...machine.values].find(([, { version }]) => version <= lastOldIndex) ?? [];
+    const found = [...machine.view().entries([''])].find(({ version }) => version <= lastOldIndex);
     if (found === undefined) return;
     this.violate(
       'versions rise',
-      `${key} has version ${found.version}, and the old cluster had reached ${lastOldIndex}`,
+      `${found.key} has version ${found.version}, and the old cluster had reached ${lastOldIndex}`,
     );
   }
 

@@ -1,0 +1,89 @@
+// The commands of a map, as they are stored in the log, and their results (docs/reference/formats.md).
+
+/** The limits that callers check before they propose a command or read a page. */
+export const MAP_LIMITS = {
+  maxConditions: 128,
+  maxWrites: 128,
+  /** Ten years. */
+  maxTtlMs: 3_650 * 86_400_000,
+  defaultPageKeys: 1_000,
+  maxPageKeys: 10_000,
+} as const;
+
+/** The machine version from which transactions, expiry and `limit` are applied. */
+export const TRANSACTIONS_VERSION = 2;
+
+interface Limited {
+  /**
+   * The proposer's `maxBytes`. It is part of the command, so that replicas with different limits refuse the same writes.
+   * Ignored at machine version 1, as release 03c27d7 ignores it.
+   */
+  readonly limit?: number | undefined;
+}
+
+/** A change of one key, which every release applies. Without `value` the key is removed. */
+export interface KeyCommand<Value> extends Limited {
+  readonly key: string;
+  readonly value?: Value | undefined;
+  /** The condition of `ReplicatedMap`: the key has this version, where 0 means that it does not exist. */
+  readonly version?: number | undefined;
+  /** The condition of `graft kv`: the key has this version, exists, or does not exist. */
+  readonly only?: number | 'present' | 'absent' | undefined;
+  /** Leaves the key's deadline as it is, instead of clearing it. */
+  readonly keepsExpiry?: boolean | undefined;
+}
+
+/** With `value` it sets the key. Without, it renews the key if it has `ttlMs`, and otherwise removes it. */
+export interface MapWrite<Value> {
+  readonly key: string;
+  readonly value?: Value | undefined;
+  readonly ttlMs?: number | undefined;
+}
+
+/** It has no `key`, so release 03c27d7 applies it as the removal of a key that does not exist. */
+export interface TransactionCommand<Value> extends Limited {
+  readonly conditions: readonly { readonly key: string; readonly version: number | 'present' }[];
+  /** At most one for each key. */
+  readonly writes: readonly MapWrite<Value>[];
+}
+
+/** A period in which the log's time stands still at `atMs`, and how many ticks have been counted in it. */
+export interface Stall {
+  readonly atMs: number;
+  readonly ticks: number;
+}
+
+/** Removes those of the named keys that are due, and a bounded number of others. */
+interface ExpireCommand {
+  readonly expire: readonly string[];
+  /** Counts a tick, if this is still the state of the stall. */
+  readonly stall?: Stall | undefined;
+}
+
+export type MapCommand<Value> = KeyCommand<Value> | TransactionCommand<Value> | ExpireCommand;
+
+/** A key and one of its versions. Version 0 stands for a key that does not exist. */
+export interface KeyVersion {
+  readonly key: string;
+  readonly version: number;
+}
+
+export interface MapResult {
+  /** `noSuchKey` means that the conditions were met, and no write had an effect. */
+  readonly outcome: 'changed' | 'noSuchKey' | 'conditionFailed';
+  /**
+   * For a {@link KeyCommand}, the version that the key has afterwards. For a transaction its own version, or that of the
+   * key if it only renews one.
+   */
+  readonly version: number | undefined;
+  /** The deadline from the last write that has a `ttlMs`. */
+  readonly expiresAtMs?: number | undefined;
+  /** The keys whose conditions have failed, with their present versions. */
+  readonly conflicts?: readonly KeyVersion[] | undefined;
+}
+
+/** What `apply` returns. `MapStore` turns the last two into errors. */
+export type MapOutcome =
+  | MapResult
+  | { readonly outcome: 'full'; readonly growth: number }
+  | { readonly outcome: 'unsupported' };

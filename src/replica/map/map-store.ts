@@ -1,0 +1,233 @@
+import { GraftError } from '../../base/errors.js';
+import { invalidOption } from '../../base/options.js';
+import type { Clock } from '../../runtime/clock.js';
+import { Host } from '../../runtime/host.js';
+import type { Waiting } from '../../runtime/timeouts.js';
+import { jsonCodec, stringifyData } from '../json-codec.js';
+import { Replica } from '../replica.js';
+import type { ChangeCursor, CursorOptions } from './change-history.js';
+import {
+  type KeyCommand,
+  type MapCommand,
+  type MapOutcome,
+  type MapResult,
+  TRANSACTIONS_VERSION,
+  type TransactionCommand,
+} from './commands.js';
+import { ExpiryTimer, readWallMs } from './expiry.js';
+import { MapMachine } from './map-machine.js';
+import { type MapOptions, parseMapOptions } from './map-options.js';
+import { type MapUsage, mapFull } from './map-size.js';
+import type { MapEntry, MapPage, MapView, PageRequest } from './map-state.js';
+
+export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
+
+interface MapStoreParts<Value> {
+  readonly replica: Pick<MapReplica<Value>, 'propose' | 'read' | 'election'>;
+  readonly machine: MapMachine<Value>;
+  readonly clock: Clock;
+  readonly maxBytes: number;
+}
+
+/** A read whose result may have keys that are due. */
+interface ExpiringQuery<Value, Found> {
+  readonly run: (machine: MapMachine<Value>) => Found;
+  /** The earliest `expiresAtMs` in a result. */
+  readonly expiryOf: (found: Found) => number | undefined;
+  /** The keys to remove ahead of others that are due. */
+  readonly keys: readonly string[];
+}
+
+/** The leader asks the members for their versions once a second. */
+const UPGRADE_TIMEOUT_MS = 3_000;
+const UPGRADE_POLL_MS = 50;
+
+/**
+ * A replica of a map, with what lies between a caller and the log: the size limit, the machine version, and the removal of
+ * keys that are due. `ReplicatedMap` and `graft kv` check their input, and then call this.
+ */
+export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = MapReplica<Value>> {
+  readonly replica: Below;
+  readonly machine: MapMachine<Value>;
+  readonly #clock: Clock;
+  readonly #maxBytes: number;
+  #caughtUpAt: number | undefined;
+  /** The growth from this replica's writes in flight. Counted only while `apply` does not enforce the limit. */
+  #pendingBytes = 0;
+  /** Whether such a write has ended without a result, and may have grown the map unseen. */
+  #isSizeInDoubt = false;
+
+  /** Rejects as `Replica.start` does. */
+  static async start<Value>(options: MapOptions): Promise<MapStore<Value>> {
+    const { replication, maxBytes, historyBytes } = parseMapOptions(options);
+    // The replica checks `clock` and `rpc` before anything here uses them.
+    const getClock = (): Clock => Host.of(replication.clock, replication.rpc.shared).clock;
+    const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
+    const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
+    const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
+    return new MapStore({ replica, machine, clock: getClock(), maxBytes });
+  }
+
+  constructor({ replica, machine, clock, maxBytes }: MapStoreParts<Value> & { readonly replica: Below }) {
+    this.replica = replica;
+    this.machine = machine;
+    this.#clock = clock;
+    this.#maxBytes = maxBytes;
+    const timer = new ExpiryTimer({ clock, machine, replica });
+    machine.onDeadline = () => timer.update();
+    replica.election.on('stateChange', ({ to }) => {
+      timer.update();
+      if (to === 'CLOSED') machine.history.close();
+    });
+    timer.update();
+  }
+
+  get usage(): MapUsage {
+    return { keys: this.machine.size, bytes: this.machine.bytes, maxBytes: this.#maxBytes };
+  }
+
+  /** The version at this process's first linearizable read. The changes up to it were replayed from the log. */
+  get caughtUpAt(): number | undefined {
+    return this.#caughtUpAt;
+  }
+
+  /** @throws GraftError as `Replica.propose` and `Replica.read`; `MAP_FULL`; `UPGRADE_NEEDED` for a transaction. */
+  async write(command: KeyCommand<Value> | TransactionCommand<Value>, waiting?: Waiting): Promise<MapResult> {
+    // A proposal from a replica that is far behind would count as too old (rule 26, exactly once), and readers of changes
+    // would take it for a replayed one.
+    if (this.#caughtUpAt === undefined) await this.catchUp(waiting);
+    const isRemoval = 'key' in command && command.value === undefined;
+    const limited = isRemoval ? command : { limit: this.#maxBytes, ...command };
+    let result = await ('key' in limited && !this.machine.hasTransactions
+      ? this.#proposeIfRoom(limited, waiting)
+      : this.replica.propose(limited, waiting));
+    if (result.outcome === 'unsupported' && (await this.#awaitUpgrade(waiting))) {
+      result = await this.replica.propose(limited, waiting);
+    }
+    if (result.outcome === 'unsupported') throw upgradeNeeded();
+    if (result.outcome === 'full') throw mapFull(this.usage, result.growth);
+    return result;
+  }
+
+  /** Waits until this replica has every write that was acknowledged before the call. */
+  catchUp(waiting?: Waiting): Promise<unknown> {
+    return this.#read(() => undefined, waiting);
+  }
+
+  get(key: string, waiting?: Waiting): Promise<MapEntry<Value> | undefined> {
+    return this.#readUnexpired(
+      { run: (machine) => machine.get(key), expiryOf: (entry) => entry?.expiresAtMs, keys: [key] },
+      waiting,
+    );
+  }
+
+  list(request: PageRequest, waiting?: Waiting): Promise<MapPage<Value>> {
+    const expiryOf = ({ entries }: MapPage<Value>): number =>
+      entries.reduce((earliest, { expiresAtMs = Infinity }) => Math.min(earliest, expiresAtMs), Infinity);
+    return this.#readUnexpired({ run: (machine) => machine.view().page(request), expiryOf, keys: [] }, waiting);
+  }
+
+  async view(waiting?: Waiting): Promise<MapView<Value>> {
+    const run = (machine: MapMachine<Value>) => ({ view: machine.view(), expiryMs: machine.nextExpiryMs });
+    return (await this.#readUnexpired({ run, expiryOf: ({ expiryMs }) => expiryMs, keys: [] }, waiting)).view;
+  }
+
+  /**
+   * Opens a cursor once this replica has every version that another one may have given out.
+   * @throws GraftError `VERSION_TOO_OLD`; `INVALID_OPTION` if the map has not reached `after`; as `Replica.read`.
+   */
+  follow(options: CursorOptions, waiting?: Waiting): Promise<ChangeCursor<Value>> {
+    return this.#read(({ version, history }) => {
+      if (options.after <= version) return history.cursor(options);
+      throw invalidOption('the version to resume from', options.after, `this map has only reached ${version}`);
+    }, waiting);
+  }
+
+  /** Gives the event loop a turn. */
+  pause(): Promise<void> {
+    return nextTurn(this.#clock);
+  }
+
+  #read<Found>(query: (machine: MapMachine<Value>) => Found, waiting: Waiting | undefined): Promise<Found> {
+    return this.replica.read((machine) => {
+      this.#caughtUpAt ??= machine.version;
+      return query(machine);
+    }, waiting);
+  }
+
+  /**
+   * Only the log decides that a key has expired. Hiding it by this replica's clock would let a later read on another
+   * replica see it again, so the clock only prompts a command that removes it (rule 49, expiry).
+   */
+  async #readUnexpired<Found>(query: ExpiringQuery<Value, Found>, waiting: Waiting | undefined): Promise<Found> {
+    let found: Found = await this.#read(query.run, waiting);
+    if ((query.expiryOf(found) ?? Infinity) === Infinity) return found;
+    let dueMs = Math.max(readWallMs(this.#clock), this.machine.clock.logMs);
+    while ((query.expiryOf(found) ?? Infinity) <= dueMs && (await this.#expire(query.keys, waiting))) {
+      dueMs = Math.min(dueMs, this.machine.clock.logMs);
+      found = query.run(this.machine);
+    }
+    return found;
+  }
+
+  /** Returns false on a follower that does not forward proposals, which has to leave the keys to the leader's timer. */
+  async #expire(keys: readonly string[], waiting: Waiting | undefined): Promise<boolean> {
+    try {
+      await this.replica.propose({ expire: keys }, waiting);
+      return true;
+    } catch (cause) {
+      if (!(cause instanceof GraftError) || waiting?.signal?.aborted) throw cause;
+      if (cause.code === 'NOT_LEADER') return false;
+      if (cause.code !== 'OUTCOME_UNKNOWN' && cause.code !== 'BUSY') throw cause;
+      throw new GraftError('NO_ANSWER', 'the read has met an expired key, and could not remove it: retry', { cause });
+    }
+  }
+
+  /** Enforces the limit at machine version 1, where a member of release 03c27d7 would apply the write whatever its size. */
+  async #proposeIfRoom(command: KeyCommand<Value>, waiting: Waiting | undefined): Promise<MapOutcome> {
+    const { key, value } = command;
+    const growthNow = (): number => (value === undefined ? 0 : Math.max(0, this.machine.growthOf(key, value)));
+    const fits = (growth: number): boolean =>
+      growth === 0 || this.machine.bytes + this.#pendingBytes + growth <= this.#maxBytes;
+    let growth = growthNow();
+    if (!fits(growth) || this.#isSizeInDoubt) {
+      // Another replica may have deleted keys, or this one may be behind.
+      await this.catchUp(waiting);
+      this.#isSizeInDoubt = false;
+      growth = growthNow();
+      if (!fits(growth)) return { outcome: 'full', growth: this.#pendingBytes + growth };
+    }
+    this.#pendingBytes += growth;
+    try {
+      return await this.replica.propose(command, waiting);
+    } catch (error) {
+      const isUnknown = waiting?.signal?.aborted || (error instanceof GraftError && error.code === 'OUTCOME_UNKNOWN');
+      this.#isSizeInDoubt ||= growth > 0 && isUnknown;
+      throw error;
+    } finally {
+      this.#pendingBytes -= growth;
+    }
+  }
+
+  /** The transaction that was not applied has asked the leader to raise the version. Returns whether it has. */
+  async #awaitUpgrade(waiting: Waiting | undefined): Promise<boolean> {
+    const { election } = this.replica;
+    for (let waitedMs = 0; waitedMs < UPGRADE_TIMEOUT_MS; waitedMs += UPGRADE_POLL_MS) {
+      waiting?.signal?.throwIfAborted();
+      const { machineVersion = 1 } = election.status().replica ?? {};
+      // The next proposal reports that the replica has closed.
+      if (machineVersion >= TRANSACTIONS_VERSION || election.state === 'CLOSED') return true;
+      await new Promise<void>((resolve) => this.#clock.setTimer(UPGRADE_POLL_MS, resolve));
+    }
+    return false;
+  }
+}
+
+function nextTurn(clock: Clock): Promise<void> {
+  return new Promise((resolve) => clock.afterPendingInput(resolve));
+}
+
+function upgradeNeeded(): GraftError {
+  const text = 'transactions and expiry need all members, and one is unreachable or runs an older release';
+  return new GraftError('UPGRADE_NEEDED', `${text}. Nothing was changed: upgrade, start or remove that member`);
+}
