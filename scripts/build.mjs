@@ -28,9 +28,10 @@ const GUARD = 'cli/run/guard/guard';
  */
 const CHUNKS = {
   'chunks/election':
-    /^(?!\w+\/(?:pool|journal|raft|replication|replica|segments|nats|http)\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
+    /^(?!\w+\/(?:pool|journal|raft|replication|replica|segments|nats|http|grpc|peer)\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
   'chunks/nats': /^transport\/nats\//,
   'chunks/http': /^transport\/http\//,
+  'chunks/grpc': /^(?:transport\/grpc|wire\/peer)\//,
   'chunks/monitoring': /^(?:client|metrics)\//,
   'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal)\b/,
   'chunks/replica': /^(?:replica|core\/raft|core\/replication|wire\/replica|storage\/segments)\b/,
@@ -81,8 +82,8 @@ async function writeDeclarations() {
   writeFileSync(everything, ENTRIES.map((entry) => `export * from './${entry}.js';\n`).join(''));
   const rolledUp = join(scratch, 'rolled-up.d.ts');
   await rollUp(everything, rolledUp);
-  // Only the HTTP driver's types need @types/node. Projects that use another entry point must compile without it.
-  const optional = '// @ts-ignore: optional, for the HTTP driver\n$&';
+  // Only the types of the HTTP and gRPC drivers need @types/node. Projects that use another entry point must compile without it.
+  const optional = '// @ts-ignore: optional, for the HTTP and gRPC drivers\n$&';
   write('cjs/declarations.d.ts', readFileSync(rolledUp, 'utf8').replace(/^import .* from 'node:/gm, optional));
   for (const entry of ENTRIES) {
     const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');

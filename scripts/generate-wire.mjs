@@ -19,6 +19,7 @@ const target = process.argv[2] ?? fileURLToPath(new URL('../src', import.meta.ur
 
 const SOURCES = [
   { proto: 'proto/graft.proto', file: 'wire/election/graft.pb.ts' },
+  { proto: 'proto/peer.proto', file: 'wire/peer/peer.pb.ts' },
   { proto: 'proto/pool.proto', file: 'wire/pool/pool.pb.ts' },
   { proto: 'proto/replica.proto', file: 'wire/replica/replica.pb.ts' },
 ];
@@ -165,7 +166,7 @@ ${block('  m ??= ', initial, ',', ';')}
 }
 
 function writer(name, statements) {
-  return `export function write${name}(w: WireWriter, m: ${name}): WireWriter {
+  return `export function write${name}(w: WireWriter, ${statements.length === 0 ? '_m' : 'm'}: ${name}): WireWriter {
 ${statements.map((line) => `  ${line}\n`).join('')}  return w;
 }`;
 }
@@ -176,7 +177,7 @@ function generateMessage({ name, fieldsArray }, choice) {
   const all = (key) => fields.map((field) => field[key]);
   const checks = [...(choice ? [`kind: '${choice.name}' as const`] : []), ...all('check')];
   const what = checks.some((code) => code.includes('(what,')) ? 'what' : '_what';
-  const check = `export function check${name}(${what}: string, m: Raw${name}) {\n${block('  return ', checks, ',', ';')}\n}`;
+  const check = `export function check${name}(${what}: string, ${checks.length === 0 ? '_m' : 'm'}: Raw${name}) {\n${block('  return ', checks, ',', ';')}\n}`;
   const cases = fields.map(({ tag, read }) => [tag, read]);
   return [
     block(`export interface ${name} `, all('declaration'), ';'),

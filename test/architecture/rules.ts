@@ -30,6 +30,7 @@ const PACKAGES = ['eventemitter3', 'protobufjs/minimal.js'];
 const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
   ['src/transport/http/import-undici.ts', ['undici']],
+  ['src/transport/grpc/import-grpc.ts', ['@grpc/grpc-js']],
   ['src/runtime/schedule/cron.ts', ['croner']],
 ]);
 
@@ -127,7 +128,7 @@ export const RULES: readonly Rule[] = [
   {
     claim: 'src/client works through any driver: it imports no particular transport',
     binds: inFolder('src/client'),
-    breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http)\//.test(target)),
+    breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http|grpc)\//.test(target)),
     mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
     innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },
   },

@@ -3,7 +3,7 @@ import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { TLSSocket, type TlsOptions } from 'node:tls';
 import { TimeLimit } from '../../runtime/timeouts.js';
-import type { Caller, Denial, RejectionCounts } from '../peers/authentication.js';
+import type { Denial, RejectionCounts, RemoteEnd } from '../peers/authentication.js';
 import type { HttpSettings } from './options.js';
 import { JSON_TYPE, MAX_HEADER_BYTES, REJECTION_STATUS, type Rejection, type RequestRejection } from './protocol.js';
 
@@ -38,7 +38,7 @@ export function createOwnServer(
   return server;
 }
 
-export function callerOf({ headers, socket }: IncomingMessage): Caller {
+export function callerOf({ headers, socket }: IncomingMessage): RemoteEnd {
   const certificate = () =>
     socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : undefined;
   return { headers, remoteAddress: socket.remoteAddress, certificate };

@@ -29,7 +29,7 @@ const ADDRESS_HEADER = 'graft-address';
 const FORWARDED: readonly string[] = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];
 
 /** The other end of a connection. */
-export interface Caller {
+export interface RemoteEnd {
   /** HTTP headers or gRPC metadata, with `host`. */
   readonly headers: Readonly<Record<string, unknown>>;
   readonly remoteAddress: string | undefined;
@@ -90,7 +90,7 @@ export class PeerAuthentication {
   }
 
   /** @returns the reason to reject `caller`, if there is one. */
-  check(caller: Caller): AuthenticationRejection | undefined {
+  check(caller: RemoteEnd): AuthenticationRejection | undefined {
     const { hasSecret, tls } = this.#settings;
     if (tls !== undefined && caller.certificate() === undefined) return 'noCertificate';
     if (hasSecret && !this.#hasSecret(caller)) return 'wrongSecret';
@@ -99,7 +99,7 @@ export class PeerAuthentication {
 
   /** Checks the receiver and the sender that the headers name. Nodes always name both. Operators need not. */
   checkNames(
-    caller: Caller,
+    caller: RemoteEnd,
     { cluster, id }: NodeNames,
     table: PeerTable,
   ): Denial<'misdirected' | 'forgedId'> | undefined {
@@ -117,7 +117,7 @@ export class PeerAuthentication {
    * `id` must be a peer's and, with mutual TLS, match the sender's certificate.
    * @param isOpen whether nodes may join. Then the secret is enough, or a certificate that matches `tls.members`.
    */
-  maySpeakAs(id: NodeId, caller: Caller, { isOpen }: { readonly isOpen: boolean }): boolean {
+  maySpeakAs(id: NodeId, caller: RemoteEnd, { isOpen }: { readonly isOpen: boolean }): boolean {
     const { peers, tls } = this.#settings;
     if (tls === undefined) return isOpen || peers.has(id);
     if (!peers.has(id) && !(isOpen && matchesMembers(id, tls))) return false;
@@ -125,7 +125,7 @@ export class PeerAuthentication {
     return certificate !== undefined && certificateNames(certificate).includes(certificateNameOf(id, tls));
   }
 
-  #hasSecret({ headers }: Caller): boolean {
+  #hasSecret({ headers }: RemoteEnd): boolean {
     // The scheme is case-insensitive (RFC 9110, 11.1).
     const presented = this.#digest(String(headers['authorization'] ?? '').replace(/^bearer +/i, 'Bearer '));
     // `filter` compares every digest, so that the last secret takes no longer to find than the first.
@@ -150,7 +150,7 @@ export class PeerAuthentication {
  * that has an `origin`. If the page's host name resolves to 127.0.0.1 (DNS rebinding) it can even read the response,
  * but then `host` is that name.
  */
-function checkWithoutCredentials({ remoteAddress, headers }: Caller): AuthenticationRejection | undefined {
+function checkWithoutCredentials({ remoteAddress, headers }: RemoteEnd): AuthenticationRejection | undefined {
   if (!isLoopback(remoteAddress ?? '')) return 'notLoopback';
   // A proxy on this machine passes on requests from anywhere, often with a host name of this machine.
   if (FORWARDED.some((name) => headers[name] !== undefined)) return 'notLoopback';
@@ -159,7 +159,7 @@ function checkWithoutCredentials({ remoteAddress, headers }: Caller): Authentica
 }
 
 /** Tells the table about the sender of a request that has passed all checks. */
-export function noteSender({ headers }: Caller, own: NodeId, table: PeerTable): void {
+export function noteSender({ headers }: RemoteEnd, own: NodeId, table: PeerTable): void {
   const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address } = headers;
   if (isNodeId(from) && from !== own) table.onRequestFrom(from, typeof address === 'string' ? address : undefined);
 }

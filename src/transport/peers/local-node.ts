@@ -25,8 +25,8 @@ const MAX_REPLICA_PEERS = 64;
 
 /** A transport that has loaded its package, and has opened nothing yet. */
 export interface PreparedTransport<Links> {
-  /** Not called for a mounted driver. */
-  readonly createServer: (tls: TlsOptions | undefined) => Server;
+  /** A mounted driver needs none. */
+  readonly createServer?: (tls: TlsOptions | undefined) => Server;
   /** Begins to serve the node, and to dial its peers. */
   readonly connect: () => Links;
 }
@@ -146,8 +146,9 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
     const { createServer, connect } = await prepare();
     signal.throwIfAborted();
     const peerCount = settings.peers.size + (this.table.isOpen ? MAX_REPLICA_PEERS : 0);
-    const options = { settings, tls: credentials.current.tls, address, peerCount, createServer, report };
-    const listener = settings.listen === 'mounted' ? undefined : await PeerListener.listen(options);
+    const options = { settings, tls: credentials.current.tls, address, peerCount, report };
+    const isMounted = settings.listen === 'mounted' || createServer === undefined;
+    const listener = isMounted ? undefined : await PeerListener.listen({ ...options, createServer });
     if (signal.aborted) {
       await listener?.close();
       throw signal.reason;

@@ -15,6 +15,7 @@ import {
 } from '../../../src/transport/http/index.js';
 import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { variants } from '../../support/rounds.js';
+import { SUITE_IDS as IDS } from '../peers/peer-cluster.js';
 import { Authority, type Identity } from './certificates.js';
 import { ReservedPorts } from './reserved-ports.js';
 
@@ -34,14 +35,6 @@ const capabilities = {
  * Generous, since a busy machine drops messages that have waited for 160 ms, and the suite sends them again and again.
  */
 const limits = { timeoutMs: 30_000 } as const;
-
-/** All ids in the suite. Over HTTP, the addresses of the members have to be known before they exist. */
-const IDS = [
-  ...['sender', 'receiver', 'a', 'b', 'c', 'd', 'e', 'node', 'NODE', 'node-1', 'node_1', 'nod', 'heartbeat'],
-  ...['greeter', ...Array.from({ length: 20 }, (_, index) => `newcomer-${index + 1}`), 'first', 'second', 'other'],
-  ...['witness', 'aborted', 'early', 'late', 'plain', 'idle', 'closed', 'leaving', 'staying', 'closing', 'twin'],
-  'x'.repeat(128),
-];
 
 /** A driver whose addresses depend on the cluster, which is known only at `init`. */
 class AddressedDriver implements RpcDriver {

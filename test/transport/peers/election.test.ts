@@ -1,9 +1,9 @@
-// Real nodes over HTTP: handovers, cuts and repairs. Crashes are in example.test.ts, since they need processes.
+// Real nodes over HTTP and gRPC: handovers, cuts and repairs. Crashes are in example.test.ts, since they need processes.
 import { afterEach, expect, test, vi } from 'vitest';
 import { ChanHandler, MemoryLog, Node } from '../../../src/index.js';
-import { type HttpDriverOptions, HttpRpcDriver } from '../../../src/transport/http/index.js';
+import { ReservedPorts } from '../http/reserved-ports.js';
 import { TcpProxy } from '../nats/tcp-proxy.js';
-import { ReservedPorts } from './reserved-ports.js';
+import { OVER_GRPC, OVER_HTTP, TRANSPORTS, type Transport } from './peer-cluster.js';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Long enough for a busy machine. */
@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 /** Starts three nodes. Each connection between two of them goes through a proxy of its own, which the test may cut. */
-async function startThree(options: Partial<HttpDriverOptions> = {}) {
+async function startThree(transport: Transport, options: object = {}) {
   const reserved = await ReservedPorts.reserve(VOTERS.length);
   started.push(reserved);
   const ways = new Map<string, TcpProxy>();
@@ -30,12 +30,12 @@ async function startThree(options: Partial<HttpDriverOptions> = {}) {
   for (const [index, id] of VOTERS.entries()) {
     const port = reserved.all[index] ?? 0;
     await reserved.take(port);
-    const addressTo = (to: string) => ways.get(`${id}${to}`)?.url.replace('nats:', 'http:') ?? '';
+    const addressTo = (to: string) => ways.get(`${id}${to}`)?.url.replace('nats', transport.scheme) ?? '';
     const peers = Object.fromEntries(VOTERS.map((to) => [to, addressTo(to)]));
     const node = await Node.start({
       cluster: { name: 'orders', voters: VOTERS },
       id,
-      rpc: new HttpRpcDriver({ peers, listen: { port }, ...options }),
+      rpc: new transport.Driver({ peers, listen: { port }, ...options }),
       handler: new ChanHandler(),
       log: new MemoryLog(),
       timings: TIMINGS,
@@ -59,34 +59,38 @@ async function startThree(options: Partial<HttpDriverOptions> = {}) {
 const leaderOf = (nodes: readonly Node[]) =>
   vi.waitUntil(() => nodes.find((node) => node.isLeader()), { timeout: 30_000, interval: 5 });
 
-test.each(['protobuf', 'json'] as const)(
-  'three nodes that speak %s elect one, and it hands over on stepDown',
-  async (body) => {
-    const { nodes } = await startThree({ body });
+test.each<[string, Transport, object]>([
+  ['protobuf', OVER_HTTP, { body: 'protobuf' }],
+  ['json', OVER_HTTP, { body: 'json' }],
+  ['gRPC', OVER_GRPC, {}],
+])('three nodes that speak %s elect one, and it hands over on stepDown', async (_, transport, options) => {
+  const { nodes } = await startThree(transport, options);
+  const first = await leaderOf(nodes);
+  const term = first.term;
+  await first.stepDown();
+  const second = await leaderOf(nodes);
+  expect(second.id).not.toBe(first.id);
+  expect(second.term).toBeGreaterThan(term);
+  expect(nodes.filter((node) => node.isLeader())).toHaveLength(1);
+});
+
+test.each(TRANSPORTS)(
+  'over $name, a leader that is cut off stops leading before another begins, and follows when the cut heals',
+  async (transport) => {
+    const { nodes, isolate, heal } = await startThree(transport);
     const first = await leaderOf(nodes);
-    const term = first.term;
-    await first.stepDown();
-    const second = await leaderOf(nodes);
-    expect(second.id).not.toBe(first.id);
-    expect(second.term).toBeGreaterThan(term);
-    expect(nodes.filter((node) => node.isLeader())).toHaveLength(1);
+    const rest = nodes.filter((node) => node !== first);
+    isolate(first.id);
+    await vi.waitUntil(
+      () => {
+        expect(nodes.filter((node) => node.isLeader()).length).toBeLessThanOrEqual(1);
+        return rest.find((node) => node.isLeader());
+      },
+      { timeout: 30_000, interval: 1 },
+    );
+    expect(first.isLeader()).toBe(false);
+    heal();
+    // The one that led then, or, on a busy machine, the next.
+    await vi.waitUntil(() => rest.some(({ id }) => id === first.leader), 30_000);
   },
 );
-
-test('a leader that is cut off stops leading before another begins, and follows when the cut heals', async () => {
-  const { nodes, isolate, heal } = await startThree();
-  const first = await leaderOf(nodes);
-  const rest = nodes.filter((node) => node !== first);
-  isolate(first.id);
-  await vi.waitUntil(
-    () => {
-      expect(nodes.filter((node) => node.isLeader()).length).toBeLessThanOrEqual(1);
-      return rest.find((node) => node.isLeader());
-    },
-    { timeout: 30_000, interval: 1 },
-  );
-  expect(first.isLeader()).toBe(false);
-  heal();
-  // The one that led then, or, on a busy machine, the next.
-  await vi.waitUntil(() => rest.some(({ id }) => id === first.leader), 30_000);
-});

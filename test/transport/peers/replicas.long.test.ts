@@ -1,0 +1,67 @@
+// Whole replicas over HTTP and gRPC, with certificates and a secret.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Replica, type StateMachine } from '../../../src/replica/index.js';
+import { Authority } from '../http/certificates.js';
+import { PeerCluster, TRANSPORTS } from './peer-cluster.js';
+
+class Texts implements StateMachine<string, number> {
+  all: string[] = [];
+  isRestored = false;
+
+  apply(text: string): number {
+    return this.all.push(text);
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return this.all.map((text) => Buffer.from(text));
+  }
+
+  restore(chunks: Iterable<Uint8Array>): void {
+    this.all = [...chunks].map((chunk) => Buffer.from(chunk).toString());
+    this.isRestored = true;
+  }
+}
+
+describe.each(TRANSPORTS)('over $name', (transport) => {
+  test('the longest commands pass, longer ones are refused, and a lost disk gets a snapshot, while no lease ends', {
+    timeout: 180_000,
+  }, async () => {
+    const voters = ['a', 'b', 'c'];
+    await using authority = await Authority.create();
+    await using addresses = await PeerCluster.of(transport, voters, { isSecure: true });
+    const folder = await mkdtemp(join(tmpdir(), 'graft-replicas-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const start = async (id: string, directory = id) => {
+      const tls = await authority.issue([id]);
+      await addresses.vacate(id);
+      const rpc = new transport.Driver({ peers: addresses.peers, tls, secret: 'sixteen-characters-or-more' });
+      return await Replica.start<string, number, Texts>({
+        ...{ cluster: { name: 'texts', voters }, id, rpc, directory: join(folder, directory), machine: new Texts() },
+        ...{ timings: 'relaxed', reads: 'quorum', timeoutMs: 60_000, handler: { asyncError: () => undefined } },
+      });
+    };
+    await using a = await start('a');
+    await using b = await start('b');
+    await using c = await start('c');
+    const leader = await vi.waitUntil(() => [a, b, c].find(({ election }) => election.isLeader()), 60_000);
+    const follower = leader === a ? b : a;
+    // A disk that is slow for a second makes a leader hand over. Only heartbeats that fail let its lease end.
+    const reasons: string[] = [];
+    for (const { election } of [a, b, c]) election.on('deposed', ({ reason }) => reasons.push(reason));
+    // JSON adds two quotes.
+    const longest = 'x'.repeat(1_048_576 - 1_024 - 2);
+    for (const replica of [leader, follower]) {
+      await expect(replica.propose(`${longest}x`)).rejects.toMatchObject({ code: 'COMMAND_TOO_LARGE' });
+      await Promise.all(Array.from({ length: 6 }, () => replica.propose(longest)));
+      for (const each of [a, b, c]) await each.read(() => each.takeSnapshot());
+    }
+    await follower.close();
+    await using anew = await start(follower.id, 'empty');
+    const found = await anew.read(({ all, isRestored }) => [all.filter((text) => text === longest).length, isRestored]);
+    expect(found).toEqual([12, true]);
+    expect(reasons).not.toContain('leaseExpired');
+  });
+});
