@@ -63,6 +63,25 @@ groups:
           summary: '{{ $labels.id }} leads {{ $labels.cluster }}, and its entries are not committed'
           description: 'Heartbeats reach a majority, and entries do not. Look at the disks, and at limits on the size of messages.'
 
+      # Each replica has its own limit, so the one with the least room counts.
+      - alert: GraftMapNearlyFull
+        expr: max by (cluster) (graft_map_bytes / graft_map_max_bytes) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The map of {{ $labels.cluster }} has reached {{ $value | humanizePercentage }} of its size limit'
+          description: 'Delete keys, or raise the limit: docs/operations/recovery.md, "The map is full".'
+
+      # A write is refused if it would exceed the limit, so a full map stays just below it.
+      - alert: GraftMapFull
+        expr: max by (cluster) (graft_map_bytes / graft_map_max_bytes) > 0.98
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The map of {{ $labels.cluster }} is full: writes that enlarge it fail with MAP_FULL'
+          description: 'Reads and deletes still work. See docs/operations/recovery.md, "The map is full".'
+
       # A replica that closes takes its metrics along. GraftVoterMissing or GraftClusterGone fires then.
       - alert: GraftStateMachineFailed
         expr: >-

@@ -1,5 +1,5 @@
 /** Prometheus metrics of nodes and pools (`graft-election/metrics`). Needs `prom-client`. */
-export { NodeMetrics, type NodeMetricsOptions, type Watched } from './node-metrics.js';
+export { NodeMetrics, type NodeMetricsOptions, type Watched, type WatchedMap } from './node-metrics.js';
 export { PoolMetrics, type WatchedMember, type WatchedVoter } from './pool-metrics.js';
 export type {
   CounterLike,

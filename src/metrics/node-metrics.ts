@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { VoteRefusal } from '../base/messages.js';
 import type { NodeStatus } from '../node/status.js';
 import type { TraceEvents, TraceMessage } from '../node/tracer.js';
-import { labelsOf, NODE_READINGS } from './readings.js';
+import { labelsOf, MAP_READINGS, type MapSize, NODE_READINGS } from './readings.js';
 import {
   type CounterLike,
   type HistogramLike,
@@ -20,6 +20,12 @@ export interface Watched {
   status(): NodeStatus;
 }
 
+/** A `ReplicatedMap` that can be watched. */
+export interface WatchedMap {
+  readonly replica: { readonly election: Watched };
+  usage(): MapSize;
+}
+
 /**
  * Prometheus metrics of the nodes of this process, each with the labels `cluster` and `id`. docs/operations/monitoring.md lists
  * them. One object serves one registry, and any number of nodes.
@@ -28,6 +34,7 @@ export class NodeMetrics<Registry extends RegistryLike> {
   readonly #registered: RegistryMetrics<Registry>;
   readonly #instruments: Instruments;
   readonly #tallies = new Map<Watched, NodeTally>();
+  readonly #maps = new Map<Watched, WatchedMap>();
 
   /**
    * @throws GraftError `INVALID_OPTION`; the error of prom-client when the registry already has a metric of one of
@@ -37,6 +44,9 @@ export class NodeMetrics<Registry extends RegistryLike> {
     this.#registered = new RegistryMetrics(options, ['cluster', 'id']);
     try {
       this.#registered.readAtScrape(NODE_READINGS, () => [...this.#tallies.keys()].map((node) => node.status()));
+      this.#registered.readAtScrape(MAP_READINGS, () =>
+        [...this.#maps].map(([node, map]) => [labelsOf(node.status()), map.usage()] as const),
+      );
       this.#instruments = new Instruments(this.#registered);
     } catch (error) {
       this.#registered.clear();
@@ -55,6 +65,14 @@ export class NodeMetrics<Registry extends RegistryLike> {
     return this;
   }
 
+  /** Watches the replica of `map` as {@link watch} does, and exports the size of the map too. */
+  watchMap(map: WatchedMap): this {
+    const { election } = map.replica;
+    this.watch(election);
+    if (this.#tallies.has(election)) this.#maps.set(election, map);
+    return this;
+  }
+
   /** Stops watching, and removes the metrics from the registry. */
   close(): void {
     for (const node of [...this.#tallies.keys()]) this.#forget(node);
@@ -64,6 +82,7 @@ export class NodeMetrics<Registry extends RegistryLike> {
   #forget(node: Watched): void {
     this.#tallies.get(node)?.end();
     this.#tallies.delete(node);
+    this.#maps.delete(node);
   }
 }
 

@@ -252,3 +252,22 @@ export const NODE_READINGS: readonly Reading<NodeStatus>[] = [
     read: (status) => errorSamples(labelsOf(status), REPORTED, status.errors),
   },
 ];
+
+/** The size of a replicated map, as `ReplicatedMap.usage()` returns it. */
+export interface MapSize {
+  readonly keys: number;
+  readonly bytes: number;
+  readonly maxBytes: number;
+}
+
+const MAP_VALUES: readonly (readonly [name: string, field: keyof MapSize, help: string])[] = [
+  ['graft_map_keys', 'keys', 'The number of keys in the map.'],
+  ['graft_map_bytes', 'bytes', 'The estimated memory of the map, which its size limit applies to.'],
+  ['graft_map_max_bytes', 'maxBytes', 'The size limit for writes through this replica.'],
+];
+
+export const MAP_READINGS: readonly Reading<readonly [Labels, MapSize]>[] = MAP_VALUES.map(([name, field, help]) => ({
+  name,
+  help,
+  read: ([labels, size]) => [[labels, size[field]]],
+}));

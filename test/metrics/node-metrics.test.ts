@@ -240,6 +240,19 @@ describe('what is shown of a node', () => {
   });
 });
 
+test('a watched map has its size beside the metrics of its replica, until that closes', async () => {
+  const { sim, metrics, scrape } = world(['a']);
+  const { node } = await sim.start('a');
+  const size = { keys: 2, bytes: 300, maxBytes: 1_000 };
+  metrics.watchMap({ replica: { election: node }, usage: () => size });
+  size.bytes = 400;
+  const samples = await scrape();
+  const names = ['graft_map_keys', 'graft_map_bytes', 'graft_map_max_bytes', 'graft_voters'];
+  expect(names.map((name) => samples.value(name, { cluster: 'test', id: 'a' }))).toEqual([2, 400, 1_000, 1]);
+  await sim.run(node.close());
+  expect((await scrape()).ids()).toEqual([]);
+});
+
 describe('the registry', () => {
   test('is the one that was given, and no other', async () => {
     await elected();

@@ -328,6 +328,25 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{id="c"}', value: 1 }]
 
+  - name: one map has room, one is nearly full, and one is full on the replica with the lowest limit
+    interval: 15s
+    input_series:
+      - { series: 'graft_map_bytes{cluster="roomy",id="a"}', values: '70x30' }
+      - { series: 'graft_map_max_bytes{cluster="roomy",id="a"}', values: '100x30' }
+      - { series: 'graft_map_bytes{cluster="tight",id="a"}', values: '90x30' }
+      - { series: 'graft_map_max_bytes{cluster="tight",id="a"}', values: '100x30' }
+      - { series: 'graft_map_bytes{cluster="full",id="a"}', values: '99x30' }
+      - { series: 'graft_map_max_bytes{cluster="full",id="a"}', values: '200x30' }
+      - { series: 'graft_map_bytes{cluster="full",id="b"}', values: '99x30' }
+      - { series: 'graft_map_max_bytes{cluster="full",id="b"}', values: '100x30' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GraftMapNearlyFull",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{cluster="tight"}', value: 1 }, { labels: '{cluster="full"}', value: 1 }]
+      - expr: count by (cluster) (ALERTS{alertname="GraftMapFull",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{cluster="full"}', value: 1 }]
+
   - name: one replica stands still, and another one is always a moment behind
     interval: 15s
     input_series:

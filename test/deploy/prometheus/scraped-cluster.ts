@@ -107,7 +107,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   const members = [{ id, role: 'voter', isLeader: false, isActive: true, lastHeardMs: 1, entriesBehind: 0 }];
   const replica = { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1, role: 'voter', members };
   node.status = () => ({ ...status(), replica });
-  metrics.watch(node);
+  metrics.watchMap({ replica: { election: node }, usage: () => ({ keys: 1, bytes: 200, maxBytes: 1_000 }) });
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);
   return { node, pool, server, address: `127.0.0.1:${address.port}` };
 }
