@@ -105,7 +105,11 @@ spec:
             - --serve=0.0.0.0:7500
             - --token-file=/etc/graft/tokens
             - --http=0.0.0.0:8080
+            # Raise this together with the heap, the memory and the volume: docs/operations/recovery.md, "The map is full".
+            - --max-size=224MiB
           env:
+            - name: NODE_OPTIONS
+              value: --max-old-space-size=640
             - name: POD_NAME
               valueFrom:
                 fieldRef:
@@ -152,9 +156,10 @@ spec:
           resources:
             requests:
               cpu: 100m
-              memory: 256Mi
+              # All pods grow together. Above their requests, they could also be evicted together.
+              memory: 1Gi
             limits:
-              # No limit of CPU: a leader that is throttled loses its lease. Raise the memory with the size of the map.
+              # No limit of CPU: a leader that is throttled loses its lease.
               memory: 1Gi
           volumeMounts:
             - name: log

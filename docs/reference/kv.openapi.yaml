@@ -30,6 +30,7 @@ paths:
           description: The value.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
+            graft-expires-at-ms: { $ref: "#/components/headers/ExpiresAt" }
             graft-unapplied-entries: { $ref: "#/components/headers/Unapplied" }
           content:
             text/plain:
@@ -48,30 +49,33 @@ paths:
           description: The key exists.
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
+            graft-expires-at-ms: { $ref: "#/components/headers/ExpiresAt" }
             graft-unapplied-entries: { $ref: "#/components/headers/Unapplied" }
         "304": { $ref: "#/components/responses/NotModified" }
         default: { $ref: "#/components/responses/ErrorWithoutBody" }
     put:
       operationId: setValue
       summary: Stores a value, and responds when a majority has it on disk.
+      parameters:
+        - { name: ttl, in: query, description: Without it the key never expires., schema: { $ref: "#/components/schemas/Ttl" } }
       requestBody:
         description: Up to 128 KiB of UTF-8, stored as it is, whatever the Content-Type. Content-Range is rejected.
         content:
           text/plain:
             schema: { type: string }
       responses:
-        "200":
-          description: The value is stored. A new key gets this status too.
-          headers:
-            ETag: { $ref: "#/components/headers/ETag" }
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [key, version]
-                properties:
-                  key: { type: string }
-                  version: { $ref: "#/components/schemas/Version" }
+        "200": { $ref: "#/components/responses/Stored" }
+        "412": { $ref: "#/components/responses/ConditionFailed" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+        default: { $ref: "#/components/responses/Error" }
+    patch:
+      operationId: renewValue
+      summary: Gives a key a new lifetime. Its value and version stay.
+      parameters:
+        - { name: ttl, in: query, required: true, schema: { $ref: "#/components/schemas/Ttl" } }
+      responses:
+        "200": { $ref: "#/components/responses/Stored" }
+        "404": { $ref: "#/components/responses/NoSuchKey" }
         "412": { $ref: "#/components/responses/ConditionFailed" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
         default: { $ref: "#/components/responses/Error" }
@@ -92,21 +96,64 @@ paths:
         "412": { $ref: "#/components/responses/ConditionFailed" }
         "504": { $ref: "#/components/responses/OutcomeUnknown" }
         default: { $ref: "#/components/responses/Error" }
+  /txn:
+    post:
+      operationId: transact
+      summary: Makes all writes if all conditions hold, and otherwise none.
+      requestBody:
+        description: Up to 256 KiB, whatever the Content-Type.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [writes]
+              properties:
+                conditions: { type: array, maxItems: 128, items: { $ref: "#/components/schemas/KeyVersion" } }
+                writes:
+                  description: At most one for each key.
+                  type: array
+                  maxItems: 128
+                  items:
+                    oneOf:
+                      - type: object
+                        required: [key, value]
+                        properties: { key: { type: string }, value: { type: string }, ttl: { $ref: "#/components/schemas/Ttl" } }
+                      - type: object
+                        required: [key, delete]
+                        properties: { key: { type: string }, delete: { const: true } }
+      responses:
+        "200":
+          description: The version of every key that was set.
+          content:
+            application/json:
+              schema: { type: object, required: [version], properties: { version: { $ref: "#/components/schemas/Version" } } }
+        "412": { $ref: "#/components/responses/ConditionFailed" }
+        "504": { $ref: "#/components/responses/OutcomeUnknown" }
+        default: { $ref: "#/components/responses/Error" }
   /kv:
     parameters:
+      - { name: limit, in: query, description: Without it all keys are listed., schema: { type: integer, minimum: 1, maximum: 10000 } }
+      - { name: after, in: query, description: Only keys after this one. An unescaped + is a blank., schema: { type: string } }
       - $ref: "#/components/parameters/Prefix"
       - $ref: "#/components/parameters/Stale"
     get:
       operationId: listValues
-      summary: Lists the values consistently, in no particular order.
+      summary: Lists the values consistently, in the order of the keys' UTF-16 code units.
       responses:
         "200":
-          description: One JSON object per line. The schema describes a line.
+          description: One JSON object per line. The schema describes a line. After an error the connection is broken.
           headers:
+            graft-version: { $ref: "#/components/headers/MapVersion" }
+            Link:
+              description: The next page, if more keys follow.
+              schema: { type: string, pattern: '^<.*>; rel="next"$' }
             graft-unapplied-entries: { $ref: "#/components/headers/Unapplied" }
           content:
             application/x-ndjson:
-              schema: { $ref: "#/components/schemas/Set" }
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/Set"
+                  - $ref: "#/components/schemas/StreamError"
         default: { $ref: "#/components/responses/Error" }
     head:
       operationId: checkListing
@@ -116,21 +163,24 @@ paths:
         default: { $ref: "#/components/responses/ErrorWithoutBody" }
   /changes:
     parameters:
+      - { name: since, in: query, description: Commits after this version replace the listing and the single changes., schema: { type: integer, minimum: 0 } }
       - $ref: "#/components/parameters/Prefix"
     get:
       operationId: followChanges
       summary: Lists the values, and then streams every change.
       responses:
         "200":
-          description: One JSON object per line. The schema describes a line. When the stream ends, reconnect and start over.
+          description: One JSON object per line. The schema describes a line. When the stream ends, start over, or resume with since.
           content:
             application/x-ndjson:
               schema:
                 oneOf:
                   - $ref: "#/components/schemas/Set"
                   - $ref: "#/components/schemas/Delete"
+                  - $ref: "#/components/schemas/Commit"
                   - $ref: "#/components/schemas/Current"
                   - $ref: "#/components/schemas/StreamError"
+        "410": { $ref: "#/components/responses/VersionTooOld" }
         default: { $ref: "#/components/responses/Error" }
     head:
       operationId: checkChanges
@@ -167,6 +217,13 @@ components:
       allowEmptyValue: true
       schema: { type: string, enum: [""] }
   headers:
+    MapVersion:
+      description: The version of the map at this read, for since.
+      required: true
+      schema: { type: string, pattern: '^[0-9]+$' }
+    ExpiresAt:
+      description: When the key expires, in milliseconds since 1970.
+      schema: { type: string, pattern: '^[0-9]+$' }
     Unapplied:
       description: For a stale read, the number of log entries that the result lacks.
       schema: { type: string, pattern: '^[0-9]+$' }
@@ -175,6 +232,19 @@ components:
       required: true
       schema: { type: string, pattern: '^"[0-9]+"$' }
   responses:
+    Stored:
+      description: A majority has the change on disk. A new key gets this status too.
+      headers:
+        ETag: { $ref: "#/components/headers/ETag" }
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [key, version]
+            properties:
+              key: { type: string }
+              version: { $ref: "#/components/schemas/Version" }
+              expiresAtMs: { type: integer }
     NotModified:
       description: If-None-Match matches the current version.
       headers:
@@ -191,6 +261,9 @@ components:
           description: The current version, if the key exists.
           schema: { type: string, pattern: '^"[0-9]+"$' }
       content: *error
+    VersionTooOld:
+      description: VERSION_TOO_OLD. List again, and resume from the version of that listing.
+      content: *error
     OutcomeUnknown:
       description: OUTCOME_UNKNOWN. The write may be applied, now or later. Retrying is safe with a version in If-Match.
       content: *error
@@ -204,6 +277,13 @@ components:
       type: integer
       minimum: 1
       description: Versions increase and are never reused.
+    Ttl: { type: string, pattern: '^[0-9.]+(ms|s|m|h)$', examples: [30s] }
+    KeyVersion:
+      type: object
+      required: [key, version]
+      properties:
+        key: { type: string }
+        version: { type: integer, minimum: 0, description: 0 for a key that does not exist. }
     Set:
       type: object
       required: [kind, key, value, version]
@@ -212,31 +292,53 @@ components:
         key: { type: string }
         value: { type: string }
         version: { $ref: "#/components/schemas/Version" }
+        expiresAtMs: { type: integer, description: Only in a listing. }
     Delete:
       type: object
       required: [kind, key]
       properties:
         kind: { const: delete }
         key: { type: string }
+        expired: { const: true }
+    Commit:
+      description: The changes of one write or transaction.
+      type: object
+      required: [kind, version, changes]
+      properties:
+        kind: { const: commit }
+        version: { $ref: "#/components/schemas/Version" }
+        changes:
+          type: array
+          items:
+            oneOf:
+              - type: object
+                required: [kind, key, value]
+                properties: { kind: { const: set }, key: { type: string }, value: { type: string } }
+              - $ref: "#/components/schemas/Delete"
     Current:
       description: Follows the listing, and repeats every 5 s while the node is up to date.
       type: object
       required: [kind]
       properties:
         kind: { const: current }
+        version: { type: integer, description: Only with since. }
     StreamError:
       description: Always the last line.
       type: object
       required: [kind, error, message]
       properties:
         kind: { const: error }
-        error: { type: string, examples: [CHANGES_MISSED, NO_LEADER, NODE_CLOSED] }
+        error: { type: string, examples: [CHANGES_MISSED, VERSION_TOO_OLD, NO_LEADER, NODE_CLOSED] }
         message: { type: string }
     Error:
       type: object
       required: [error, message]
       properties:
         message: { type: string }
+        conflicts:
+          description: The failed conditions of a transaction, with the present versions.
+          type: array
+          items: { $ref: "#/components/schemas/KeyVersion" }
         error:
           type: string
           enum:
@@ -247,13 +349,16 @@ components:
             - NO_SUCH_ROUTE # 404
             - WRONG_METHOD # 405
             - SLOW_BODY # 408
+            - VERSION_TOO_OLD # 410
             - CONDITION_FAILED # 412
             - COMMAND_TOO_LARGE # 413
             - BUSY # 429
             - HEADERS_TOO_LARGE # 431
             - INTERNAL # 500
+            - UPGRADE_NEEDED # 501
             - NO_LEADER # 503
             - NOT_LEADER # 503
             - NO_ANSWER # 503
             - NODE_CLOSED # 503
             - OUTCOME_UNKNOWN # 504
+            - MAP_FULL # 507

@@ -81,13 +81,25 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
   const streamed = (lines: string) => lines.match(/^\{"kind":"(?:set|delete)".*$/gm);
   await vi.waitFor(() => expect(streamed(changes.output)).toEqual(streamed(real(text))), LIMIT);
 
+  const [lock = '', renewal = ''] = marked('with expiry').split('\n');
+  const locked = JSON.parse(await outputOf(lock));
+  const withVersion = (line: string) => line.replace(/(?<=Match: "|"version": )4/, locked.version);
+  expect(JSON.parse(await outputOf(withVersion(renewal)))).toEqual({ ...locked, expiresAtMs: expect.any(Number) });
+  const { version } = JSON.parse(await outputOf(withVersion(marked('as a transaction'))));
+  const resumed = type(`curl -sN '127.0.0.1:${ports.all[2]}/changes?since=${locked.version}'`);
+  await vi.waitUntil(() => resumed.output.includes('current'), LIMIT);
+  expect(JSON.parse(resumed.output.split('\n')[0] ?? '')).toMatchObject({
+    version,
+    changes: [{ key: 'owner' }, { key: 'lock' }],
+  });
+
   const leader = await whole();
   const other = (leader + 1) % 3;
   await succeeds(leader, '/kv/before', { method: 'PUT', body: 'kept' });
   await nodes[leader]?.end('SIGKILL');
   await succeeds(other, '/kv/after', { method: 'PUT', body: 'kept too' });
   const all = await succeeds(other, '/kv');
-  expect(all).toMatch(/"before","value":"kept".*\n.*"after","value":"kept too"/);
+  expect(all).toMatch(/"after","value":"kept too".*\n.*"before","value":"kept"/);
 
   await rm(join(cwd, IDS[leader] ?? ''), { recursive: true });
   nodes[leader] = start(leader);

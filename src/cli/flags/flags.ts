@@ -90,12 +90,26 @@ export class FlagValues {
   durationMs(name: string): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
-    const [, amount, unit] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h)$/.exec(text) ?? [];
-    if (amount === undefined || unit === undefined) {
-      throw new UsageError(`--${name} is ${JSON.stringify(text)}: give a duration such as 250ms, 1.5s or 2m`);
-    }
-    return Number(amount) * (MILLISECONDS.get(unit) ?? 1);
+    const ms = parseDuration(text);
+    if (ms !== undefined) return ms;
+    throw new UsageError(`--${name} is ${JSON.stringify(text)}: give a duration such as 250ms, 1.5s or 2m`);
   }
+
+  /** @throws UsageError unless the value is a size such as 512KiB, 64MiB or 1.5GiB. A bare number would be ambiguous. */
+  bytes(name: string): number | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const [, amount, prefix = ''] = /^(\d{1,6}(?:\.\d{1,3})?)([KMG])iB?$/.exec(text) ?? [];
+    const bytes = Math.round(Number(amount) * 1_024 ** ('KMG'.indexOf(prefix) + 1));
+    if (bytes > 0) return bytes;
+    throw new UsageError(`--${name} is ${JSON.stringify(text)}: give a size such as 512KiB, 64MiB or 1.5GiB`);
+  }
+}
+
+/** Returns the milliseconds of a duration such as 250ms, 1.5s or 2m, or undefined for any other text. */
+export function parseDuration(text: string): number | undefined {
+  const [, amount, unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s|m|h)$/.exec(text) ?? [];
+  return amount === undefined ? undefined : Number(amount) * (MILLISECONDS.get(unit) ?? 1);
 }
 
 const MILLISECONDS: ReadonlyMap<string, number> = new Map([

@@ -1,6 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
 import { NodeMetrics } from '../../metrics/index.js';
-import { Replica } from '../../replica/index.js';
+import { safeMaxBytes } from '../../replica/map/map-size.js';
+import { type MapReplica, MapStore } from '../../replica/map/map-store.js';
 import { MAX_KEPT_SNAPSHOTS } from '../../replica/options.js';
 import { pause, TimeLimit } from '../../runtime/timeouts.js';
 import type { Command, CommandCall } from '../command.js';
@@ -10,7 +11,6 @@ import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.
 import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flags/node-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
-import { type KvCommand, KvMachine, type KvReplica, type KvResult } from './kv-machine.js';
 import { KvAccess, KvServer } from './kv-server.js';
 
 const REPLICA_FLAGS = {
@@ -39,6 +39,19 @@ const ADDRESS_FLAGS = {
   listen: { value: 'HOST:PORT', help: 'listen address, if different from its own URL' },
 } as const satisfies Flags;
 
+const SIZE_FLAGS = {
+  'max-size': {
+    value: 'SIZE',
+    help: 'refuse writes that grow the map beyond this much memory, such as 256MiB',
+    default: 'by the heap, at most 768MiB',
+  },
+  'history-size': {
+    value: 'SIZE',
+    help: 'memory for the recent changes from which /changes resumes',
+    default: '1/8 of --max-size, at most 32MiB',
+  },
+} as const satisfies Flags;
+
 const CLIENT_FLAGS = {
   serve: { value: 'HOST:PORT', help: 'address to serve the map on; a PORT alone means 127.0.0.1' },
   'token-file': { value: 'FILE', help: 'file of client tokens, one per line; required unless serving on localhost' },
@@ -51,10 +64,12 @@ export const kvCommand: Command = {
   details: [
     'Run three or five nodes. A write is committed once a majority has it on disk. Any node serves these requests:',
     '  PUT /kv/KEY      sets a string; with If-Match: "7" only at that version, with If-None-Match: * only if it is new',
+    '                   with ?ttl=30s the key expires, unless PATCH /kv/KEY?ttl=30s renews it',
     '  GET /kv/KEY      returns the latest value, with its version as the ETag',
     '  DELETE /kv/KEY   deletes the key; also takes If-Match',
-    '  GET /kv          lists all values as JSON lines; ?prefix=P filters them',
-    '  GET /changes     lists the same, then streams every change',
+    '  GET /kv          lists all values in key order, as JSON lines; takes ?prefix=P, ?limit=N and ?after=KEY',
+    '  GET /changes     lists the same, then streams every change; ?since=VERSION resumes without a listing',
+    '  POST /txn        writes several keys at once, if conditions on their versions hold',
     '',
     'At the first start all --voters must be running. After that a majority is enough, and further nodes can --join.',
     'See docs/guide/kv.md and docs/operations/membership.md.',
@@ -67,6 +82,7 @@ export const kvCommand: Command = {
   flags: [
     { title: 'The node', flags: REPLICA_FLAGS },
     { title: 'Clients', flags: CLIENT_FLAGS },
+    { title: 'Size', flags: SIZE_FLAGS },
     { title: 'Timings (the same on every node)', flags: TIMING_FLAGS },
     ...transportFlags(ADDRESS_FLAGS),
   ],
@@ -77,7 +93,8 @@ export const kvCommand: Command = {
 // The parts of `graft kv`:
 //
 //   KvServer    accepts connections. KvAccess authenticates a request, and readKvRequest parses it
-//   KvRoutes    answers from the Replica, whose state is a KvMachine. A KvStream buffers the changes for one reader
+//   KvRoutes    answers from the MapStore, as ReplicatedMap does
+//   KvStreams   answers listings and watchers, each through a LineWriter
 
 /** Runs until the process is asked to exit or the replica fails. */
 async function serveKv(call: CommandCall): Promise<number> {
@@ -91,16 +108,15 @@ async function serveKv(call: CommandCall): Promise<number> {
     tokenFile: flags.text('token-file'),
     warn: (text) => logger.warn(text),
   });
-  let started: KvReplica | undefined;
+  let started: MapReplica<string> | undefined;
   await using health = await serveHealth(flags, () => readinessOf(started));
   await using server = await KvServer.start(address, access);
 
-  const machine = new KvMachine();
   const closed = new AbortController();
   let lastError: GraftError | undefined;
   let isRemoved = false;
-  await using replica = await Replica.start<KvCommand, KvResult, KvMachine>({
-    ...{ ...options, rpc, machine, logger, signal },
+  const store = await MapStore.start<string>({
+    ...{ ...options, rpc, logger, signal },
     handler: {
       asyncError: (error) => {
         lastError = error;
@@ -111,10 +127,12 @@ async function serveKv(call: CommandCall): Promise<number> {
       },
     },
   });
+  await using replica = store.replica;
   started = replica;
-  if (health?.prometheus) new NodeMetrics(health.prometheus).watch(replica.election);
-  server.serve(replica, machine);
+  if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
+  server.serve(store);
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
+  logSizeLimit(store, logger);
   if (options.join === undefined && replica.election.status().replica?.counts === false) {
     logger.info(
       `graft kv ${replica.id}: its directory is new. It waits for all nodes at a first start, or for a leader after a lost disk`,
@@ -130,6 +148,17 @@ async function serveKv(call: CommandCall): Promise<number> {
     while (!signal.aborted) await pause(Number.POSITIVE_INFINITY, signal);
   }
   return EXIT.done;
+}
+
+function logSizeLimit({ replica, usage }: MapStore<string>, logger: ReturnType<typeof terminalLogger>): void {
+  const mebibytes = (bytes: number): string => `${Number((bytes / 1_048_576).toFixed(3))}MiB`;
+  const limit = `graft kv ${replica.id}: the map may grow to ${mebibytes(usage.maxBytes)}`;
+  const safeBytes = safeMaxBytes();
+  if (usage.maxBytes <= safeBytes) logger.info(limit);
+  else
+    logger.warn(
+      `${limit}, but its memory safely holds only ${mebibytes(safeBytes)}: lower --max-size, or raise heap and memory`,
+    );
 }
 
 function readReplicaFlags(flags: FlagValues) {
@@ -152,6 +181,8 @@ function readReplicaFlags(flags: FlagValues) {
     timings: readTimingFlags(flags),
     priority: flags.count('priority', { min: 1, max: 255 }),
     keepSnapshots: flags.count('keep-snapshots', { min: 1, max: MAX_KEPT_SNAPSHOTS }),
+    maxBytes: flags.bytes('max-size'),
+    historyBytes: flags.bytes('history-size'),
     reads,
     forward: !flags.switch('no-forward'),
   } as const;
@@ -173,7 +204,7 @@ function readJoinFlag(flags: FlagValues): true | readonly string[] | undefined {
 const READ_TIMEOUT_MS = 1_000;
 
 /** A replica is ready for clients, and the next one may restart, once it has its role and the latest state. */
-async function readinessOf(replica: KvReplica | undefined): Promise<StatusReply> {
+async function readinessOf(replica: MapReplica<string> | undefined): Promise<StatusReply> {
   const { role, counts = false } = replica?.election.status().replica ?? {};
   if (role === 'removed') return { status: 503, text: 'was removed\n' };
   if (replica === undefined || !(counts || role === 'learner')) return { status: 503, text: 'does not count yet\n' };

@@ -1,5 +1,7 @@
 // If-Match and If-None-Match (RFC 9110, 13.1.1 and 13.1.2).
-import type { KvCommand } from './kv-machine.js';
+import type { ServerResponse } from 'node:http';
+import type { KeyCommand } from '../../replica/map/commands.js';
+import { KvError } from './kv-error.js';
 
 /** `*`, or the versions in a list of ETags. An ETag that this server cannot have issued matches no version. */
 type Etags = '*' | readonly number[];
@@ -23,10 +25,11 @@ export function parseEtags(header: string): Etags | undefined {
   const members = [...header.matchAll(MEMBER)];
   if (members.length === 0 || members.map(([text]) => text).join('') !== header) return undefined;
   const tags = members.map(([, quoted, bare]) => quoted ?? bare ?? '');
+  // No key has version 0, which in a transaction would stand for a key that does not exist.
   return tags
     .filter((tag) => /^\d{1,16}$/.test(tag))
     .map(Number)
-    .filter(Number.isSafeInteger);
+    .filter((version) => version > 0 && Number.isSafeInteger(version));
 }
 
 /**
@@ -43,9 +46,32 @@ export function failedPrecondition(
 }
 
 /** Returns the condition of a command that means the same as `preconditions`, if there is one. */
-export function asOneCondition({ match, noneMatch }: Preconditions): Pick<KvCommand, 'only'> | undefined {
+export function asOneCondition({ match, noneMatch }: Preconditions): Pick<KeyCommand<string>, 'only'> | undefined {
   if (noneMatch !== undefined) return noneMatch === '*' && match === undefined ? { only: 'absent' } : undefined;
   if (match === undefined) return {};
   if (match === '*') return { only: 'present' };
   return match.length === 1 ? { only: match[0] } : undefined;
+}
+
+/**
+ * Evaluates the preconditions of a read, and returns whether it has answered with 304.
+ * @throws KvError `CONDITION_FAILED`.
+ */
+export function answerIfUnmodified(
+  preconditions: Preconditions,
+  version: number | 'unversioned',
+  response: ServerResponse,
+): boolean {
+  const failed = failedPrecondition(preconditions, version);
+  if (failed === 'match') throw conditionFailed(version);
+  if (failed === 'noneMatch') response.writeHead(304).end();
+  return failed !== undefined;
+}
+
+export function conditionFailed(version: number | 'unversioned' | undefined): KvError {
+  if (version === 'unversioned') return new KvError('CONDITION_FAILED', 'a listing has no ETag');
+  return new KvError(
+    'CONDITION_FAILED',
+    `the key ${version === undefined ? 'does not exist' : `has version ${version}`}`,
+  );
 }

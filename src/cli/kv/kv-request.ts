@@ -1,24 +1,35 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { readBody } from '../../transport/http/server.js';
+import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
+import { type BodyLimits, readBody } from '../../transport/http/server.js';
+import { badRequest, KvError } from './kv-error.js';
 import { type Preconditions, parseEtags } from './kv-preconditions.js';
-
-const MAX_KEY_BYTES = 1_024;
-/** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
-const MAX_VALUE_BYTES = 128 * 1_024;
+import {
+  checkKeyLength,
+  MAX_TRANSACTION_BYTES,
+  MAX_VALUE_BYTES,
+  parseTransaction,
+  parseTtl,
+} from './kv-transaction.js';
 
 interface KvRead {
   readonly isStale: boolean;
   readonly preconditions: Preconditions;
 }
 
-/** A request for the keys that begin with one of `prefixes`: for their values, or for those and their changes. */
+/** A request for the keys that begin with one of `prefixes`: for their values, their changes, or both. */
 export interface KvStreamRequest extends KvRead {
   readonly kind: 'list' | 'changes';
   readonly prefixes: readonly string[];
   readonly isHead: boolean;
+  /** For a listing: the key after which it begins, and the most keys that it has. */
+  readonly after: string | undefined;
+  readonly limit: number | undefined;
+  /** For changes: the version after which they begin, without a listing. */
+  readonly since: number | undefined;
+  /** Returns the same request with another `after`. */
+  urlAfter(key: string): string;
 }
 
 export interface KvGetRequest extends KvRead {
@@ -26,15 +37,21 @@ export interface KvGetRequest extends KvRead {
   readonly key: string;
 }
 
-/** Without `value` the key is removed. */
+/** Without `value` the key is renewed if there is a `ttlMs`, and otherwise removed. */
 export interface KvChangeRequest {
   readonly kind: 'change';
   readonly key: string;
   readonly value: string | undefined;
+  readonly ttlMs: number | undefined;
   readonly preconditions: Preconditions;
 }
 
-export type KvRequest = KvGetRequest | KvChangeRequest | KvStreamRequest;
+export interface KvTransactionRequest {
+  readonly kind: 'transaction';
+  readonly command: TransactionCommand<string>;
+}
+
+export type KvRequest = KvGetRequest | KvChangeRequest | KvTransactionRequest | KvStreamRequest;
 
 /**
  * Parses a request, including its body.
@@ -43,52 +60,113 @@ export type KvRequest = KvGetRequest | KvChangeRequest | KvStreamRequest;
 export async function readKvRequest(request: IncomingMessage, bodyTimeoutMs: number): Promise<KvRequest> {
   // Not parsed as a URL, which would normalise the key `a/../b` to `b`.
   const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '') ?? [];
-  if (path === '/kv' || path === '/changes') {
-    checkMethod(request, ['GET', 'HEAD']);
-    const common = { preconditions: readPreconditions(request), isHead: request.method === 'HEAD' };
-    if (path === '/kv') return { kind: 'list', ...common, ...readQuery(search, ['prefix', 'stale']) };
-    return { kind: 'changes', ...common, ...readQuery(search, ['prefix']) };
-  }
+  if (path === '/kv' || path === '/changes') return readStreamRequest(request, path, search);
+  if (path === '/txn') return await readTransactionRequest(request, search, bodyTimeoutMs);
   if (!path.startsWith('/kv/')) {
-    throw new KvError('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv and /changes`);
+    throw new KvError('NO_SUCH_ROUTE', `there is no ${describe(path)}: see /kv/KEY, /kv, /txn and /changes`);
   }
-  checkMethod(request, ['GET', 'HEAD', 'PUT', 'DELETE']);
-  const key = readKey(path.slice('/kv/'.length));
+  checkMethod(request, ['GET', 'HEAD', 'PUT', 'PATCH', 'DELETE']);
+  const key = checkKeyLength(decode('key', path.slice('/kv/'.length)));
   const { method } = request;
   const preconditions = readPreconditions(request);
-  if (isRead(request)) return { kind: 'get', key, preconditions, isStale: readQuery(search, ['stale']).isStale };
+  if (isRead(request)) return { kind: 'get', key, preconditions, isStale: readStale(readQuery(search, ['stale'])) };
+  const ttl = readQuery(search, method === 'DELETE' ? [] : ['ttl']).get('ttl');
+  const ttlMs = ttl === undefined && method !== 'PATCH' ? undefined : parseTtl(ttl);
+  // The client would take its body for stored.
+  if (method === 'PATCH' && hasBody(request)) throw badRequest('PATCH only renews a key: send no body, or use PUT');
+  const value =
+    method === 'PUT'
+      ? await readText(request, 'value', { maxBytes: MAX_VALUE_BYTES, timeoutMs: bodyTimeoutMs })
+      : undefined;
+  return { kind: 'change', key, value, ttlMs, preconditions };
+}
+
+function readStreamRequest(request: IncomingMessage, path: string, search: string): KvStreamRequest {
+  checkMethod(request, ['GET', 'HEAD']);
+  const query = readQuery(search, path === '/kv' ? ['prefix', 'after', 'limit', 'stale'] : ['prefix', 'since']);
+  const after = query.get('after');
+  return {
+    kind: path === '/kv' ? 'list' : 'changes',
+    preconditions: readPreconditions(request),
+    isHead: request.method === 'HEAD',
+    isStale: readStale(query),
+    prefixes: readPrefix(query.get('prefix') ?? ''),
+    // HTTP libraries write a blank as `+`. If a plus sign was meant, no key is skipped, since a blank sorts before it.
+    after: after === undefined ? undefined : decode('after', after.replaceAll('+', ' ')),
+    limit: readInteger(query, 'limit', 1, MAP_LIMITS.maxPageKeys),
+    since: readInteger(query, 'since', 0, Number.MAX_SAFE_INTEGER),
+    urlAfter(key) {
+      const next = new Map(query).set('after', encodeURIComponent(key));
+      const parameters = [...next].map(([name, value]) => `${name}=${value.replace(/[<>"#;,]/g, encodeURIComponent)}`);
+      return `${path}?${parameters.join('&')}`;
+    },
+  };
+}
+
+async function readTransactionRequest(
+  request: IncomingMessage,
+  search: string,
+  timeoutMs: number,
+): Promise<KvTransactionRequest> {
+  checkMethod(request, ['POST']);
   readQuery(search, []);
-  const value = method === 'PUT' ? await readValue(request, bodyTimeoutMs) : undefined;
-  return { kind: 'change', key, value, preconditions };
+  const { match, noneMatch } = readPreconditions(request);
+  if ((match ?? noneMatch) !== undefined) throw badRequest('a transaction has no ETag: give conditions in the body');
+  const body = await readText(request, 'transaction', { maxBytes: MAX_TRANSACTION_BYTES, timeoutMs });
+  return { kind: 'transaction', command: parseTransaction(body) };
 }
 
 function isRead({ method }: IncomingMessage): boolean {
   return method === 'GET' || method === 'HEAD';
 }
 
-function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): void {
-  const allow = allowed.join(', ');
-  if (!allowed.includes(method))
-    throw new KvError('WRONG_METHOD', `this path takes ${allow}, not ${method}`, { allow });
+function hasBody({ headers }: IncomingMessage): boolean {
+  return Number(headers['content-length'] ?? 0) > 0 || headers['transfer-encoding'] !== undefined;
 }
+
+function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[]): void {
+  if (allowed.includes(method)) return;
+  const allow = allowed.join(', ');
+  throw new KvError('WRONG_METHOD', `this path takes ${allow}, not ${method}`, { headers: { allow } });
+}
+
+/** The parameters of a query, with their values as they were sent. */
+type Query = ReadonlyMap<string, string>;
+
+const NO_QUERY: Query = new Map();
 
 /**
  * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
  * value.
  */
-function readQuery(search: string, known: readonly string[]): Pick<KvStreamRequest, 'prefixes' | 'isStale'> {
-  if (search === '') return { prefixes: [''], isStale: false };
-  const query = new URLSearchParams(search);
-  const unknown = [...query.keys()].find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    throw badRequest(`the query has ${describe(unknown)}: it takes ${known.join(', ') || 'nothing'} here`);
-  const stale = query.getAll('stale').find((value) => value !== '');
-  if (stale !== undefined) throw badRequest(`stale is ${describe(stale)}: write ?stale alone, or leave it out`);
-  if (new Set(query.getAll('prefix')).size > 1)
-    throw badRequest('the query has several prefixes: give one per request');
-  // With the values encoded a second time, the parser returns the prefix as it was sent.
-  const encoded = new URLSearchParams(search.replace(/=[^&]*/g, (value) => `=${encodeURIComponent(value.slice(1))}`));
-  return { prefixes: readPrefix(encoded.get('prefix') ?? ''), isStale: query.has('stale') };
+function readQuery(search: string, known: readonly string[]): Query {
+  if (search === '') return NO_QUERY;
+  const decoded = new URLSearchParams(search);
+  const query = new Map<string, string>();
+  // With the values encoded a second time, the parser returns them as they were sent.
+  const encoded = search.replace(/=[^&]*/g, (value) => `=${encodeURIComponent(value.slice(1))}`);
+  for (const [name, value] of new URLSearchParams(encoded)) {
+    if (!known.includes(name))
+      throw badRequest(`the query has ${describe(name)}: it takes ${known.join(', ') || 'nothing'} here`);
+    if (query.has(name)) continue;
+    if (new Set(decoded.getAll(name)).size > 1) throw badRequest(`the query has several values of ${name}: give one`);
+    query.set(name, value);
+  }
+  return query;
+}
+
+function readStale(query: Query): boolean {
+  const stale = query.get('stale');
+  if (stale === undefined || stale === '') return stale === '';
+  throw badRequest(`stale is ${describe(stale)}: write ?stale alone, or leave it out`);
+}
+
+function readInteger(query: Query, name: string, min: number, max: number): number | undefined {
+  const text = query.get(name);
+  if (text === undefined) return undefined;
+  const value = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
+  if (value >= min && value <= max) return value;
+  throw badRequest(`${name} is ${describe(text)}: give a whole number from ${min} to ${max}`);
 }
 
 /**
@@ -100,18 +178,12 @@ function readPrefix(sent: string): readonly string[] {
   return [...new Set([encoded, encoded.replaceAll('+', ' ')])].map((each) => decode('prefix', each));
 }
 
-function readKey(encoded: string): string {
-  const key = decode('key', encoded);
-  const bytes = Buffer.byteLength(key);
-  if (bytes === 0 || bytes > MAX_KEY_BYTES) throw badRequest(`the key has ${bytes} bytes: give 1 to ${MAX_KEY_BYTES}`);
-  return key;
-}
-
-function decode(what: 'key' | 'prefix', encoded: string): string {
+function decode(what: 'key' | 'prefix' | 'after', encoded: string): string {
   try {
     return decodeURIComponent(encoded);
   } catch {
-    throw badRequest(`the ${what} is ${describe(encoded)}: give UTF-8, and write % as %25`);
+    const name = what === 'after' ? what : `the ${what}`;
+    throw badRequest(`${name} is ${describe(encoded)}: give UTF-8, and write % as %25`);
   }
 }
 
@@ -126,66 +198,17 @@ function readPreconditions(request: IncomingMessage): Preconditions {
   return { match, noneMatch };
 }
 
-async function readValue(request: IncomingMessage, timeoutMs: number): Promise<string> {
+async function readText(request: IncomingMessage, what: 'value' | 'transaction', limits: BodyLimits): Promise<string> {
   // The part would replace the whole value (RFC 9110, 14.5).
   if (request.headers['content-range'] !== undefined)
-    throw badRequest('Content-Range is not supported: send the whole value');
-  const body = await readBody(request, { maxBytes: MAX_VALUE_BYTES, timeoutMs });
+    throw badRequest(`Content-Range is not supported: send the whole ${what}`);
+  const body = await readBody(request, limits);
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
-    throw badRequest('the value is not valid UTF-8: encode binary data as base64');
+    throw badRequest(`the ${what} is not valid UTF-8: encode binary data as base64`);
   }
   if (body.rejection === 'bodyTooLarge') {
-    throw new KvError('COMMAND_TOO_LARGE', `a value may have at most ${MAX_VALUE_BYTES} bytes`);
+    throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${limits.maxBytes} bytes`);
   }
-  throw new KvError('SLOW_BODY', `the value was not received completely within ${timeoutMs} ms`);
-}
-
-function badRequest(message: string): KvError {
-  return new KvError('BAD_REQUEST', message);
-}
-
-/** The error codes of `graft kv` and their HTTP statuses (docs/guide/kv.md). */
-export const KV_STATUS = {
-  BAD_REQUEST: 400,
-  WRONG_TOKEN: 401,
-  NOT_LOCAL: 403,
-  NO_SUCH_KEY: 404,
-  NO_SUCH_ROUTE: 404,
-  WRONG_METHOD: 405,
-  SLOW_BODY: 408,
-  CONDITION_FAILED: 412,
-  COMMAND_TOO_LARGE: 413,
-  BUSY: 429,
-  HEADERS_TOO_LARGE: 431,
-  INTERNAL: 500,
-  NO_LEADER: 503,
-  NOT_LEADER: 503,
-  NO_ANSWER: 503,
-  NODE_CLOSED: 503,
-  OUTCOME_UNKNOWN: 504,
-} as const;
-
-type Code = keyof typeof KV_STATUS;
-
-/** An error response. */
-export class KvError extends Error {
-  readonly code: Code;
-  readonly headers: Readonly<Record<string, string>>;
-
-  constructor(code: Code, message: string, headers: Readonly<Record<string, string>> = {}) {
-    super(message);
-    this.code = code;
-    this.headers = headers;
-  }
-
-  /** Converts any error. Errors of the replica keep their codes. */
-  static of(error: unknown): KvError {
-    if (error instanceof KvError) return error;
-    return new KvError(error instanceof GraftError && isCode(error.code) ? error.code : 'INTERNAL', causeText(error));
-  }
-}
-
-function isCode(code: string): code is Code {
-  return Object.hasOwn(KV_STATUS, code);
+  throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
 }

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { MapStore } from '../../replica/map/map-store.js';
 import { answerJson, callerOf } from '../../transport/http/server.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import { PeerAuthentication } from '../../transport/peers/authentication.js';
@@ -7,8 +8,8 @@ import { Credentials, CredentialWatch } from '../../transport/peers/credentials.
 import { UsageError } from '../exit.js';
 import type { ListenAddress } from '../flags/flags.js';
 import { HttpListener } from '../http/listener.js';
-import type { KvMachine, KvReplica } from './kv-machine.js';
-import { KV_STATUS, KvError, readKvRequest } from './kv-request.js';
+import { KV_STATUS, KvError } from './kv-error.js';
+import { readKvRequest } from './kv-request.js';
 import { KvRoutes } from './kv-routes.js';
 
 /** Limits on the resources that clients can hold. */
@@ -17,7 +18,9 @@ export const KV_LIMITS = {
   maxConnections: 512,
   /** Further connections, which get `BUSY` and are closed. */
   spareConnections: 128,
-  maxStreams: 128,
+  /** Together they leave half of the connections to other requests. */
+  maxListings: 128,
+  maxWatchers: 128,
   bodyTimeoutMs: 5_000,
   confirmEveryMs: 5_000,
   /** An idle connection is closed after this time, which is longer than a request waits for a leader. */
@@ -58,8 +61,8 @@ export class KvServer implements AsyncDisposable {
     return this.#listener.origin;
   }
 
-  serve(replica: KvReplica, machine: KvMachine): void {
-    this.#routes = new KvRoutes({ ...this.#limits, replica, machine });
+  serve(store: MapStore<string>): void {
+    this.#routes = new KvRoutes(store, this.#limits);
   }
 
   /** Stops accepting requests, ends the streams, and waits briefly for requests in flight. Idempotent. */
@@ -108,7 +111,11 @@ function abortsOnClose(stream: Socket | ServerResponse): AbortSignal {
   return closed.signal;
 }
 
-function sendError(request: IncomingMessage, response: ServerResponse, { code, message, headers }: KvError): void {
+function sendError(
+  request: IncomingMessage,
+  response: ServerResponse,
+  { code, message, headers, fields }: KvError,
+): void {
   if (response.headersSent) {
     response.destroy();
     return;
@@ -116,10 +123,10 @@ function sendError(request: IncomingMessage, response: ServerResponse, { code, m
   // Node.js discards the body only once the response is sent, and this one may be queued behind a stream.
   if (response.socket === null) request.resume();
   // Close the connection if the client is unauthorized or its body is still unread.
-  const hasBodyLeft = request.method === 'PUT' && !request.complete;
+  const hasBodyLeft = ['PUT', 'PATCH', 'POST'].includes(request.method ?? '') && !request.complete;
   if (code === 'WRONG_TOKEN' || code === 'NOT_LOCAL' || hasBodyLeft) response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-  answerJson(response, { error: code, message }, KV_STATUS[code]);
+  answerJson(response, { error: code, message, ...fields }, KV_STATUS[code]);
 }
 
 interface KvAccessOptions {
@@ -165,7 +172,7 @@ export class KvAccess implements Disposable {
     if (rejection === undefined) return;
     if (rejection === 'wrongSecret') {
       throw new KvError('WRONG_TOKEN', 'give the header authorization: Bearer <token>', {
-        'www-authenticate': 'Bearer',
+        headers: { 'www-authenticate': 'Bearer' },
       });
     }
     throw new KvError(

@@ -72,8 +72,13 @@ interface MemoryLimits {
   readonly containerBytes: number | undefined;
 }
 
-export function defaultMaxBytes({ heapBytes, containerBytes = Infinity }: MemoryLimits = ownLimits()): number {
-  const bytes = Math.min(HEAP_SHARE * (heapBytes - RESERVED_BYTES), containerBytes / 4, MAX_DEFAULT_BYTES);
+export function defaultMaxBytes(limits?: MemoryLimits): number {
+  return Math.min(safeMaxBytes(limits), MAX_DEFAULT_BYTES);
+}
+
+/** The largest map that the process can hold. */
+export function safeMaxBytes({ heapBytes, containerBytes = Infinity }: MemoryLimits = ownLimits()): number {
+  const bytes = Math.min(HEAP_SHARE * (heapBytes - RESERVED_BYTES), containerBytes / 4);
   return Math.max(1, Math.floor(bytes / MIB)) * MIB;
 }
 

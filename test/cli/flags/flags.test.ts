@@ -29,6 +29,14 @@ describe('the command line', () => {
     );
   });
 
+  test('has sizes, which need a binary unit', () => {
+    const sizes = ['512KiB', '64MiB', '64Mi', '1.5GiB'].map((text) => parse(['--size', text]).bytes('size'));
+    expect(sizes).toEqual([2 ** 19, 2 ** 26, 2 ** 26, 1.5 * 2 ** 30]);
+    for (const text of ['512', '64MB', '0MiB', 'MiB']) {
+      expect(() => parse(['--size', text]).bytes('size')).toThrow('give a size such as');
+    }
+  });
+
   test('has lists, numbers and durations, and names a value that is none', () => {
     expect(parse(['--voters', 'a, b,c']).list('voters')).toEqual(['a', 'b', 'c']);
     expect(parse(['--size', '3']).count('size', { min: 1, max: 255 })).toBe(3);

@@ -41,6 +41,7 @@ describe('preconditions', () => {
     [{ 'if-match': 'W/"7"' }, 'old'],
     [{ 'if-match': '"7", "8"' }, 'old'],
     [{ 'if-match': '"other"' }, 'old'],
+    [{ 'if-match': '"0"' }, 'old'],
     [{ 'if-none-match': '"7", "1"' }, 'old'],
     [{ 'if-none-match': '"7"' }, 'new'],
     [{ 'if-match': '*', 'if-none-match': '"7"' }, 'new'],
@@ -49,7 +50,7 @@ describe('preconditions', () => {
     const { ask, machine } = await serve();
     await ask('PUT /kv/k', 'old');
     expect(await ask('PUT /kv/k', 'new', headers)).toBe(value === 'new' ? '200 "2"' : '412 "1" CONDITION_FAILED');
-    expect(machine.values.get('k')?.value).toBe(value);
+    expect(machine.get('k')?.value).toBe(value);
   });
 
   /** Another client writes just before each of the next `times` proposals. */
@@ -117,10 +118,10 @@ test('a PUT of a range is rejected, and the value stays', async () => {
 });
 
 test('HEAD of a listing or of the changes ends without lines, and holds no stream', async () => {
-  const { ask, machine } = await serve({ maxStreams: 1 });
+  const { ask, machine } = await serve({ maxListings: 1, maxWatchers: 1 });
   await ask('PUT /kv/k', 'a');
   for (const path of ['/changes', '/kv', '/changes']) expect(await ask(`HEAD ${path}`)).toBe('200');
-  expect(machine.listeners.size).toBe(0);
+  expect(machine.history.listeners.size).toBe(0);
 });
 
 test('an absolute target is served, and its host counts instead of the header', async () => {
@@ -187,7 +188,7 @@ describe('an error has a code', () => {
     const first = await open('GET /changes');
     expect(await ask('PUT /kv/k')).toBe('429 BUSY');
     first.destroy();
-    await until(() => machine.listeners.size === 0);
+    await until(() => machine.history.listeners.size === 0);
     expect(await ask('PUT /kv/k')).toBe('200 "1"');
   });
 

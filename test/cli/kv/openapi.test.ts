@@ -6,7 +6,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { GraftError } from '../../../src/base/errors.js';
-import { KV_STATUS } from '../../../src/cli/kv/kv-request.js';
+import { KV_STATUS } from '../../../src/cli/kv/kv-error.js';
 import { serve, until } from './served-map.js';
 
 const source = readFileSync(new URL('../../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
@@ -65,10 +65,11 @@ function check(
 }
 
 test('every response is as described, and every described response occurs', async () => {
-  const { open, ask, state, server, machine } = await serve({ closingMs: 30_000 });
+  const { open, ask, state, server, machine } = await serve({ closingMs: 30_000, historyBytes: 1_000 });
   const seen = new Set<string>();
-  const send = async (line: string, headers = {}) => {
-    const response = await open(line, undefined, headers);
+  const send = async (line: string, headers = {}, body?: object) => {
+    if (body) expectValid(api.paths['/txn'].post.requestBody.content['application/json'].schema, body);
+    const response = await open(line, body && JSON.stringify(body), headers);
     seen.add(check(line, response, await text(response)));
   };
   await send('PUT /kv/k');
@@ -78,18 +79,29 @@ test('every response is as described, and every described response occurs', asyn
   }
   await send('HEAD /changes?prefix=k');
   for (const method of ['GET', 'PUT', 'DELETE']) await send(`${method} /kv/k`, { 'if-match': '"99"' });
+  for (const headers of [{}, { 'if-match': '"99"' }]) await send('PATCH /kv/k?ttl=1h', headers);
+  const writes = [
+    { key: 'l', value: 'v', ttl: '1h' },
+    { key: 'm', delete: true },
+  ];
+  for (const version of [1, 99]) await send('POST /txn', {}, { conditions: [{ key: 'k', version }], writes });
+  for (const line of ['GET /kv/k', 'GET /kv?limit=1', 'POST /txn']) await send(line);
   await send('DELETE /kv/k');
   await send('DELETE /kv/k');
-  for (const method of ['PUT', 'DELETE']) await send(`${method} /kv/${'k'.repeat(9_000)}`);
+  await send('PATCH /kv/k?ttl=1h');
+  for (const method of ['PUT', 'PATCH', 'DELETE']) await send(`${method} /kv/${'k'.repeat(9_000)}`);
+  await ask('PUT /kv/long', 'x'.repeat(1_000));
+  await send('GET /changes?since=0');
   state.gate = () => Promise.reject(new GraftError('NO_LEADER', 'nobody'));
   for (const path of ['/kv/k', '/kv', '/changes'])
     for (const method of ['GET', 'HEAD']) await send(`${method} ${path}`);
   state.gate = () => Promise.reject(new GraftError('OUTCOME_UNKNOWN', 'perhaps'));
-  for (const method of ['PUT', 'DELETE']) await send(`${method} /kv/k`);
+  for (const line of ['PUT /kv/k', 'DELETE /kv/k', 'PATCH /kv/k?ttl=1h']) await send(line);
+  await send('POST /txn', {}, { writes });
 
   state.gate = async () => undefined;
-  const following = send('GET /changes');
-  await until(() => machine.listeners.size === 1);
+  const following = Promise.all([send('GET /changes'), send(`GET /changes?since=${state.index}`)]);
+  await until(() => machine.history.listeners.size === 2);
   for (const method of ['PUT', 'DELETE']) await ask(`${method} /kv/k`);
   await Promise.all([following, server.close()]);
 
@@ -104,15 +116,17 @@ test('every response is as described, and every described response occurs', asyn
 
 test('the server accepts the described methods and query parameters, and no others', async () => {
   const { open } = await serve();
-  const statusOf = async (line: string) => (await open(line)).destroy().statusCode;
+  const statusOf = async (line: string, body?: string) => (await open(line, body)).destroy().statusCode;
   for (const [template, item] of Object.entries<Record<string, { parameters?: [] }> & { parameters: [] }>(api.paths)) {
     for (const method of METHODS) {
       const line = `${method.toUpperCase()} ${template.replace('{key}', 'k')}`;
       expect((await statusOf(line)) !== 405, line).toBe(method in item);
       if (!(method in item)) continue;
-      const names = [...item.parameters, ...(item[method]?.parameters ?? [])].map(({ name }) => name);
-      for (const name of ['prefix', 'stale'])
-        expect((await statusOf(`${line}?${name}`)) !== 400, `${line}?${name}`).toBe(names.includes(name));
+      const names = [...(item.parameters ?? []), ...(item[method]?.parameters ?? [])].map(({ name }) => name);
+      for (const query of ['prefix', 'stale', 'ttl=1h', 'limit=1', 'after=k', 'since=0']) {
+        const status = await statusOf(`${line}?${query}`, method === 'post' ? '{"writes":[]}' : undefined);
+        expect(status !== 400, `${line}?${query}`).toBe(names.includes(query.split('=')[0]));
+      }
     }
   }
 });

@@ -2,26 +2,19 @@ import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished, vi } from 'vitest';
-import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
 import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { loneStore, type StoreOptions } from './lone-store.js';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 
 /** Starts the HTTP side of graft kv over a state machine that stands alone. */
-export async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: string) {
-  const machine = new KvMachine();
-  /** Each call of the replica waits for `gate`, and fails if that does. */
-  const state = { index: 0, unapplied: 0, gate: async (): Promise<unknown> => undefined };
-  const replica: KvReplica = {
-    propose: (command) => state.gate().then(() => machine.apply(command, { index: ++state.index, timeMs: 0 })),
-    read: (query) => state.gate().then(() => query(machine)),
-    election: { status: () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } }) },
-  };
+export async function serve(limits: Partial<typeof KV_LIMITS> & StoreOptions = {}, tokenFile?: string) {
+  const lone = loneStore(limits);
   const host = '127.0.0.1';
   const access = await KvAccess.open({ host, tokenFile, warn: () => undefined });
   const patient = { confirmEveryMs: 60_000, bodyTimeoutMs: 60_000, closingMs: 1 };
   const server = await KvServer.start({ host, port: 0 }, access, { ...KV_LIMITS, ...patient, ...limits });
-  server.serve(replica, machine);
+  server.serve(lone.store);
   onTestFinished(() => server.close().then(() => access[Symbol.dispose]()));
   const port = Number(new URL(server.url).port);
   const open = (line: string, body?: string | Buffer, headers = {}) =>
@@ -36,6 +29,10 @@ export async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: 
     const said = answer.headers['content-type'] === 'application/json' && body !== '' ? JSON.parse(body).error : body;
     return [answer.statusCode, answer.headers.etag, said].filter(Boolean).join(' ');
   };
+  const json = async (line: string, body?: unknown, headers = {}) =>
+    JSON.parse(
+      (await buffer(await open(line, typeof body === 'object' ? JSON.stringify(body) : body, headers))).toString(),
+    );
   const follow = async (path: string) => {
     const [input, lines] = [await open(`GET ${path}`), [] as { kind: string }[]];
     createInterface({ input })
@@ -43,5 +40,5 @@ export async function serve(limits: Partial<typeof KV_LIMITS> = {}, tokenFile?: 
       .on('error', () => undefined);
     return { input, lines };
   };
-  return { server, port, replica, machine, state, open, ask, follow };
+  return { ...lone, server, port, open, ask, json, follow };
 }

@@ -4,12 +4,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import { KV_STATUS } from '../../../src/cli/kv/kv-request.js';
-import { KvStream } from '../../../src/cli/kv/kv-routes.js';
+import { KV_STATUS } from '../../../src/cli/kv/kv-error.js';
 import { graftHere } from '../graft-here.js';
 import { serve, until } from './served-map.js';
 
@@ -131,6 +129,7 @@ describe('refusals', () => {
   test.each([
     ['--serve 0.0.0.0:0', /other machines could change every key: give --token-file/],
     ['--serve 0 --token-file /nonexistent', /--token-file cannot be read/],
+    ['--serve 0 --max-size 512', /--max-size is "512": give a size such as/],
     ['--serve 0 --reads fast', /--reads is "fast": give lease or quorum/],
   ])('meet the command line %s', async (args, message) => {
     const line = `kv -c x --voters a --id a --dir /nonexistent/a --peers a=http://127.0.0.1:1 ${args}`;
@@ -182,38 +181,35 @@ describe('a stream', () => {
     socket.write(`GET /changes HTTP/1.1\r\nhost: localhost\r\n${next}content-length: ${8 * LONGEST}\r\n\r\n`);
     // A server that leaves the body unread resets the connection after 15 s, which rejects here.
     expect(await text(socket.end(Buffer.alloc(8 * LONGEST)))).toMatch(/^HTTP\/1.1 200 /);
-    await until(() => machine.listeners.size === 0);
+    await until(() => machine.history.listeners.size === 0);
   });
 
-  test('is refused beyond the bound; twin: a reader that has gone makes room', async () => {
-    const { ask, open, machine } = await serve({ maxStreams: 1 });
+  test('is refused beyond the bound, which leaves room for listings; twin: a reader that has gone makes room', async () => {
+    const { ask, open, machine } = await serve({ maxWatchers: 1, maxListings: 1 });
     const first = await open('GET /changes');
-    expect(await ask('GET /kv')).toBe('429 BUSY');
-    first.destroy();
-    await until(() => machine.listeners.size === 0);
+    expect(await ask('GET /changes?since=0')).toBe('429 BUSY');
     expect(await ask('GET /kv')).toBe('200');
+    first.destroy();
+    await until(() => machine.history.listeners.size === 0);
+    expect((await open('GET /changes')).statusCode).toBe(200);
   });
 
   test.each([
     ['ends for a reader that takes nothing', false],
     ['twin: goes on for one that keeps up', true],
   ])('%s', async (_, keepsUp) => {
-    const [stream, out, value] = [
-      new KvStream(),
-      new PassThrough({ objectMode: true, highWaterMark: 1 }),
-      'x'.repeat(LONGEST),
-    ];
-    const beginnings: string[] = [];
-    const read = () => out.on('data', (line: string) => beginnings.push(line.slice(0, 50)));
-    if (keepsUp) read();
-    void stream.writeTo(out, [], new AbortController().signal);
-    for (let version = 1; version <= 140; version++) {
-      stream.push({ kind: 'set', key: 'k', value, version });
-      await new Promise((resolve) => setImmediate(resolve));
+    const { follow, apply } = await serve({ historyBytes: 4 * LONGEST });
+    const { input, lines } = await follow('/changes');
+    await until(() => lines.length === 1);
+    const [value, count] = ['x'.repeat(LONGEST), keepsUp ? 12 : 1_000];
+    if (!keepsUp) input.pause();
+    for (let version = 1; version <= count; version++) {
+      apply({ key: 'k', value });
+      await (keepsUp ? until(() => lines.length > version) : new Promise((resolve) => setImmediate(resolve)));
     }
-    stream.end();
-    await once(keepsUp ? out : read(), 'end');
-    expect([beginnings.length === 140, /CHANGES_MISSED/.test(beginnings.at(-1) ?? '')]).toEqual([keepsUp, !keepsUp]);
+    if (!keepsUp) await once(input.resume(), 'end');
+    expect(lines.slice(1, -1).map(({ version }) => version)).toEqual(lines.slice(1, -1).map((_line, at) => at + 1));
+    expect(lines.at(-1)).toMatchObject(keepsUp ? { version: count } : { error: 'CHANGES_MISSED' });
   });
 });
 

@@ -34,6 +34,23 @@ test('the manifests are valid, speak of the same pods and ports, and run graft k
   expect(await read('docker/kv.Dockerfile')).toContain('ENTRYPOINT ["graft", "kv"]');
 });
 
+test('the size limit fits the heap, the memory and the volume, by the rules of the runbook', () => {
+  const mebibytes = (size: string) => Number.parseFloat(size) * (size.includes('Gi') ? 1_024 : 1);
+  const given = (flag: string, list: readonly string[]) => list.find((each) => each?.startsWith(flag))?.split('=')[1];
+  const map = mebibytes(given('--max-size=', args) ?? '');
+  const heap = Number(
+    given(
+      '--max-old-space-size=',
+      container.env.map(({ value }) => value),
+    ),
+  );
+  const { requests, limits } = container.resources;
+  expect(heap).toBeGreaterThanOrEqual(2.5 * map);
+  expect(mebibytes(limits.memory)).toBeGreaterThanOrEqual(Math.max(4 * map, 1.5 * heap));
+  expect(requests.memory).toBe(limits.memory);
+  expect(mebibytes(set.spec.volumeClaimTemplates[0].spec.resources.requests.storage)).toBeGreaterThanOrEqual(4.5 * map);
+});
+
 const ready = container.readinessProbe.httpGet.path;
 const headers = { authorization: 'Bearer the-secret-of-the-tokens' };
 

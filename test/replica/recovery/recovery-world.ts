@@ -1,7 +1,8 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { type KvCommand, KvMachine, type KvResult } from '../../../src/cli/kv/kv-machine.js';
 import { forceNewCluster, Replica, type ReplicationOptions, restoreSnapshot } from '../../../src/replica/index.js';
+import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import type { MapReplica } from '../../../src/replica/map/map-store.js';
 import type { Passage } from '../../../src/testing/disk/simulated-disk.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
@@ -17,8 +18,8 @@ export class Host {
   readonly errors: GraftError[] = [];
   /** Lets a test stop or fail the steps of writes. */
   passage: Passage | undefined;
-  replica: Replica<KvCommand, KvResult, KvMachine>;
-  machine = new KvMachine();
+  replica: MapReplica<string>;
+  machine = new MapMachine<string>();
   readonly #world: RecoveryWorld;
   #kill = (): void => undefined;
 
@@ -42,6 +43,10 @@ export class Host {
     return this.replica.election.status();
   }
 
+  get entries() {
+    return [...this.machine.view().entries([''])];
+  }
+
   /** Starts with the options of the first start, as an operator would. */
   async start(more: Partial<ReplicationOptions> = {}): Promise<this> {
     const world = this.#world;
@@ -51,7 +56,7 @@ export class Host {
       clock.kill();
       void rpc.close();
     };
-    this.machine = new KvMachine();
+    this.machine = new MapMachine<string>();
     const { id, storage, machine } = this;
     const handler = { asyncError: (error: GraftError) => void this.errors.push(error) };
     const options = { cluster: { name: this.name, voters: VOTERS }, id, storage, machine, rpc, clock, handler };
@@ -82,7 +87,7 @@ export class Host {
   }
 
   get(key: string) {
-    return this.#world.settled(this.replica.read(({ values }) => values.get(key)));
+    return this.#world.settled(this.replica.read((machine) => machine.get(key)));
   }
 
   async backup(): Promise<Uint8Array> {

@@ -1,7 +1,7 @@
 // Rule 43, recovery: what a new cluster has, and that its tokens and versions rise.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { KvMachine } from '../../../src/cli/kv/kv-machine.js';
 import { restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
+import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { variants } from '../../support/rounds.js';
 import { type Host, RecoveryWorld } from './recovery-world.js';
@@ -52,12 +52,12 @@ describe.each(variants([2, 1] as const))('from format %i', (format) => {
     killAll(all);
     for (const host of all) await host.start();
     for (const host of all) await host.get('size');
-    expect([...first.machine.values].map(([key, { value }]) => [key, value])).toEqual([
+    expect(first.entries.map(({ key, value }) => [key, value])).toEqual([
       ['colour', 'blue'],
       ['size', 'large'],
     ]);
-    for (const host of all) expect(host.machine.values).toEqual(first.machine.values);
-    const copy = new KvMachine();
+    for (const host of all) expect(host.entries).toEqual(first.entries);
+    const copy = new MapMachine();
     copy.restore(first.machine.snapshot());
     expect(copy.stateChecksum()).toBe(first.machine.stateChecksum());
     expect([leader.status.isLeader, leader.codes]).toEqual([true, []]);
@@ -109,7 +109,7 @@ describe('tokens and versions', () => {
   });
 
   test('mutant: without the hook recovered(), the version of a restored key falls', async () => {
-    vi.spyOn(KvMachine.prototype, 'recovered').mockReturnValue(undefined);
+    vi.spyOn(MapMachine.prototype, 'recovered').mockReturnValue(undefined);
     expect(await afterRestore()).toEqual({ restoredRises: false, writtenRises: true, tokenRises: true });
   });
 
@@ -138,7 +138,7 @@ describe('tokens and versions', () => {
     const hosts = await world.found();
     killAll(hosts);
     await hosts[0].force();
-    vi.spyOn(KvMachine.prototype, 'recovered').mockImplementation(recovered);
+    vi.spyOn(MapMachine.prototype, 'recovered').mockImplementation(recovered);
     await hosts[0].start();
     await world.until(() => hosts[0].status.state === 'CLOSED');
     expect(hosts[0].codes.at(-1)).toBe('STATE_MACHINE_FAILED');
@@ -154,7 +154,7 @@ describe('H73: a new cluster can be forced', () => {
     await world.settled(
       leader.replica.propose({ key: 'colour', value: 'blue' }).then(() => killAll([leader, follower])),
     );
-    expect(follower.machine.values.size).toBe(0);
+    expect(follower.machine.size).toBe(0);
     await follower.force();
     await follower.start();
     expect((await follower.get('colour'))?.value).toBe('blue');

@@ -1,17 +1,33 @@
 import { deepStrictEqual, match } from 'node:assert/strict';
-import { KvMachine, type KvReplica } from '../../../src/cli/kv/kv-machine.js';
 import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
+import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { loneStore } from '../../cli/kv/lone-store.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';
 import type { OpenTarget, Target } from './target.js';
 
 /** The statuses that a client can cause. Node.js itself answers with 417. */
-const STATUSES = new Set([200, 304, 400, 403, 404, 405, 408, 412, 413, 417, 429, 431]);
-const METHODS = ['GET', 'GET', 'GET', 'PUT', 'PUT', 'PUT', 'DELETE', 'HEAD', 'POST', 'CONNECT'];
+const STATUSES = new Set([200, 304, 400, 403, 404, 405, 408, 410, 412, 413, 417, 429, 431]);
+const METHODS = ['GET', 'GET', 'GET', 'PUT', 'PUT', 'PUT', 'DELETE', 'HEAD', 'PATCH', 'POST', 'CONNECT'];
 const KEYS = ['__proto__', 'a/../b', '%00%0d%0a', '%E2%80%A8', '%', '%ff', '%ED%A0%80', 'ä', ''];
 const PATHS = ['/kv', '/kv', '/changes', '/changes', '//', '*', 'http://[/kv/k', `/kv/${'x'.repeat(1_025)}`];
 const QUERIES = ['?', '?stale', '?stale=0', '?prefix=k', '?prefix=%ff&prefix=', '?__proto__=1', '#x'];
+const NUMERIC_QUERIES = [
+  '?ttl=1s',
+  '?ttl=1e9h',
+  '?limit=1&prefix=<"',
+  '?limit=1&after=%ED%A0%80',
+  '?since=0',
+  '?since=9e99',
+];
+const TRANSACTION = JSON.stringify({
+  conditions: [{ key: 'none', version: 0 }],
+  writes: [
+    { key: 'k', value: 'ä', ttl: '1s' },
+    { key: '__proto__', delete: true },
+  ],
+});
 const HEADERS = [
   ...['*', '"1"', '0', '"', '', 'W/"1"', '-1', '9'.repeat(30)].map((tag) => `if-match: ${tag}`),
   ...['if-none-match: *', 'if-none-match: "1"', 'origin: null', 'x-forwarded-for: x', 'authorization: Bearer'],
@@ -28,10 +44,11 @@ export const kvTarget: Target = {
 };
 
 async function open(): Promise<OpenTarget> {
-  const machine = new KvMachine();
+  const { store, machine, state } = loneStore({ historyBytes: 4_096 });
+  state.index = 1;
   const access = await KvAccess.open({ host: HOST, tokenFile: undefined, warn: () => undefined });
   const server = await KvServer.start({ host: HOST, port: 0 }, access, { ...KV_LIMITS, bodyTimeoutMs: 60_000 });
-  server.serve(withoutLog(machine), machine);
+  server.serve(store);
   const port = Number(new URL(server.url).port);
   const ask = (line: string, body = '') =>
     exchange(port, [withBody([`${line} HTTP/1.1`, `host: ${HOST}`], Buffer.from(body))]);
@@ -46,12 +63,14 @@ async function open(): Promise<OpenTarget> {
     async inspect() {
       match(await ask('PUT /kv/honest', 'blue'), /^HTTP\/1\.1 200 /);
       match(await ask('GET /kv/honest'), /\r\n\r\nblue$/);
-      if (machine.listeners.size > 0) throw new Error(`${machine.listeners.size} streams have outlived their readers`);
-      const copy = new KvMachine();
+      const streams = machine.history.listeners.size;
+      if (streams > 0) throw new Error(`${streams} streams have outlived their readers`);
+      const copy = new MapMachine();
       copy.restore(machine.snapshot());
-      deepStrictEqual(copy.values, machine.values);
+      const entries = [...machine.view().entries([''])];
+      deepStrictEqual([...copy.view().entries([''])], entries);
       // Empties the map. Its keys would look like a leak, and a finding is repeated from the last inspection.
-      machine.restore(new KvMachine().snapshot());
+      for (const { key } of entries) await store.write({ key });
     },
     async [Symbol.asyncDispose]() {
       await server.close();
@@ -60,20 +79,13 @@ async function open(): Promise<OpenTarget> {
   };
 }
 
-function withoutLog(machine: KvMachine): KvReplica {
-  let index = 0;
-  return {
-    propose: async (command) => machine.apply(command, { index: ++index, timeMs: 0 }),
-    read: async (query) => query(machine),
-    election: { status: () => ({ replica: { appliedIndex: index + 1, lastIndex: index + 1 } }) },
-  };
-}
-
 function request(source: Source): Uint8Array {
+  if (source.chance(0.1))
+    return withBody(['POST /txn HTTP/1.1', `host: ${HOST}`], mutateBytes(Buffer.from(TRANSACTION), source));
   const method = source.pick(METHODS);
   const path = source.chance(0.7) ? `/kv/${source.chance(0.5) ? 'k' : source.pick(KEYS)}` : source.pick(PATHS);
   const head = [
-    `${method} ${path}${source.chance(0.2) ? source.pick(QUERIES) : ''} HTTP/1.1`,
+    `${method} ${path}${source.chance(0.2) ? source.pick([...QUERIES, ...NUMERIC_QUERIES]) : ''} HTTP/1.1`,
     `host: ${source.chance(0.95) ? HOST : source.pick(['evil.example', '', '[', '127.0.0.1:99999'])}`,
     ...Array.from({ length: source.pick([0, 0, 1, 2]) }, () => source.pick(HEADERS)),
   ];

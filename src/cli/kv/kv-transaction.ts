@@ -1,0 +1,98 @@
+// The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
+import { causeText } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
+import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
+import { parseDuration } from '../flags/flags.js';
+import { badRequest, KvError } from './kv-error.js';
+
+const MAX_KEY_BYTES = 1_024;
+/** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */
+export const MAX_VALUE_BYTES = 128 * 1_024;
+export const MAX_TRANSACTION_BYTES = 256 * 1_024;
+
+export function checkKeyLength(key: string, name = 'the key'): string {
+  const bytes = Buffer.byteLength(key);
+  if (bytes === 0 || bytes > MAX_KEY_BYTES) throw badRequest(`${name} has ${bytes} bytes: give 1 to ${MAX_KEY_BYTES}`);
+  return key;
+}
+
+/** Returns milliseconds. A number needs its unit, since other stores read it as seconds, and our library would not. */
+export function parseTtl(ttl: unknown, name = 'ttl'): number {
+  const ttlMs = Math.round((typeof ttl === 'string' ? parseDuration(ttl) : undefined) ?? 0);
+  if (ttlMs >= 1 && ttlMs <= MAP_LIMITS.maxTtlMs) return ttlMs;
+  const longest = `${MAP_LIMITS.maxTtlMs / 3_600_000}h`;
+  throw badRequest(`${name} is ${describe(ttl)}: give a duration such as 30s, from 1ms to ${longest}`);
+}
+
+/**
+ * Rejects unknown fields: a misspelt condition must not make a transaction unconditional.
+ * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
+ */
+export function parseTransaction(body: string): TransactionCommand<string> {
+  const fields = readFields(parseJson(body), 'the body', ['conditions', 'writes']);
+  const conditions = readList(
+    fields.has('conditions') ? fields.get('conditions') : [],
+    'conditions',
+    MAP_LIMITS.maxConditions,
+  );
+  const writes = readList(fields.get('writes'), 'writes', MAP_LIMITS.maxWrites).map(readWrite);
+  const repeated = writes.find(({ key }, at) => writes.findIndex((other) => other.key === key) < at);
+  if (repeated !== undefined) throw badRequest(`${describe(repeated.key)} is written twice: write each key once`);
+  return { conditions: conditions.map(readCondition), writes };
+}
+
+function parseJson(body: string): unknown {
+  try {
+    return JSON.parse(body);
+  } catch (error) {
+    throw badRequest(`the body is not JSON: ${causeText(error)}`);
+  }
+}
+
+function readCondition(condition: unknown, at: number): KeyVersion {
+  const name = `conditions[${at}]`;
+  const fields = readFields(condition, name, ['key', 'version']);
+  const [key, version] = [readKey(fields, name), fields.get('version')];
+  if (typeof version === 'number' && Number.isSafeInteger(version) && version >= 0) return { key, version };
+  throw badRequest(`${name}.version is ${describe(version)}: give a version, or 0 for a key that must not exist`);
+}
+
+function readWrite(write: unknown, at: number): MapWrite<string> {
+  const name = `writes[${at}]`;
+  const fields = readFields(write, name, ['key', 'value', 'ttl', 'delete']);
+  const key = readKey(fields, name);
+  if (fields.has('delete')) {
+    if (fields.get('delete') === true && fields.size === 2) return { key };
+    throw badRequest(`${name} has delete: give it as true, and without value or ttl`);
+  }
+  const value = readText(fields.get('value'), `${name}.value`);
+  if (Buffer.byteLength(value) > MAX_VALUE_BYTES)
+    throw new KvError('COMMAND_TOO_LARGE', `${name}.value may have at most ${MAX_VALUE_BYTES} bytes`);
+  return fields.has('ttl') ? { key, value, ttlMs: parseTtl(fields.get('ttl'), `${name}.ttl`) } : { key, value };
+}
+
+function readKey(fields: ReadonlyMap<string, unknown>, owner: string): string {
+  return checkKeyLength(readText(fields.get('key'), `${owner}.key`), `${owner}.key`);
+}
+
+/** JSON can escape half of a surrogate pair. No URL could name such a key, and no response could return such a value. */
+function readText(text: unknown, name: string): string {
+  if (typeof text !== 'string') throw badRequest(`${name} is ${describe(text)}: give a string`);
+  if (/\p{Surrogate}/u.test(text)) throw badRequest(`${name} has half of a surrogate pair: give valid Unicode`);
+  return text;
+}
+
+function readFields(object: unknown, name: string, known: readonly string[]): ReadonlyMap<string, unknown> {
+  const advice = `give an object with ${known.join(', ')}`;
+  if (typeof object !== 'object' || object === null || Array.isArray(object))
+    throw badRequest(`${name} is ${describe(object)}: ${advice}`);
+  const unknown = Object.keys(object).find((field) => !known.includes(field));
+  if (unknown !== undefined) throw badRequest(`${name} has ${describe(unknown)}: ${advice}`);
+  return new Map(Object.entries(object));
+}
+
+function readList(list: unknown, name: string, maxLength: number): readonly unknown[] {
+  if (!Array.isArray(list)) throw badRequest(`${name} is ${describe(list)}: give an array`);
+  if (list.length > maxLength) throw badRequest(`there are ${list.length} ${name}: give at most ${maxLength}`);
+  return list;
+}

@@ -1,0 +1,24 @@
+import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { MapStore } from '../../../src/replica/map/map-store.js';
+
+export interface StoreOptions {
+  readonly maxBytes?: number;
+  readonly historyBytes?: number;
+}
+
+/** A store whose state machine stands alone, without a log. Its time moves only with `state.timeMs`. */
+export function loneStore({ maxBytes = 2 ** 28, historyBytes }: StoreOptions = {}) {
+  const machine = new MapMachine<string>({ historyBytes });
+  /** Each call of the replica waits for `gate`, and fails if that does. */
+  const state = { index: 0, unapplied: 0, timeMs: 0, machineVersion: 2, gate: async (): Promise<unknown> => undefined };
+  const apply = (command) =>
+    machine.apply(command, { index: ++state.index, timeMs: state.timeMs, machineVersion: state.machineVersion });
+  const status = () => ({ replica: { appliedIndex: state.index, lastIndex: state.index + state.unapplied } });
+  const replica = {
+    propose: (command) => state.gate().then(() => apply(command)),
+    read: (query) => state.gate().then(() => query(machine)),
+    election: { status, state: 'FOLLOWER', on: () => undefined },
+  };
+  const clock = { nowMs: () => state.timeMs, wallMs: () => state.timeMs, setTimer: (_ms, fire) => fire() };
+  return { store: new MapStore({ replica, machine, clock, maxBytes }), replica, machine, state, apply };
+}
