@@ -124,7 +124,9 @@ export class GrpcConnection implements RemoteEnd {
   /** Adds advice if something listens at the address, but the protocols do not match. */
   #failure(): unknown {
     const cause = this.#error ?? new Error('the other side closed the connection');
-    if (this.#reached === 'nothing' || this.#reached === 'http2') return cause;
+    // Errors of the socket and of HTTP/2 have a code. Ours, such as a timeout or a wrong name, need no advice.
+    const isUnexplained = this.#error === undefined || Object(cause).code !== undefined;
+    if (this.#reached === 'nothing' || this.#reached === 'http2' || !isUnexplained) return cause;
     const advice =
       this.socket instanceof TLSSocket
         ? 'it needs a GrpcRpcDriver with tls and the same ca; without tls its address is grpc:, with an HttpRpcDriver https:'

@@ -5,7 +5,7 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import { invalidOption, type OptionGroup, type OptionTable, ofType } from '../../base/options.js';
+import { invalidOption, type OptionGroup, type OptionTable } from '../../base/options.js';
 import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../peer-channel-driver.js';
 import { GRPC, parseAddress } from '../peers/addresses.js';
@@ -16,7 +16,7 @@ import { type HttpListenOptions, PEER_OPTIONS, parsePeerOptions } from '../peers
 import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
 import type { DriverContext, DriverPeer, RpcDriver } from '../rpc-driver.js';
 import { GrpcLinks, type GrpcNode } from './grpc-links.js';
-import { type GrpcLike, type GrpcServerLike, importGrpc } from './import-grpc.js';
+import { type GrpcLike, type GrpcServerLike, importGrpc, isGrpc } from './import-grpc.js';
 import { createGrpcServer } from './own-server.js';
 import { PeerService } from './peer-service.js';
 import type { EncodedFrame } from './peer-streams.js';
@@ -47,7 +47,7 @@ const GROUP: OptionGroup = {
   prefix: '',
   names: {
     ...PEER_OPTIONS,
-    grpc: ofType('object', "give the module: import * as grpc from '@grpc/grpc-js'"),
+    grpc: { accepts: isGrpc, advice: "give the module: import * as grpc from '@grpc/grpc-js'" },
   } satisfies OptionTable<GrpcDriverOptions>,
 };
 

@@ -37,7 +37,7 @@ export async function importGrpc(importModule?: (name: string) => Promise<unknow
 }
 
 /** Both methods are needed for a listener of our own, and for the certificate of a caller. */
-function isGrpc(module: unknown): module is GrpcLike {
+export function isGrpc(module: unknown): module is GrpcLike {
   const { Server, ServerInterceptingCall } = Object(module);
   return [Server?.prototype?.createConnectionInjector, ServerInterceptingCall?.prototype?.getAuthContext].every(
     (method) => typeof method === 'function',

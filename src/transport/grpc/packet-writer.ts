@@ -57,11 +57,10 @@ export class PacketWriter {
 
   /** `greeting` is the first packet of the stream. */
   attach(stream: PacketStream, greeting: Buffer): void {
+    const reason = 'a newer stream replaces this one';
+    this.endWhere((other) => other.instance === stream.instance, reason);
     const oldest = this.#readers.at(-MAX_STREAMS)?.stream;
-    this.endWhere(
-      (other) => other === oldest || other.instance === stream.instance,
-      'a newer stream replaces this one',
-    );
+    this.endWhere((other) => other === oldest, reason);
     const reader = { stream, busyTicks: undefined };
     this.#readers.push(reader);
     this.#write(reader, greeting);

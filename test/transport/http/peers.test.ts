@@ -194,24 +194,3 @@ test('peers without any messages for each other are connected too, and stay so',
   await vi.waitUntil(() => asked.length >= 2, 10_000);
   expect(new Set(asked)).toEqual(new Set(['GET /cluster/id']));
 });
-
-test('a peer that is away for three seconds is reported once, and again after it was back', async () => {
-  await using cluster = await HttpCluster.of(['a', 'b']);
-  const { driver, node } = await cluster.join('a');
-  await vi.waitUntil(() => node.errors.length === 1, 20_000);
-  expect(node.errors[0]).toMatchObject({ code: 'DRIVER_DISCONNECTED', message: expect.stringMatching(/^peer b at /) });
-  const back = await cluster.join('b');
-  await vi.waitUntil(() => driver.counts.peers['b']?.isAnswering, 10_000);
-  await back.driver.close();
-  await vi.waitUntil(() => node.errors.length === 2, 20_000);
-  expect(node.errors[1]?.code).toBe('DRIVER_DISCONNECTED');
-});
-
-test('a message to an id without an address is reported once', async () => {
-  await using cluster = await HttpCluster.of(['a']);
-  const { driver, node } = await cluster.join('a');
-  for (let count = 0; count < 3; count += 1) driver.send(parseNodeId('z'), grant);
-  expect(node.errors.map(({ code, message }) => [code, message])).toEqual([
-    ['DRIVER_FAILED', expect.stringContaining('no address of "z" in peers')],
-  ]);
-});

@@ -76,17 +76,6 @@ describe('A shared secret', () => {
     await vi.waitUntil(() => b.node.received.length === 1, 10_000);
     expect((await request(`${b.url}/id`, { headers: { authorization: `Bearer ${SECRET}` } })).statusCode).toBe(200);
   });
-
-  test('a node with a wrong one learns of it from its own driver, once', async () => {
-    await using cluster = await HttpCluster.of(['a', 'b']);
-    await cluster.join('b', { secret: SECRET });
-    const { driver, node } = await cluster.join('a', { secret: SECRET.toUpperCase() });
-    for (let round = 1; round <= 3; round += 1) driver.broadcast(heartbeat(round));
-    await vi.waitUntil(() => driver.counts.peers['b']?.failed, 10_000);
-    expect(node.errors.map(({ code, message }) => [code, /status \d+/.exec(message)?.[0]])).toEqual([
-      ['DRIVER_FAILED', 'status 401'],
-    ]);
-  });
 });
 
 describe('Mutual TLS', () => {
@@ -108,15 +97,6 @@ describe('Mutual TLS', () => {
       dispatcher: new Agent({ connect: { ...identity, checkServerIdentity: () => undefined } }),
     });
 
-  test('nodes with certificates for their ids reach each other; in an old certificate without DNS names, the common name counts', async () => {
-    await using cluster = await HttpCluster.of(['a', 'b'], 'https');
-    const old = await ours.issue([], { commonName: 'a' });
-    const [from, to] = [await cluster.join('a', { tls: old }), await cluster.join('b', { tls: b })];
-    from.driver.broadcast(heartbeat(1));
-    to.driver.broadcast({ ...heartbeat(1), leader: to.node.id });
-    await vi.waitUntil(() => to.node.received.length === 1 && from.node.received.length === 1, 20_000);
-  });
-
   test('a handshake that takes longer than a request may take is of use to the next message', async () => {
     await using cluster = await HttpCluster.of(['a', 'b'], 'https');
     const to = await cluster.join('b', { tls: b });
@@ -132,16 +112,6 @@ describe('Mutual TLS', () => {
       },
       { timeout: 10_000, interval: 50 },
     );
-  });
-
-  test('the names in certificates may differ from the ids, if options.names has them', async () => {
-    await using cluster = await HttpCluster.of(['a', 'b'], 'https');
-    const names = { a: 'a.example', b: 'b.example' };
-    const [identityA, identityB] = [await ours.issue(['a.example']), await ours.issue(['x', 'b.example'])];
-    const from = await cluster.join('a', { tls: { ...identityA, names } });
-    const to = await cluster.join('b', { tls: { ...identityB, names } });
-    from.driver.broadcast(heartbeat(1));
-    await vi.waitUntil(() => to.node.received.length === 1, 20_000);
   });
 
   test('a sender without a certificate, or with one of another authority, gets no connection, and is counted', async () => {

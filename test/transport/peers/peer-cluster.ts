@@ -1,8 +1,9 @@
+import { vi } from 'vitest';
 import { type GrpcDriverOptions, GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { type HttpDriverOptions, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { ReservedPorts } from '../http/reserved-ports.js';
-import { type Recorder, recorder } from '../nats/recorder.js';
+import { heartbeat, type Recorder, recorder } from '../nats/recorder.js';
 
 /** The options that both drivers take. */
 export type SharedOptions = Omit<GrpcDriverOptions, 'grpc'>;
@@ -110,4 +111,17 @@ export class PeerCluster<Driver extends RpcDriver, Options> implements AsyncDisp
     await Promise.all(this.#drivers.map((driver) => driver.close()));
     await this.#ports[Symbol.asyncDispose]();
   }
+}
+
+export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 10 });
+
+type Pair = Pick<Member<RpcDriver>, 'driver' | 'node'>;
+
+/** Broadcasts heartbeats until a new one has arrived. */
+export async function reaches(from: Pair, to: Pair): Promise<void> {
+  const before = to.node.received.length;
+  await until(() => {
+    from.driver.broadcast({ ...heartbeat(1), leader: from.node.id });
+    return to.node.received.length > before;
+  });
 }

@@ -1,0 +1,80 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { heartbeat } from '../nats/recorder.js';
+import { until } from '../peers/peer-cluster.js';
+import { grpcCluster } from './grpc-cluster.js';
+
+async function startProcess(options: object, env: object = {}) {
+  const script = fileURLToPath(new URL('driver-process.mjs', import.meta.url));
+  const child = fork(script, [await compiledSourceDir(), JSON.stringify(options)], { env: { ...process.env, ...env } });
+  const ended = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill('SIGKILL');
+    await ended;
+  });
+  const messages: unknown[] = [];
+  child.on('message', (message) => messages.push(message));
+  await until(() => messages.includes('started'));
+  return { child, ended, messages };
+}
+
+/** Accepts connections, and says nothing. */
+async function silentServer(port: number): Promise<readonly Socket[]> {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => sockets.push(socket.on('error', () => undefined))).listen(port, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return sockets;
+}
+
+test('a process ignores proxy variables, and ends after close although one peer listens and one is in a handshake', async () => {
+  await using cluster = await grpcCluster(['a', 'b', 'silent', 'proxy']);
+  const [handshakes, proxied] = [
+    await silentServer(await cluster.vacate('silent')),
+    await silentServer(await cluster.vacate('proxy')),
+  ];
+  const { proxy: _, ...peers } = cluster.peers;
+  const a = await cluster.join('a', { peers: { a: peers['a'] ?? '', b: peers['b'] ?? '' } });
+  await cluster.vacate('b');
+  const proxy = `http://127.0.0.1:${cluster.portOf('proxy')}`;
+  const { child, ended, messages } = await startProcess(
+    { peers: { ...peers, silent: `grpcs://127.0.0.1:${cluster.portOf('silent')}` }, connectTimeoutMs: 600_000 },
+    { http_proxy: proxy, https_proxy: proxy, grpc_proxy: proxy, no_proxy: '', no_grpc_proxy: '' },
+  );
+  await until(() => {
+    a.driver.broadcast(heartbeat(1));
+    return messages.includes('received') && a.node.received.length > 0 && handshakes.length > 0;
+  });
+  child.send('close');
+  expect(await ended).toEqual([0, null]);
+  expect(proxied).toEqual([]);
+});
+
+test('a stopped process is reported but is not gone, and is heard when it continues; control: a killed one is gone', async () => {
+  await using cluster = await grpcCluster(['a', 'b']);
+  await cluster.vacate('b');
+  const { child } = await startProcess({ peers: cluster.peers });
+  const peerGone = vi.fn();
+  const { node } = await cluster.join('a', {}, { peerGone });
+  await until(() => node.received.length > 0);
+
+  child.kill('SIGSTOP');
+  await until(() => node.errors.length > 0);
+  expect(node.errors).toMatchObject([
+    { code: 'DRIVER_DISCONNECTED', message: expect.stringMatching(/no answer within \d+ ms$/) },
+  ]);
+  const before = node.received.length;
+  child.kill('SIGCONT');
+  await until(() => node.received.length > before);
+  expect(peerGone).not.toHaveBeenCalled();
+
+  child.kill('SIGKILL');
+  await until(() => peerGone.mock.calls.length > 0);
+});
