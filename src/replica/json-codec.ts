@@ -11,12 +11,12 @@ import { isThenable, tagOf } from './state-machine.js';
 export function jsonCodec<Command>(
   check: Pick<JsonCheck, 'stringify'> = new JsonCheck('command'),
 ): CommandCodec<Command> {
-  const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+  const decoder = new TextDecoder();
   return {
     encode(command) {
       const text = check.stringify(command);
       // Undefined has no JSON, and would be an error only when a replica applies it.
-      if (text !== undefined || command === undefined) return encoder.encode(text ?? 'null');
+      if (text !== undefined || command === undefined) return Buffer.from(text ?? 'null');
       throw new GraftError('INVALID_VALUE', `command is ${describe(command)}: JSON cannot store it. Give data`);
     },
     decode: (bytes) => JSON.parse(decoder.decode(bytes)),

@@ -23,7 +23,11 @@ export interface HttpRequestController {
 /** The functions that undici calls during one request. Either the end or the error comes last. */
 export interface HttpAnswerHandler {
   onRequestStart(controller: HttpRequestController): void;
-  onResponseStart(controller: HttpRequestController, statusCode: number): void;
+  onResponseStart(
+    controller: HttpRequestController,
+    statusCode: number,
+    headers?: Readonly<Record<string, unknown>>,
+  ): void;
   onResponseData(controller: HttpRequestController, chunk: Uint8Array): void;
   onResponseEnd(): void;
   onResponseError(controller: HttpRequestController, error: Error): void;

@@ -7,7 +7,7 @@ import type { Peer } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
-import { MAX_HEADER_BYTES, REJECTION_STATUS } from './protocol.js';
+import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER } from './protocol.js';
 
 const MAX_RESPONSE_BYTES = 16_384;
 
@@ -30,12 +30,14 @@ export interface PeerRequest {
   /** Below the prefix. */
   readonly path: string;
   /** Absent for a GET. */
-  readonly content?: { readonly type: string; readonly body: Uint8Array | string };
+  readonly content?: { readonly type: string; readonly body: Uint8Array | string | AsyncIterable<Uint8Array> };
 }
 
 export interface PeerResponse {
   readonly statusCode: number;
   readonly text: string;
+  /** The header with which a replica offers to take streams. */
+  readonly stream: unknown;
 }
 
 /** The peer itself has seen the request, and objects to its size, content or timing. Its address is right. */
@@ -95,11 +97,10 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     const { address, base, pool } = this.#currentEndpoint();
     const path = base.pathname + route;
     const headers = { ...this.#headers, ...authorization(this.#deps.credentials) };
-    const request: HttpRequestLike = content
-      ? { method: 'POST', path, headers: { ...headers, 'content-type': content.type }, body: content.body }
-      : { method: 'GET', path, headers };
+    const request = content ? postOf(path, headers, content) : ({ method: 'GET', path, headers } as const);
     return new Promise((resolve, reject) => {
       let statusCode = 0;
+      let stream: unknown;
       const chunks: Uint8Array[] = [];
       let started: HttpRequestController | undefined;
       let timedOut: Error | undefined;
@@ -115,15 +116,16 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
           started = controller;
         },
         // The last status counts, since informational (1xx) responses may precede it.
-        onResponseStart(_controller, code) {
+        onResponseStart(_controller, code, responseHeaders) {
           statusCode = code;
+          stream = responseHeaders?.[STREAM_HEADER];
         },
         onResponseData: (_controller, chunk) => void chunks.push(chunk),
         onResponseEnd() {
           timer.end();
           if (statusCode < 300 || OWN_REJECTIONS.has(statusCode)) peer.answered?.(address);
           else peer.failed?.(address, answers);
-          resolve({ statusCode, text: Buffer.concat(chunks).toString('utf8') });
+          resolve({ statusCode, stream, text: Buffer.concat(chunks).toString('utf8') });
         },
         onResponseError(_controller, error) {
           timer.end();
@@ -156,6 +158,19 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     pool.on('disconnect', () => this.onDisconnect?.());
     return { address, base: new URL(address.pathname.replace(/\/$/, '') + settings.prefix, address), pool };
   }
+}
+
+function postOf(
+  path: string,
+  common: HttpRequestLike['headers'],
+  { type, body }: NonNullable<PeerRequest['content']>,
+): HttpRequestLike {
+  const headers = { ...common, 'content-type': type };
+  if (typeof body === 'string' || ArrayBuffer.isView(body)) return { method: 'POST', path, headers, body };
+  const request: HttpRequestLike = { method: 'POST', path, headers: { ...headers, [STREAM_HEADER]: STREAM_OFFER } };
+  // undici takes an async iterable, but its types lack that. Ours have to match them, since users pass the module in.
+  Object.assign(request, { body });
+  return request;
 }
 
 /** Returns undici's `connect` option. Each new connection uses the current certificate, which may have been renewed. */

@@ -91,6 +91,12 @@ export type Rejection = RequestRejection | 'badHandshake';
 
 const LENGTH_BYTES = 4;
 
+/** In a request to `/replica`: the body is a stream. In the response: the next body may be one. */
+export const STREAM_HEADER = 'graft-stream';
+export const STREAM_OFFER = '1';
+/** The limit for a streamed body. Longer messages gain little from sharing a request. */
+export const MAX_STREAM_BYTES = 16_384;
+
 /** Copies a message, and prefixes it with its length. */
 export function channelFrame(payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(LENGTH_BYTES + payload.length);
@@ -99,15 +105,35 @@ export function channelFrame(payload: Uint8Array): Buffer {
   return frame;
 }
 
-/** Splits a request's body; `undefined` if a message is truncated, or if there are too many. */
-export function channelPayloads(body: Buffer): readonly Uint8Array[] | undefined {
-  const payloads: Uint8Array[] = [];
-  for (let at = 0; at < body.length; ) {
-    const start = at + LENGTH_BYTES;
-    if (start > body.length || payloads.length === MAX_CHANNEL_FRAMES) return undefined;
-    at = start + body.readUInt32BE(at);
-    if (at > body.length) return undefined;
-    payloads.push(body.subarray(start, at));
+/** Splits a body into its messages, as its parts arrive. */
+export class FrameSplitter {
+  #rest: Buffer | undefined;
+  #count = 0;
+
+  /** False if a message is truncated, or if there are too many. */
+  get isComplete(): boolean {
+    return this.#rest === undefined;
   }
-  return payloads;
+
+  /** Returns the messages that end in `part`. */
+  push(part: Buffer): readonly Uint8Array[] {
+    const bytes = this.#rest === undefined ? part : Buffer.concat([this.#rest, part]);
+    const payloads: Uint8Array[] = [];
+    let at = 0;
+    for (; at + LENGTH_BYTES <= bytes.length && this.#count < MAX_CHANNEL_FRAMES; this.#count++) {
+      const end = at + LENGTH_BYTES + bytes.readUInt32BE(at);
+      if (end > bytes.length) break;
+      payloads.push(bytes.subarray(at + LENGTH_BYTES, end));
+      at = end;
+    }
+    this.#rest = at < bytes.length ? bytes.subarray(at) : undefined;
+    return payloads;
+  }
+}
+
+/** Splits a whole body; `undefined` if a message is truncated, or if there are too many. */
+export function channelPayloads(body: Buffer): readonly Uint8Array[] | undefined {
+  const splitter = new FrameSplitter();
+  const payloads = splitter.push(body);
+  return splitter.isComplete ? payloads : undefined;
 }

@@ -22,15 +22,20 @@ import type { HttpSettings } from './options.js';
 import {
   CHANNEL_TYPE,
   channelPayloads,
+  FrameSplitter,
   JSON_TYPE,
+  MAX_STREAM_BYTES,
   PROTOBUF_TYPE,
   REJECTION_STATUS,
   type Rejection,
   ROUTES,
   type Route,
+  STREAM_HEADER,
+  STREAM_OFFER,
 } from './protocol.js';
 import {
   answerJson,
+  type BodyLimits,
   type BodyRejection,
   callerOf,
   type HttpHandler,
@@ -185,22 +190,38 @@ export class RequestHandler {
   async #receiveFrames({ context, request, response }: Exchange): Promise<Outcome> {
     const from = request.headers[FROM_HEADER];
     if (!isNodeId(from)) return forgedId(from);
-    const body = await this.#readBody(request, MAX_CHANNEL_BODY);
+    const isStream = request.headers[STREAM_HEADER] !== undefined;
+    const stream = new FrameSplitter();
+    const body = await (isStream
+      ? this.#readBody(request, MAX_STREAM_BYTES, (part) => this.#deliverStreamed(from, stream.push(part)))
+      : this.#readBody(request, MAX_CHANNEL_BODY));
     if ('rejection' in body) return body;
     const { served, receiver } = this.#node;
     if (served === undefined) return NOT_SERVING;
     if (receiver === undefined) return { rejection: 'unknownRoute', message: `node ${context.id} is not a replica` };
     const payloads = channelPayloads(body);
-    if (payloads === undefined) {
+    if (payloads === undefined || !stream.isComplete) {
       const message = `the body from ${from} is not a list of up to ${MAX_CHANNEL_FRAMES} length-prefixed messages`;
       context.report(new GraftError('MALFORMED_MESSAGE', message));
       return { rejection: 'malformed', message };
     }
     // A name in `join` may lead to the sender itself.
     if (from === context.id && request.headers[TO_HEADER] === undefined) return void response.writeHead(204).end();
-    accept(response);
+    // A stream has no length, unless a gateway has buffered it. Streaming through that gateway would only delay messages.
+    const wasBuffered = isStream && request.headers['content-length'] !== undefined;
+    accept(response, wasBuffered ? {} : { [STREAM_HEADER]: STREAM_OFFER });
     for (const payload of payloads) receiver(from, payload);
     return undefined;
+  }
+
+  #deliverStreamed(from: NodeId, payloads: readonly Uint8Array[]): void {
+    const { served, receiver } = this.#node;
+    try {
+      if (served !== undefined) for (const payload of payloads) receiver?.(from, payload);
+    } catch (cause) {
+      // The caller is a listener of the request, and an exception there would end the process.
+      served?.context.report(new GraftError('INTERNAL', `a request was not served: ${causeText(cause)}`, { cause }));
+    }
   }
 
   async #stepDown({ context: { id, cluster, node }, request, response }: Exchange): Promise<Outcome> {
@@ -228,8 +249,12 @@ export class RequestHandler {
     return undefined;
   }
 
-  async #readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer | HttpRejection> {
-    const body = await readBody(request, { maxBytes, timeoutMs: this.#node.settings.bodyTimeoutMs });
+  async #readBody(
+    request: IncomingMessage,
+    maxBytes: number,
+    onPart?: BodyLimits['onPart'],
+  ): Promise<Buffer | HttpRejection> {
+    const body = await readBody(request, { maxBytes, timeoutMs: this.#node.settings.bodyTimeoutMs, onPart });
     if ('bytes' in body) return body.bytes;
     const { rejection } = body;
     const message = rejection === 'bodyTooLarge' ? `a body is ${maxBytes} bytes at most here` : NO_BODY[rejection];
@@ -243,8 +268,8 @@ export class RequestHandler {
 }
 
 /** The node's reply, if any, is a separate request to the sender's address. */
-function accept(response: ServerResponse): void {
-  response.writeHead(202, { 'content-length': 0 }).end();
+function accept(response: ServerResponse, headers: Readonly<Record<string, string>> = {}): void {
+  response.writeHead(202, { 'content-length': 0, ...headers }).end();
 }
 
 const NOT_SERVING: HttpRejection = {

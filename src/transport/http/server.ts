@@ -118,6 +118,8 @@ export function rejectRequest(response: ServerResponse, { rejection, message, he
 export interface BodyLimits {
   readonly maxBytes: number;
   readonly timeoutMs: number;
+  /** Takes the parts as they arrive, so that the result has no bytes. Must not throw. */
+  readonly onPart?: ((part: Buffer) => void) | undefined;
 }
 
 export type BodyRejection = 'bodyTaken' | 'bodyTooLarge' | 'slowBody' | 'cutBody';
@@ -125,7 +127,7 @@ export type BodyRejection = 'bodyTaken' | 'bodyTooLarge' | 'slowBody' | 'cutBody
 export type Body = { readonly bytes: Buffer } | { readonly rejection: BodyRejection };
 
 /** Reads the body of `request`, if it arrives completely, in time and within `maxBytes`. Never rejects. */
-export function readBody(request: IncomingMessage, { maxBytes, timeoutMs }: BodyLimits): Promise<Body> {
+export function readBody(request: IncomingMessage, { maxBytes, timeoutMs, onPart }: BodyLimits): Promise<Body> {
   if (request.readableDidRead) return Promise.resolve({ rejection: 'bodyTaken' });
   if (Number(request.headers['content-length'] ?? 0) > maxBytes) return Promise.resolve({ rejection: 'bodyTooLarge' });
   return new Promise((resolve) => {
@@ -141,7 +143,8 @@ export function readBody(request: IncomingMessage, { maxBytes, timeoutMs }: Body
     const onData = (chunk: Buffer): void => {
       length += chunk.length;
       if (length > maxBytes) end({ rejection: 'bodyTooLarge' });
-      else chunks.push(chunk);
+      else if (onPart === undefined) chunks.push(chunk);
+      else onPart(chunk);
     };
     const onEnd = (): void => end({ bytes: chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks) });
     const onAbort = (): void => end({ rejection: 'cutBody' });

@@ -99,6 +99,11 @@ export class ChannelQueue {
     return this.#bytes;
   }
 
+  /** The number of queued messages. */
+  get length(): number {
+    return this.#frames.length;
+  }
+
   get dropped(): number {
     return this.#dropped;
   }
