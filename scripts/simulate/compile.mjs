@@ -13,6 +13,7 @@ const MUTANTS = [
 ];
 const PARTS = [
   'src',
+  'test/verification/histories',
   'test/verification/simulation/command',
   'test/verification/simulation/bugs',
   'test/verification/simulation/replicas',

@@ -17,6 +17,7 @@ import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
+import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { MAP_SCENARIO } from '../replicas/scenario.js';
 
@@ -66,7 +67,7 @@ const poolCore = coreScenario((options) => new PoolCoreWorld(options), POOL_CORE
 export const SCENARIOS = {
   nodes: entry('', nodeScenario(), 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
-  replicas: entry('--replicas', MAP_SCENARIO, 10, REPLICA_BUGS),
+  replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),

@@ -53,6 +53,8 @@ interface WatchedTerm {
  */
 export class LogWatch {
   listener: ListListener | undefined;
+  /** Hears each entry once, as its leader appends it. */
+  onAppended: ((entry: LogEntry) => void) | undefined;
   readonly #broken: Broken;
   /** By storage id. */
   readonly #logs = new Map<number, WatchedLog>();
@@ -175,6 +177,7 @@ export class LogWatch {
     if (index <= led.lastIndex) return;
     this.#terms.set(term, led);
     led.lastIndex = index;
+    this.onAppended?.(entry);
     if (hardState.term !== term || hardState.votedFor !== id) {
       this.#broken(
         'entries have a term that was won',

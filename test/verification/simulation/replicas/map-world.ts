@@ -8,12 +8,16 @@ import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing
 import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
 import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/wire/replica/codec.js';
+import { FeatureClients, type FeatureWorld } from './feature-clients.js';
+import type { FeaturePlan } from './feature-plan.js';
 import { LogWatch } from './log-watch.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
 
 export const KEYS = ['x', 'y'] as const;
 /** The share of operations that set a unique key. Nothing overwrites it, so it must still be there at the end. */
 const UNIQUE_KEY_SHARE = 0.15;
+/** The share of operations that use expiry, transactions and listing, in the worlds that have them. */
+const FEATURE_SHARE = 0.75;
 /** The first bytes of an `AppendRequest` and of an `Acknowledgement` (proto/replica.proto). */
 const WATCHED_WHEN_SENT: readonly number[] = [0x0a, 0x12];
 /** The first byte of a `SnapshotProgress`. */
@@ -25,7 +29,9 @@ export type StringMap = ReplicatedMap<string>;
  * The library's own workload for replicas: a `ReplicatedMap` whose history must be linearizable. It also inspects log
  * writes and messages, which finds most bugs long before a client would.
  */
-export class MapWorld extends ReplicaWorld<StringMap> {
+export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
+  declare readonly plan: ReplicaPlan & { readonly features?: FeaturePlan };
+  protected readonly features = this.plan.features && new FeatureClients(this);
   protected readonly logs = new LogWatch((invariant, text) => this.violate(invariant, text));
   /** The keys that all clients share. */
   protected keys: readonly string[] = KEYS;
@@ -41,6 +47,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   constructor(plan: ReplicaPlan, observers?: ReplicaObservers) {
     super(plan, observers);
+    this.logs.onAppended = (entry) => this.features?.onAppended(entry);
     this.network.tap(({ kind, bytes, cluster }) => {
       // Election frames carry the cluster's name. Log messages travel on a channel.
       if (cluster === REPLICA_CLUSTER_NAME || kind === 'dropped') return;
@@ -50,7 +57,9 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   async startReplica(options: ReplicationOptions & { readonly storage: LogStorage }): Promise<StringMap> {
     const storage = this.logs.watching(options.id, options.storage);
-    const map = await this.releaseOf(options.id).start<string>({ ...options, storage });
+    const release = this.releaseOf(options.id);
+    const limits = release === ReplicatedMap ? this.plan.features?.limits : undefined;
+    const map = await release.start<string>({ ...options, ...limits, storage });
     map.replica.election.on('stateChange', ({ to, term }) => to === 'LEADER' && this.#onLeader(options.id, term));
     void this.#watchChanges(map);
     return map;
@@ -58,6 +67,9 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   /** An operation is in the history from its call on, since the process may die before it returns. */
   async operate(map: StringMap, random: Rng): Promise<void> {
+    if (this.features !== undefined && this.mayUseFeatures(map) && random.next() < FEATURE_SHARE) {
+      return await this.features.operate(map, random);
+    }
     const history = this.#history;
     const chance = random.next();
     this.#values += 1;
@@ -84,7 +96,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
         });
         history[at] = { ...call, kind: 'compareAndSet', expected, value, succeeded: true, returnedAt: this.nowMs };
       }
-      this.emit({ kind: 'note', text: `a ${history[at]?.kind} returns` });
+      this.note(`a ${history[at]?.kind} returns`);
     } catch {
       // It may still take effect later, which is what its entry in the history says.
     }
@@ -92,6 +104,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   /** After reading the shared keys, the replica must have every unique key that was acknowledged before. */
   protected async readFinalState(map: StringMap): Promise<void> {
+    await this.features?.readFinalState(map);
     const calledAt = this.nowMs;
     const acknowledged = [...this.acknowledged];
     const reads = this.keys.map(async (key) => {
@@ -113,6 +126,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
       const text = `${[...this.learners].join(', ')} did not become a voter within ${MAX_RECOVERY_MS} ms after the last fault`;
       this.violate('a lost disk counts again', text);
     }
+    this.features?.verify();
     const violation = checkRegisters(this.#history);
     if (violation === undefined) return;
     const text = `${JSON.stringify(violation.operation)} cannot be explained: the possible values were ${violation.possible}`;
@@ -122,6 +136,16 @@ export class MapWorld extends ReplicaWorld<StringMap> {
   protected override emit(event: ReplicaEvent): void {
     if (event.kind === 'diskLost') this.learners.add(event.by);
     super.emit(event);
+  }
+
+  note(text: string): void {
+    this.emit({ kind: 'note', text });
+  }
+
+  onFeatureUsed(): void {}
+
+  protected mayUseFeatures(_map: StringMap): boolean {
+    return this.nowMs >= (this.plan.features?.fromMs ?? 0);
   }
 
   /** The code that a machine runs. */
@@ -142,8 +166,9 @@ export class MapWorld extends ReplicaWorld<StringMap> {
 
   /** Every value is proposed once, so no process may see it twice. */
   async #watchChanges(map: StringMap): Promise<void> {
-    const seen = new Set<string | undefined>();
+    const seen = new Set<string>();
     for await (const { key, value } of map.changes()) {
+      if (value === undefined) continue;
       if (seen.has(value)) this.violate('applied at most once', `${map.replica.id} sets ${key} to ${value} again`);
       seen.add(value);
     }
@@ -162,7 +187,7 @@ export class MapWorld extends ReplicaWorld<StringMap> {
       this.logs.onAcknowledgement(message);
       if (message.isSeated) this.learners.delete(message.voter);
     } else if (message.kind === 'snapshotProgress' && message.offset > 0) {
-      this.emit({ kind: 'note', text: 'a follower installs a snapshot of the leader' });
+      this.note('a follower installs a snapshot of the leader');
     }
   }
 
@@ -171,10 +196,10 @@ export class MapWorld extends ReplicaWorld<StringMap> {
     this.#hasSeenBatch = entries.some(
       ({ payload }) => machineVersionIn(payload) === undefined && decodeCommandBatch(payload).commands.length > 1,
     );
-    if (this.#hasSeenBatch) this.emit({ kind: 'note', text: 'commands share an entry' });
+    if (this.#hasSeenBatch) this.note('commands share an entry');
   }
 
-  protected violate(name: ReplicaInvariant, text: string): void {
+  violate(name: ReplicaInvariant, text: string): void {
     this.fail({ name, ...REPLICA_INVARIANTS[name] }, text);
   }
 }

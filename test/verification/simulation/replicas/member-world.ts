@@ -58,7 +58,7 @@ export class MemberWorld extends MapWorld {
   readonly #setups = new Map<string, Setup>();
   readonly #lists = new ListWatch({
     broken: (invariant, text) => this.violate(invariant, text),
-    note: (text) => this.#note(text),
+    note: (text) => this.note(text),
     onPromotion: (id, leader) => this.#onPromotion(id, leader),
     nowMs: () => this.nowMs,
     isOld: (id) => this.#setupOf(id).isOld,
@@ -112,6 +112,20 @@ export class MemberWorld extends MapWorld {
     if (!this.#setupOf(map.replica.id).isSurvivor) await super.operate(map, random);
   }
 
+  protected override mayUseFeatures(map: StringMap): boolean {
+    if (this.#setupOf(map.replica.id).isOld || !super.mayUseFeatures(map)) return false;
+    this.#mayHaveChanged = true;
+    return true;
+  }
+
+  override onFeatureUsed(): void {
+    if (this.plan.story === 'upgrade') this.note('a transaction succeeds after an upgrade');
+    // The stand-in for the previous release has all features.
+    const old =
+      previousRelease && this.machines.find(({ id }) => this.#setupOf(id).isOld && !this.#lists.mayBeRemoved.has(id));
+    if (old) this.violate('features wait for all', `a transaction succeeds while ${old.id} runs the previous release`);
+  }
+
   protected override releaseOf(id: string): Pick<typeof ReplicatedMap, 'start'> {
     if (!previousRelease || !this.#setupOf(id).isOld) return ReplicatedMap;
     return previousRelease.ReplicatedMap;
@@ -150,7 +164,7 @@ export class MemberWorld extends MapWorld {
   }
 
   #onReplaced(machine: Machine): void {
-    this.#note('a survivor of the old cluster stops');
+    this.note('a survivor of the old cluster stops');
     machine.loseDisk();
     machine.start();
   }
@@ -248,7 +262,7 @@ export class MemberWorld extends MapWorld {
   #deploy(machine: Machine, isOld: boolean): undefined {
     const setup = this.#setupOf(machine.id);
     if (setup.isOld === isOld || (isOld && this.#mayHaveChanged)) return;
-    if (isOld) this.#note('a member is rolled back');
+    if (isOld) this.note('a member is rolled back');
     setup.isOld = isOld;
     machine.crash('kill');
     machine.start();
@@ -265,8 +279,8 @@ export class MemberWorld extends MapWorld {
       if (action === 'add' || action === 'promote' || action === 'demote') await replica.members[action](id);
       else if (action === 'leave' && replica.id === id) await replica.leave();
       else await replica.members.remove(...ids);
-      this.#note(`${action} succeeds`);
-      if (wasLeader && action === 'remove') this.#note('a leader is removed');
+      this.note(`${action} succeeds`);
+      if (wasLeader && action === 'remove') this.note('a leader is removed');
     });
   }
 
@@ -277,7 +291,7 @@ export class MemberWorld extends MapWorld {
     const { process, program } = [this.#machineOf(via), ...this.machines].find(isFit) ?? {};
     process?.clock.admit(() => {
       request(program).catch((error) => {
-        if (error?.name === 'GraftError' && error.code !== 'INTERNAL') this.#note(`a request fails with ${error.code}`);
+        if (error?.name === 'GraftError' && error.code !== 'INTERNAL') this.note(`a request fails with ${error.code}`);
         else this.abort(error);
       });
     });
@@ -291,6 +305,7 @@ export class MemberWorld extends MapWorld {
     const { id, program } = first;
     this.acknowledged = backup?.acknowledged ?? this.acknowledged.filter((key) => program?.peek(key) === key);
     this.keys = this.keys.map((key) => `${key} after the recovery`);
+    this.features?.onRecovery();
     this.#lastOldIndex = Math.max(...this.machines.map(applied));
     // A survivor that is a majority of the old cluster would keep the new one from beginning.
     const maySurvive =
@@ -313,7 +328,7 @@ export class MemberWorld extends MapWorld {
       ? restoreSnapshot({ ...options, file: backup.bytes })
       : forceNewCluster(options));
     this.#lists.recovered(clusterId);
-    this.#note(backup ? 'a backup is restored' : 'a new cluster is forced');
+    this.note(backup ? 'a backup is restored' : 'a new cluster is forced');
     Object.assign(this.#setupOf(id), { voters: [id], options: {} });
     for (const machine of running) {
       machine.isInService = true;
@@ -332,14 +347,14 @@ export class MemberWorld extends MapWorld {
   protected override async converge(playback: Playback<ReplicaFault>): Promise<void> {
     if (!this.#lists.hasMajorityWithout()) {
       // A member has gone just as a change made it necessary. No protocol could have known.
-      this.#note('a majority is lost');
+      this.note('a majority is lost');
       this.verify();
       return;
     }
     await super.converge(playback);
     const [founder] = this.machines;
     if (this.plan.story !== 'growth' || !founder?.isInService || !this.mayLoseDisk(founder.id)) return;
-    this.#note('a single founder returns with an empty disk');
+    this.note('a single founder returns with an empty disk');
     founder.loseDisk();
     Object.assign(this.#setupOf(founder.id), { voters: this.plan.founders, options: {} });
     const [leader, follower] = [true, false].map((leads) =>
@@ -368,7 +383,8 @@ export class MemberWorld extends MapWorld {
     if (role !== 'voter' && role !== 'learner') throw new Error(`it is ${role}`);
     await super.readFinalState(map);
     if (this.#lastOldIndex !== undefined) await this.#checkVersions(map, this.#lastOldIndex);
-    await map.set('last', `${id} at ${this.nowMs}`);
+    // A full map still takes deletions.
+    await (this.plan.features?.limits.maxBytes ? map.delete('last') : map.set('last', `${id} at ${this.nowMs}`));
   }
 
   /** A client may know any version up to the old cluster's last entry. */
@@ -390,10 +406,6 @@ export class MemberWorld extends MapWorld {
 
   #machineOf(id: string): Machine {
     return this.machines.find((machine) => machine.id === id);
-  }
-
-  #note(text: string): void {
-    this.emit({ kind: 'note', text });
   }
 }
 

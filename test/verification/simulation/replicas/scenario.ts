@@ -1,8 +1,21 @@
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { replicaScenario } from '../../../../src/testing/replicas/world.js';
+import { describeFeatures, withFeatures } from './feature-plan.js';
 import { MapWorld } from './map-world.js';
 import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
 import { MemberWorld, PREVIOUS_RELEASE_PATH } from './member-world.js';
+
+/** A condition that is met when a world notes `text`, and has noted `earlier` before. */
+function after(text: string, earlier: string) {
+  const track = () => {
+    let hasHappened = false;
+    return (event: { readonly kind: string; readonly text?: string }): boolean => {
+      hasHappened ||= event.text === earlier;
+      return hasHappened && event.text === text;
+    };
+  };
+  return { name: `${text} after ${earlier}`, source: '', hears: ['note'], track } as const;
+}
 
 /** Conditions that a few seeds meet. */
 export const COMMON_COVERAGE = [
@@ -24,6 +37,8 @@ export const COMMON_COVERAGE = [
   noted('a role changes from staging to voter', 'rule 37'),
   noted('a member is removed', 'rule 39'),
   noted('a cluster moves to format 2', 'rule 45'),
+  noted('a transaction succeeds'),
+  noted('a key expires'),
 ] as const;
 
 const RARE_COVERAGE = [
@@ -43,11 +58,26 @@ const RARE_COVERAGE = [
   noted('a survivor of the old cluster stops', 'rule 43'),
   noted('a member is rolled back', 'rule 45'),
   noted('a request fails with UPGRADE_NEEDED', 'rule 45'),
+  noted('a transaction fails'),
+  noted('a renew succeeds'),
+  noted('a renew fails'),
+  noted('a listing has another page'),
+  noted('a watcher resumes on another replica'),
+  noted('a call fails with UPGRADE_NEEDED', 'rule 46'),
+  noted('a transaction succeeds after an upgrade', 'rule 46'),
+  noted('a call fails with MAP_FULL'),
+  noted("a watcher's version is too old"),
+  noted("a watcher's version is of the old cluster", 'rule 43'),
+  after('a key expires', 'a follower installs a snapshot of the leader'),
+  after('a key expires', 'a member is removed'),
+  after('a key expires', 'a backup is restored'),
+  after('a key expires', "a leader's clock is behind the log's time"),
 ] as const;
 
 function describePlan(plan: MemberPlan): string {
   const release = PREVIOUS_RELEASE_PATH ? 'release 03c27d7' : 'a stand-in for release 03c27d7';
-  return describeMemberPlan(plan) + (plan.story === 'upgrade' ? `; with ${release}` : '');
+  const features = plan.features === undefined ? '' : `; ${describeFeatures(plan.features)}`;
+  return describeMemberPlan(plan) + features + (plan.story === 'upgrade' ? `; with ${release}` : '');
 }
 
 /** Replicas of a map. The seed decides the story: see `storyOf`. */
@@ -56,7 +86,7 @@ export const MAP_SCENARIO = {
     (plan: MemberPlan, observers) => new (plan.story === 'fixed' ? MapWorld : MemberWorld)(plan, observers),
     [...COMMON_COVERAGE, ...RARE_COVERAGE],
   ),
-  drawPlan: drawMemberPlan,
+  drawPlan: (seed: number) => withFeatures(drawMemberPlan(seed)),
   describePlan,
   describeFault: describeMemberFault,
 };

@@ -1,0 +1,11 @@
+import { ExpiryClock, ExpiryTimer } from '../../../../src/replica/map/expiry.js';
+
+/** A key is removed only when a command names it. */
+export class NeverRemovesKeys extends ExpiryTimer {
+  override update(): void {}
+}
+
+/** After a leader whose clock was ahead, nothing expires until the other clocks have caught up. */
+export class CountsNoTicks extends ExpiryClock {
+  override tick(): void {}
+}

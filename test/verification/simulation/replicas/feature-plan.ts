@@ -1,0 +1,56 @@
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import type { MemberPlan } from './member-plan.js';
+
+/** How the clients of a world use expiry, transactions, listing and watchers. */
+export interface FeaturePlan {
+  /** Until then they use none of these, so the cluster can still be rolled back. */
+  readonly fromMs: number;
+  /** Options of every map. Small values make writes fail, and watchers fall out of the history. */
+  readonly limits: { readonly maxBytes?: number; readonly historyBytes?: number };
+}
+
+/** The clients of the other worlds use only the calls of release 03c27d7. */
+function hasFeatures(seed: number): boolean {
+  return seed % 3 === 1;
+}
+
+/** Adds the features to some plans, and wall clocks that disagree. */
+export function withFeatures(plan: MemberPlan): MemberPlan {
+  if (!hasFeatures(plan.seed)) return plan;
+  const random = new PlanRandom(derivedRng(plan.seed, 'features'));
+  const features: FeaturePlan = {
+    fromMs: plan.story === 'upgrade' ? random.upTo(6_000) : 0,
+    limits: {
+      ...(random.chance(0.25) && { maxBytes: Math.floor(random.between(600, 1_800)) }),
+      ...(random.chance(0.3) && { historyBytes: Math.floor(random.between(1_000, 4_000)) }),
+    },
+  };
+  const schedule = [...plan.schedule, ...drawClockFaults(plan, random)].sort((one, other) => one.atMs - other.atMs);
+  return { ...plan, features, schedule };
+}
+
+/** Clocks jump only forward: a lease needs a wall clock that is not set back during a suspension. */
+function drawClockFaults({ machines, founders, quietAtMs }: MemberPlan, random: PlanRandom): MemberPlan['schedule'] {
+  const skews = machines
+    .filter(() => random.chance(0.3))
+    .map(({ id }) => ({ kind: 'wallJump' as const, whom: id, atMs: random.upTo(quietAtMs), byMs: random.upTo(2_000) }));
+  if (random.chance(0.75)) return skews;
+  // A leader's clock is a minute ahead. Under its successor the log's time stands still until the end.
+  const [whom, atMs] = [random.pick(founders), random.upTo(quietAtMs * 0.6)];
+  return [
+    ...skews,
+    { kind: 'wallJump', whom, atMs, byMs: 60_000 },
+    { kind: 'transfer', to: whom, atMs, forMs: 1_000 },
+    {
+      kind: 'transfer',
+      to: machines.find(({ id }) => id !== whom)?.id ?? whom,
+      atMs: atMs + quietAtMs * 0.2,
+      forMs: 1_000,
+    },
+  ];
+}
+
+export function describeFeatures({ fromMs, limits }: FeaturePlan): string {
+  const options = Object.entries(limits).map(([name, bytes]) => `, ${name} ${bytes}`);
+  return `expiry, transactions and watchers from ${Math.round(fromMs)} ms${options.join('')}`;
+}
