@@ -8,6 +8,7 @@ export function compiledChaosDir() {
   return compiledOnce('graft-election-chaos', [
     'src',
     'test/verification/chaos',
+    'test/verification/histories',
     'test/verification/processes',
     'test/support',
   ]);

@@ -1,5 +1,6 @@
 import type { Entry } from '../processes/entries.js';
 import type { ClientEntry } from '../processes/replicas/client-entries.js';
+import type { MapEntry } from './map-entries.js';
 import type { WriteOutcome } from './register.js';
 
 /** A member wrote to the register: begun at `atUs`, answered at `untilUs`. */
@@ -24,4 +25,4 @@ export interface ShardsEntry {
 }
 
 /** A line of a member's history: what members tell elsewhere, what they write, and what the clients of a map do. */
-export type ChaosEntry = Entry | WriteEntry | ShardsEntry | ClientEntry;
+export type ChaosEntry = Entry | WriteEntry | ShardsEntry | ClientEntry | MapEntry;

@@ -94,6 +94,7 @@ describe('Chaos', () => {
     expect(voterChanges.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['replaced', 'removed', 'added']));
     expect(counts['elections']).toBeGreaterThan(0);
     expect(counts['callsDone']).toBeGreaterThan(100);
+    for (const kind of ['transactions', 'listings', 'expiries']) expect(counts[kind], kind).toBeGreaterThan(0);
     expect(await chaos.leftovers()).toEqual([]);
   });
 

@@ -1,7 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReplicatedMap } from '../../../src/replica/index.js';
+import type { MapAnswer, MapCall } from '../histories/map-history.js';
+import { carryOut, operateOn } from '../histories/map-workload.js';
 import { nowUs } from '../processes/clock.js';
 import type { HistoryFile } from './history-file.js';
+import { codeOf } from './run-process.js';
 
 /** The time after which clients go on to new keys. So no key has more calls than can be judged in a short time. */
 const KEY_LASTS_US = 2_000_000;
@@ -10,6 +13,9 @@ const CLIENTS = 3;
 const PAUSE_MS = 40;
 /** The share of a client's turns in which it makes three calls at once. Their commands share an entry. */
 const BURST_SHARE = 0.1;
+/** The share of turns that use expiry, transactions and listing. Their keys begin with {@link GROUPS}. */
+const FEATURE_SHARE = 0.5;
+const GROUPS = 'g';
 
 /** Clients of a replicated map. They write each call and its result to the history of their process. */
 export class MapClients {
@@ -17,28 +23,74 @@ export class MapClients {
   readonly #history: HistoryFile;
   readonly #working: readonly Promise<void>[];
   readonly #beganUs: number;
+  readonly #ending = new AbortController();
   #calls = 0;
-  #isEnding = false;
+  #values = 0;
 
   /** @param beganUs the time when the first keys of the run were new. */
   constructor(map: ReplicatedMap<string>, history: HistoryFile, beganUs: number) {
     this.#map = map;
     this.#history = history;
     this.#beganUs = beganUs;
-    this.#working = Array.from({ length: CLIENTS }, () => this.#work());
+    this.#working = [this.#watch(), ...Array.from({ length: CLIENTS }, () => this.#work())];
   }
 
   /** Resolves when the last calls have returned. */
   async end(): Promise<void> {
-    this.#isEnding = true;
+    this.#ending.abort();
     await Promise.all(this.#working);
   }
 
   async #work(): Promise<void> {
-    while (!this.#isEnding) {
+    while (!this.#ending.signal.aborted) {
       const length = Math.random() < BURST_SHARE ? 3 : 1;
-      await Promise.all(Array.from({ length }, () => this.#call()));
+      await Promise.all(Array.from({ length }, () => (Math.random() < FEATURE_SHARE ? this.#operate() : this.#call())));
       await sleep(Math.random() * PAUSE_MS);
+    }
+  }
+
+  /** Lists the groups and follows their changes. It resumes after a failure, and lists again if its version is too old. */
+  async #watch(): Promise<void> {
+    const { signal } = this.#ending;
+    let after: number | undefined;
+    while (!signal.aborted) {
+      try {
+        if (after === undefined) {
+          const listing = await this.#map.list({ prefix: GROUPS, limit: 10_000, signal });
+          this.#history.say({ kind: 'mapListing', prefix: GROUPS, listing });
+          after = listing.version;
+        }
+        for await (const batch of this.#map.watch({ prefix: GROUPS, after, signal })) {
+          this.#history.say({ kind: 'mapChanges', batch });
+          after = batch.version;
+        }
+      } catch (error) {
+        if (codeOf(error) === 'VERSION_TOO_OLD') after = undefined;
+      }
+      await sleep(PAUSE_MS);
+    }
+  }
+
+  async #operate(): Promise<void> {
+    // Some calls go to earlier groups, in which no key may come back.
+    const agoUs = Math.random() < 0.1 ? Math.random() * (nowUs() - this.#beganUs) : 0;
+    await operateOn(`${GROUPS}${Math.floor((nowUs() - agoUs) / KEY_LASTS_US)}/`, {
+      random: { next: Math.random },
+      newValue: () => `${process.pid}.${++this.#values}`,
+      call: (call) => this.#record(call),
+    });
+  }
+
+  async #record(call: MapCall): Promise<MapAnswer | undefined> {
+    const number = ++this.#calls;
+    this.#history.say({ kind: 'mapCall', number, call });
+    try {
+      const answer = await carryOut(this.#map, call);
+      this.#history.say({ kind: 'mapAnswer', number, answer });
+      return answer;
+    } catch (error) {
+      this.#history.say({ kind: 'failure', number, code: codeOf(error), message: String(error) });
+      return undefined;
     }
   }
 
@@ -56,8 +108,7 @@ export class MapClients {
       const result = (await this.#carryOut(operation, key, value)) ?? null;
       this.#history.say({ kind: 'return', number, result });
     } catch (error) {
-      const code = error instanceof Error && 'code' in error ? String(error.code) : 'UNKNOWN';
-      this.#history.say({ kind: 'failure', number, code, message: String(error) });
+      this.#history.say({ kind: 'failure', number, code: codeOf(error), message: String(error) });
     }
   }
 

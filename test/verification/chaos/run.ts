@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nowUs } from '../processes/clock.js';
 import type { Cast } from './fault.js';
 import { describeAction, type Fault } from './fault.js';
+import { featureCounts } from './map-entries.js';
 import { play } from './play.js';
 import { outlastTheLeader } from './provoke.js';
 import type { Means, PlayedFault, RunRecord } from './record.js';
@@ -61,7 +62,10 @@ export async function run(options: RunOptions): Promise<RunRecord> {
   await sleep(Math.max(cast.spares.length > 0 ? quietMs : 0, beganUs / 1000 + lengthMs - nowUs() / 1000), undefined, {
     signal,
   });
-  if (cast.isReplicated) await stage.replicas.confirm(signal);
+  if (cast.isReplicated) {
+    await stage.replicas.confirm(signal);
+    await untilMapIsUsed(stage, signal);
+  }
   await untilLed(stage, LAST_LEADER_LIMIT_MS, signal);
   const endedUs = nowUs();
   await stage.close();
@@ -100,6 +104,16 @@ async function untilLed(stage: Stage, limitMs: number, signal: AbortSignal): Pro
   const endMs = performance.now() + limitMs;
   while (stage.leader === undefined && performance.now() < endMs) await sleep(10, undefined, { signal });
   return stage.leader !== undefined;
+}
+
+/** Faults can keep the map unavailable for most of a short run, which then goes on until clients have done everything. */
+async function untilMapIsUsed({ members }: Stage, signal: AbortSignal): Promise<void> {
+  const lives = () =>
+    [...members.values()].flatMap(({ lives }) => lives.map((life) => ({ entries: life.readHistory() })));
+  const endMs = performance.now() + LAST_LEADER_LIMIT_MS;
+  while (Object.values(featureCounts(lives())).includes(0) && performance.now() < endMs) {
+    await sleep(500, undefined, { signal });
+  }
 }
 
 function progress(stage: Stage, schedule: readonly Fault[], beganUs: number): string {

@@ -59,6 +59,10 @@ export function summary(record: RunRecord, verdict: Verdict): string {
     ...(cast.isReplicated
       ? ([
           ['map', `${counts.calls} calls of clients, ${counts.callsDone} done`],
+          [
+            '',
+            `${counts.transactions} transactions, ${counts.listings} listings, ${counts.renewals} renewals, ${counts.expiries} expired keys`,
+          ],
           ['members', changesInWords(record)],
         ] as const)
       : []),

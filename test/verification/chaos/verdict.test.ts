@@ -30,6 +30,13 @@ const life = (id: string, entries: readonly ChaosEntry[], fault?: string): Recor
   ...{ name: `${id}#1`, id, log: `${id}.log`, startedUs: 0, endedUs: 5_100 * MS, fault, entries },
 });
 
+const earlyExpiry: readonly ChaosEntry[] = [
+  { kind: 'mapCall', atUs: 1_000 * MS, number: 1, call: { group: 'g', kind: 'set', key: 'g', value: 'v', ttlMs: 500 } },
+  { kind: 'mapAnswer', atUs: 1_010 * MS, number: 1, answer: {} },
+  { kind: 'mapCall', atUs: 1_400 * MS, number: 2, call: { group: 'g', kind: 'get', key: 'g' } },
+  { kind: 'mapAnswer', atUs: 1_410 * MS, number: 2, answer: { entries: [] } },
+];
+
 /** a leads term 1, and b term 2 to the end; faults from 1 s to 4 s. */
 const good: RunRecord = {
   cast: drawCast({ transport: 'http', seed: 1 }),
@@ -149,6 +156,27 @@ describe('A run is failed for', () => {
         ],
       },
       says: /^the map is not linearizable: .*"calledAt":3.*, and possible were \["one"\]$/,
+      code: EXIT.violation,
+    },
+    {
+      claim: 'a key of a map that expires early',
+      record: { ...good, lives: [...good.lives, life('c', earlyExpiry)] },
+      says: /^the map is not linearizable: .*"kind":"get".* cannot be explained/,
+      code: EXIT.violation,
+    },
+    {
+      claim: 'a watcher of a map that gets a change twice',
+      record: {
+        ...good,
+        lives: [
+          ...good.lives,
+          life('c', [
+            { kind: 'mapListing', atUs: 1, prefix: 'g', listing: { version: 1, entries: [] } },
+            ...[2, 3].map((atUs) => ({ kind: 'mapChanges', atUs, batch: { version: 2, changes: [{ key: 'g' }] } })),
+          ]),
+        ],
+      },
+      says: /^a watcher .* got version 2 after 2$/,
       code: EXIT.violation,
     },
     {

@@ -12,6 +12,7 @@ import {
 import { operationsIn } from '../processes/replicas/client-entries.js';
 import { type Availability, availability } from './availability.js';
 import type { ChaosEntry, WriteEntry } from './entries.js';
+import { type FeatureCounts, featureCounts, featureViolations } from './map-entries.js';
 import type { RunRecord } from './record.js';
 import { registerViolations, type Writes } from './register-check.js';
 import { shardLeaderships, shardViolations } from './shard-check.js';
@@ -34,7 +35,7 @@ export interface Verdict {
 }
 
 /** How much happened: a run in which nothing did shows nothing. */
-export interface Counts {
+export interface Counts extends FeatureCounts {
   readonly faults: number;
   readonly skipped: number;
   readonly processes: number;
@@ -76,6 +77,7 @@ export function judge(record: RunRecord): Verdict {
       ...termsWithoutVotes(record, told),
       ...registerViolations(record.taken, writers),
       ...mapViolations(record),
+      ...featureViolations(record),
       ...shardViolations(ofShards),
       ...record.voterChanges.flatMap(({ kind, voter, isOver }) => (isOver ? [] : [`${voter} could not be ${kind}`])),
     ],
@@ -86,7 +88,7 @@ export function judge(record: RunRecord): Verdict {
     leaderships,
     availability: availability(leaderships, whole),
     afterTheLastFault: availability(leaderships, { ...whole, sinceUs: healedUs }),
-    counts: { ...countsOf(record, leaderships), shardLeaderships: ofShards.length },
+    counts: { ...countsOf(record, leaderships), ...featureCounts(lives), shardLeaderships: ofShards.length },
   };
 }
 
@@ -111,7 +113,7 @@ function mapViolations({ lives }: RunRecord): readonly string[] {
 function countsOf(
   { faults, lives, beganUs }: RunRecord,
   leaderships: readonly Span[],
-): Omit<Counts, 'shardLeaderships'> {
+): Omit<Counts, 'shardLeaderships' | keyof FeatureCounts> {
   const entries = lives.flatMap((life) => life.entries);
   const writes = entries.filter(isWrite);
   const late = writes.filter(({ isLate }) => isLate);
@@ -128,8 +130,8 @@ function countsOf(
     writesTaken: writes.filter(({ outcome }) => outcome === 'taken').length,
     writesRefused: writes.filter(({ outcome }) => outcome === 'refused').length,
     late: late.length,
-    calls: entries.filter(({ kind }) => kind === 'call').length,
-    callsDone: entries.filter(({ kind }) => kind === 'return').length,
+    calls: entries.filter(({ kind }) => kind === 'call' || kind === 'mapCall').length,
+    callsDone: entries.filter(({ kind }) => kind === 'return' || kind === 'mapAnswer').length,
     lateRefused: late.filter(({ outcome }) => outcome === 'refused').length,
     errors,
   };
@@ -140,5 +142,5 @@ function isWrite(entry: ChaosEntry): entry is WriteEntry {
 }
 
 function isTold(entry: ChaosEntry): entry is Entry {
-  return !['write', 'shards', 'call', 'return', 'failure'].includes(entry.kind);
+  return !['write', 'shards', 'call', 'return', 'failure'].includes(entry.kind) && !entry.kind.startsWith('map');
 }
