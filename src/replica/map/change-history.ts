@@ -127,7 +127,7 @@ export class ChangeHistory<Value> {
 
   /** @throws GraftError `VERSION_TOO_OLD`. */
   cursor(options: CursorOptions): ChangeCursor<Value> {
-    if (options.after < this.#oldest) throw tooOld(options.after, this.#oldest);
+    if (options.after < this.oldest) throw tooOld(options.after, this.oldest);
     return new ChangeCursor(this, options);
   }
 

@@ -24,7 +24,7 @@ export interface MapOptions extends ReplicationOptions {
    * memory. At least 1. Default: 45% of the heap, but at most a quarter of a container's memory, and at most 768 MiB.
    */
   readonly maxBytes?: number | undefined;
-  /** The size of the recent changes that are kept for `watch()`. At least 1. Default: an eighth of `maxBytes`, at most 32 MiB. */
+  /** The size of the recent changes that are kept for `watch()`. At least 1. Default: an eighth of `maxBytes`, 1 to 32 MiB. */
   readonly historyBytes?: number | undefined;
 }
 
@@ -74,6 +74,8 @@ export type TransactionResult =
   /** Nothing was written. `conflicts` has the keys whose conditions have failed, with their present versions. */
   | { readonly succeeded: false; readonly conflicts: readonly KeyVersion[] };
 
+const MIN_HISTORY_BYTES = 1_048_576;
+
 const BYTES = integerIn(1, Number.MAX_SAFE_INTEGER, 'a whole number of bytes, at least 1');
 const TTL = integerIn(1, MAP_LIMITS.maxTtlMs, `whole milliseconds, from 1 to ${MAP_LIMITS.maxTtlMs}`);
 const VERSION = integerIn(0, Number.MAX_SAFE_INTEGER, 'give a version, which is a whole number from 0');
@@ -103,7 +105,8 @@ export function parseMapOptions(options: MapOptions): {
   const given = { ...options };
   checkStartOptions(given, MAP_OPTIONS);
   const { maxBytes = defaultMaxBytes(), historyBytes, ...replication } = given;
-  return { replication, maxBytes, historyBytes: historyBytes ?? Math.min(DEFAULT_HISTORY_BYTES, maxBytes / 8) };
+  const share = Math.min(DEFAULT_HISTORY_BYTES, Math.max(MIN_HISTORY_BYTES, maxBytes / 8));
+  return { replication, maxBytes, historyBytes: historyBytes ?? share };
 }
 
 export function checkKey(key: unknown): string {
