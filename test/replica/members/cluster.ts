@@ -2,7 +2,7 @@ import type { GraftError } from '../../../src/base/errors.js';
 import type { Message } from '../../../src/base/messages.js';
 import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.js';
+import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { NodeClock, seededRng } from '../../../src/testing/index.js';
 import type { ChannelContext } from '../../../src/transport/channel-driver.js';
@@ -20,7 +20,7 @@ export interface Flight {
   readonly subject?: string;
 }
 
-export interface StartOptions extends Partial<Omit<ReplicationOptions, 'storage'>> {
+export interface StartOptions extends Partial<Omit<MapOptions, 'storage'>> {
   readonly voters?: readonly string[];
   /** Default: an empty directory. */
   readonly storage?: SimulatedLogStorage;
