@@ -17,6 +17,7 @@ import { poolCrowd } from './pool-crowd.mjs';
 import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { shards } from './shards.mjs';
 import { simulation } from './simulation.mjs';
+import { size } from './size.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
 import { handoverTimeline, timeline } from './timeline.mjs';
@@ -44,6 +45,7 @@ export const BENCHMARKS = [
   replicaRestart,
   membership,
   backup,
+  size,
   pairs,
   core,
   idle,

@@ -39,8 +39,8 @@ export class Cluster {
     return { id, port: await freePort(), peerPort: await freePort(), directory: join(this.#folder, id) };
   }
 
-  spawn(member, program, args) {
-    member.child = spawn(program, args, { stdio: 'ignore' });
+  spawn(member, program, args, stdio = 'ignore') {
+    member.child = spawn(program, args, { stdio });
     member.startedMs = performance.now();
     this.#children.push(member.child);
   }
@@ -84,13 +84,13 @@ export class GraftCluster extends Cluster {
       ...['--serve', String(member.port), '--address', urlOf(member.peerPort)],
       ...(others.length === 0 ? ['--voters', id] : ['--join', others.join()]),
     ]);
-    await eventually(async () => (await this.#statusOf(member)).replica.counts);
+    await eventually(async () => (await this.statusOf(member)).replica.counts);
     this.members.set(id, member);
     return performance.now() - member.startedMs;
   }
 
   leader() {
-    return eventually(async () => (await this.#statusOf([...this.members.values()][0])).leader);
+    return eventually(async () => (await this.statusOf([...this.members.values()][0])).leader);
   }
 
   async remove(...ids) {
@@ -102,8 +102,9 @@ export class GraftCluster extends Cluster {
     for (const id of ids) this.members.delete(id);
   }
 
-  async #statusOf({ peerPort }) {
-    return JSON.parse(await this.store.send('GET', peerPort, '/cluster/status'));
+  /** A member behind a proxy has a `listenPort`, and is asked there. */
+  async statusOf({ peerPort, listenPort = peerPort }) {
+    return JSON.parse(await this.store.send('GET', listenPort, '/cluster/status'));
   }
 }
 
