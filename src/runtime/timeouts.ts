@@ -52,6 +52,7 @@ export function checkWaiting(
   { group, elsewhere }: WaitingGroups = WAITING_GROUPS,
   onIgnored: OnIgnored = throwIgnored,
 ): AbortSignal | undefined {
+  if (group === WAITING_GROUPS.group && isOnlySignal(options)) return options.signal;
   if (typeof options !== 'object' || options === null || Array.isArray(options) || ABORT_SIGNAL.accepts(options)) {
     const names = Object.keys(group.names).join(', ');
     const text = `${call}() was given ${describe(options)}: give it an object, { ${names} }`;
@@ -63,6 +64,11 @@ export function checkWaiting(
   const signal = options.signal ?? undefined;
   if (signal !== undefined) checkValue('signal', signal, ABORT_SIGNAL);
   return signal;
+}
+
+/** The usual options of a proposal or a read, which need none of the slower checks. */
+function isOnlySignal(options: Waiting | null): boolean {
+  return options?.signal instanceof AbortSignal && options.constructor === Object && Object.keys(options).length === 1;
 }
 
 /**

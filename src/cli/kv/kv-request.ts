@@ -179,6 +179,7 @@ function readPrefix(sent: string): readonly string[] {
 }
 
 function decode(what: 'key' | 'prefix' | 'after', encoded: string): string {
+  if (!encoded.includes('%')) return encoded;
   try {
     return decodeURIComponent(encoded);
   } catch {
@@ -187,8 +188,11 @@ function decode(what: 'key' | 'prefix' | 'after', encoded: string): string {
   }
 }
 
+const NO_PRECONDITIONS: Preconditions = { match: undefined, noneMatch: undefined };
+
 /** A read ignores a malformed header, as in release 03c27d7. A write must not, or it would overwrite a newer value. */
 function readPreconditions(request: IncomingMessage): Preconditions {
+  if ((request.headers['if-match'] ?? request.headers['if-none-match']) === undefined) return NO_PRECONDITIONS;
   const [match, noneMatch] = ['If-Match', 'If-None-Match'].map((name) => {
     const header = request.headers[name.toLowerCase()]?.toString();
     const etags = header === undefined ? undefined : parseEtags(header);

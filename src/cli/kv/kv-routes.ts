@@ -36,9 +36,9 @@ export class KvRoutes {
     response.setHeader('etag', `"${found.version}"`);
     if (found.expiresAtMs !== undefined) response.setHeader('graft-expires-at-ms', found.expiresAtMs);
     if (answerIfUnmodified(request.preconditions, found.version, response)) return;
-    const body = Buffer.from(found.value);
-    const content = { 'content-type': 'text/plain; charset=utf-8', 'content-length': body.length };
-    response.writeHead(200, content).end(body);
+    const content = { 'content-type': 'text/plain; charset=utf-8', 'content-length': Buffer.byteLength(found.value) };
+    // Node.js joins a string to the headers, and writes a Buffer as a piece of its own.
+    response.writeHead(200, content).end(found.value);
   }
 
   close(): void {
