@@ -1,11 +1,10 @@
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { EtcdCluster, eventually, GraftCluster } from './membership/clusters.mjs';
-import { Load } from './membership/load.mjs';
+import { EtcdCluster, GraftCluster, reasonAgainstEtcd, rowsBeside } from './membership/clusters.mjs';
+import { Load, longestPause } from './membership/load.mjs';
+import { compareWithPreviousRelease } from './membership/previous-release.mjs';
 import { median } from './statistics.mjs';
 
-const VALUE_BYTES = 100_000;
 const PROBE_INTERVAL_MS = 10;
 
 /** Changes the members of `graft kv` and then of etcd, with the same state and the same load. */
@@ -20,15 +19,9 @@ export const membership = {
     const main = join(library.folder, 'cli/main.js');
     const options = { tiny, checkHistory, progress };
     const ours = await measure(new GraftCluster({ main, ClusterClient, HttpInquirer }), options);
-    const why = tiny
-      ? 'too little is measured to compare'
-      : spawnSync('etcd', ['--version']).error && 'it is not installed';
+    const why = reasonAgainstEtcd(tiny);
     const etcd = why ? undefined : await measure(new EtcdCluster(), options);
-    const row = (figure, key, unit, atMost) => ({
-      ...{ figure, value: ours[key], unit },
-      ...(atMost !== undefined && { aim: { atMost } }),
-      ...(etcd && { beside: { name: 'etcd', value: etcd[key] } }),
-    });
+    const row = rowsBeside(ours, etcd);
     const rows = [
       row('failed writes', 'failed', '', 0),
       row('registers whose history is not linearizable', 'violations', '', 0),
@@ -42,6 +35,7 @@ export const membership = {
         'ms',
         Math.min(100, (etcd?.pauseMs ?? 500) / 5),
       ),
+      ...(tiny ? [] : await compareWithPreviousRelease(main, progress)),
     ];
     const method = 'etcd is called through its JSON gateway, and its leader is removed without `move-leader` before';
     return { rows, notes: [why ? `etcd is left out: ${why}` : method] };
@@ -72,7 +66,7 @@ async function measure(cluster, { tiny, checkHistory, progress }) {
   };
   try {
     await cluster.start('a');
-    await fill(cluster, tiny ? 2 : 1_000);
+    await cluster.fill(tiny ? 2 : 1_000);
     await load.route(cluster.portsWithout());
     await settle();
     const growCommands = await commandsFor(async () => {
@@ -102,16 +96,6 @@ async function measure(cluster, { tiny, checkHistory, progress }) {
   }
 }
 
-async function fill(cluster, count) {
-  const [port] = cluster.portsWithout();
-  await eventually(() => cluster.store.put(port, 'probe', 'x'));
-  let next = 0;
-  const writer = async () => {
-    while (next < count) await cluster.store.put(port, `state-${next++}`, 'x'.repeat(VALUE_BYTES));
-  };
-  await Promise.all(Array.from({ length: 4 }, writer));
-}
-
 /**
  * Resolves with the longest time between two commits. A writer whose request went to the old leader may wait for a timeout
  * while the cluster has long recovered, so probes that do not wait for each other are sent as well.
@@ -132,6 +116,5 @@ async function removeLeader(cluster, load, settle) {
   } finally {
     clearInterval(timer);
   }
-  const times = [...load.commitTimes.slice(first), ...probed].sort((one, other) => one - other);
-  return times.reduce((longest, time, index) => Math.max(longest, time - (times[index - 1] ?? time)), 0);
+  return longestPause([...load.commitTimes.slice(first), ...probed]);
 }

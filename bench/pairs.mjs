@@ -8,7 +8,7 @@ import { crash } from './failover.mjs';
 import { measureIdle } from './idle.mjs';
 import { handOver } from './planned.mjs';
 import { Trio } from './replica/trio.mjs';
-import { median } from './statistics.mjs';
+import { inTurns, median } from './statistics.mjs';
 
 const REPLICA = fileURLToPath(new URL('replica/ours.mjs', import.meta.url));
 
@@ -92,15 +92,6 @@ async function commits(libraries, tiny) {
   } finally {
     for (const server of servers) await server.kill();
   }
-}
-
-/** Returns the samples of each subject. */
-async function inTurns(subjects, turns, measure) {
-  const samples = subjects.map(() => []);
-  for (let turn = 0; turn < turns; turn++) {
-    for (const [index, subject] of subjects.entries()) samples[index].push(await measure(subject));
-  }
-  return samples;
 }
 
 function row(figure, unit, [ours, theirs]) {

@@ -7,3 +7,12 @@ export function percentile(samples, share) {
 export function median(samples) {
   return percentile(samples, 0.5);
 }
+
+/** Measures the subjects in alternating turns, and returns the samples of each. */
+export async function inTurns(subjects, turns, measure) {
+  const samples = subjects.map(() => []);
+  for (let turn = 0; turn < turns; turn++) {
+    for (const [index, subject] of subjects.entries()) samples[index].push(await measure(subject));
+  }
+  return samples;
+}

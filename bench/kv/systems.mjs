@@ -34,10 +34,6 @@ class Servers extends Cluster {
       return sum + (Number(user) + Number(system)) * TICK_MS;
     }, 0);
   }
-
-  get peers() {
-    return [...this.members.values()].map(({ id, peerPort }) => `${id}=${urlOf(peerPort)}`).join();
-  }
 }
 
 export class KvOverHttp extends Servers {

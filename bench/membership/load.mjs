@@ -34,6 +34,12 @@ export class HttpClient {
   }
 }
 
+/** The longest time between two of these instants. */
+export function longestPause(times) {
+  const sorted = times.toSorted((one, other) => one - other);
+  return sorted.reduce((longest, time, index) => Math.max(longest, time - (sorted[index - 1] ?? time)), 0);
+}
+
 /** The keys of `graft kv`. */
 export class KvStore extends HttpClient {
   put(port, key, value) {
