@@ -45,6 +45,8 @@ interface WatchedTerm {
   committable: number;
   /** The last entry that each directory has acknowledged in this term. */
   readonly acknowledged: Map<number, number>;
+  /** The same, but only while it knew that it is a voter. Format 1 counts nothing else (rule 22). */
+  readonly acknowledgedAsVoter: Map<number, number>;
 }
 
 /**
@@ -88,10 +90,12 @@ export class LogWatch {
         const watched: WatchedLog = { id, log, hardState: log.hardState, saved: log.voters, lists: [], cuts: [] };
         this.#logs.set(log.storageId, watched);
         const [read, write] = [log.read.bind(log), log.write.bind(log)];
-        // A replica reads all entries before its first write.
+        // A replica reads all entries before its first write. A read for applying them may end after that write.
         log.read = async (range) => {
           const entries = await read(range);
-          watched.lists = [...watched.lists, ...entries.filter(({ voters }) => voters !== undefined)];
+          const lists = entries.filter(({ voters }) => voters !== undefined);
+          if (log.read !== read)
+            watched.lists = [...watched.lists, ...lists].sort((one, other) => one.index - other.index);
           return entries;
         };
         log.write = (number, records) => {
@@ -117,9 +121,9 @@ export class LogWatch {
         `${voter} acknowledges entry ${matchIndex}, and has ${durable} on disk`,
       );
     }
-    const mayCount = led.list.roster !== undefined || this.#seated.has(storageId);
-    if (!mayCount || matchIndex <= (led.acknowledged.get(storageId) ?? 0)) return;
-    led.acknowledged.set(storageId, matchIndex);
+    for (const indexes of [led.acknowledged, ...(this.#seated.has(storageId) ? [led.acknowledgedAsVoter] : [])]) {
+      indexes.set(storageId, Math.max(matchIndex, indexes.get(storageId) ?? 0));
+    }
     this.#count(led);
   }
 
@@ -133,7 +137,8 @@ export class LogWatch {
 
   /** Finds the last entry that a quorum of the leader's newest configuration has. */
   #count(led: WatchedTerm): void {
-    const { list, leader, acknowledged } = led;
+    const { list, leader } = led;
+    const acknowledged = list.roster === undefined ? led.acknowledgedAsVoter : led.acknowledged;
     const indexes = list.seats.map(({ storageId }) =>
       storageId === leader ? led.lastIndex : (acknowledged.get(storageId) ?? 0),
     );
@@ -172,6 +177,7 @@ export class LogWatch {
     const led = this.#terms.get(term) ?? {
       ...{ leader: log.storageId, list, firstIndex: index, listIndex: index, lastIndex: 0, committable: 0 },
       acknowledged: new Map<number, number>(),
+      acknowledgedAsVoter: new Map<number, number>(),
     };
     // A leader writes each entry before any follower does.
     if (index <= led.lastIndex) return;
