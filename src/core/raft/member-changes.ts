@@ -60,7 +60,7 @@ export class MemberChanges {
   readonly #applicants = new Map<NodeId, Applicant>();
   /** For each member that is catching up: the commit index that it has to reach, and since when. */
   readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
-  readonly #upgrade = new FormatUpgrade();
+  readonly #upgrade: FormatUpgrade;
   readonly #roundTrips = new RoundTrips();
   /** The staging members that were reported as too distant for a vote. */
   readonly #tooDistant = new Set<NodeId>();
@@ -69,8 +69,9 @@ export class MemberChanges {
   #handOverAtMs = Number.NEGATIVE_INFINITY;
   #effects: ChangeEffect[] = [];
 
-  constructor(term: Term) {
+  constructor(term: Term, upgrade = new FormatUpgrade()) {
     this.term = term;
+    this.#upgrade = upgrade;
   }
 
   // ---------------------------------------------------------------- inputs

@@ -1,9 +1,13 @@
 import { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import { recoveryRecords } from '../../../src/core/raft/recovery.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { ReplicaConfiguration } from './configurations.js';
+import { ExchangeCluster } from './exchange-cluster.js';
 import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
+import { RecoveryCluster } from './recovery-cluster.js';
+import { ReleaseCluster } from './release-cluster.js';
 import { ReplicaCluster } from './replica-cluster.js';
 
 /** The result of exploring one configuration of replicators. */
@@ -25,22 +29,30 @@ export interface CheckReplicasOptions {
   readonly parts?: Partial<ReplicatorParts>;
   /** A mutant, for the configurations with real elections. */
   readonly Group?: typeof RaftGroup;
+  /** A mutant, for the configurations with recoveries. */
+  readonly recover?: typeof recoveryRecords;
   readonly mostStates?: number | undefined;
   readonly onProgress?: (found: Found) => void;
+}
+
+function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasOptions) {
+  const { parts, Group = RaftGroup, recover = recoveryRecords } = options;
+  const { members, releases, recovery, election } = configuration;
+  if (members !== undefined) return new MemberCluster(configuration, members, Group);
+  if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
+  if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
+  if (election !== undefined) return new RaftCluster(configuration, Group);
+  return new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }));
 }
 
 /** Explores a configuration of three replicators, or of three RaftGroups. */
 export function checkReplicas(
   configuration: ReplicaConfiguration,
-  { parts, Group = RaftGroup, mostStates, onProgress }: CheckReplicasOptions = {},
+  options: CheckReplicasOptions = {},
 ): CheckedReplicas {
   const beganMs = performance.now();
-  const cluster =
-    configuration.members !== undefined
-      ? new MemberCluster(configuration, configuration.members, Group)
-      : configuration.election === undefined
-        ? new ReplicaCluster(configuration, Object.freeze({ ...REPLICATOR_PARTS, ...parts }))
-        : new RaftCluster(configuration, Group);
+  const { mostStates, onProgress } = options;
+  const cluster = clusterFor(configuration, options);
   let mostCommitted = 0;
   const { violation, ...exploration } = explore(cluster, {
     ...(mostStates === undefined ? {} : { states: mostStates }),
@@ -59,12 +71,10 @@ export function checkReplicas(
     lines.push(cluster.describe(state, step));
     state = cluster.stateAfter(state, step);
   }
-  // Every leader appends an entry of its own, and each proposal or change is one more.
-  const { members, terms, proposals } = configuration;
-  const isWhole =
-    mostCommitted >= (members === undefined ? terms + proposals : members.changingLeaders + members.changes);
+  // Every leader appends an entry of its own, and each proposal is one more.
+  const isWhole = mostCommitted >= configuration.terms + configuration.proposals;
   const missing = [
-    ...(isWhole ? [] : ['a commit of all entries']),
+    ...(cluster instanceof ExchangeCluster ? cluster.unreached : isWhole ? [] : ['a commit of all entries']),
     ...(configuration.snapshots === 0 || (cluster instanceof ReplicaCluster && cluster.hasInstalled)
       ? []
       : ['a snapshot at a follower']),

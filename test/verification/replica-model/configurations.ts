@@ -10,6 +10,18 @@ export interface MemberBounds {
   readonly changingLeaders: number;
 }
 
+export interface ReleaseBounds {
+  /** How often a machine is rolled back. Each may be upgraded again. */
+  readonly rollbacks: number;
+}
+
+export interface RecoveryBounds {
+  /** The number of restores and forced clusters. */
+  readonly recoveries: number;
+  /** How often a machine starts with an empty directory after the first of them. */
+  readonly joins: number;
+}
+
 /** The limits within which every run of three replicators is tried. */
 export interface ReplicaConfiguration {
   readonly name: string;
@@ -38,6 +50,10 @@ export interface ReplicaConfiguration {
   };
   /** If given, whole RaftGroups are explored with changes of members, in the steps of `MemberCluster`. */
   readonly members?: MemberBounds;
+  /** The same for `ReleaseCluster`. */
+  readonly releases?: ReleaseBounds;
+  /** The same for `RecoveryCluster`. A recovered cluster may begin even if `terms` elections have been held. */
+  readonly recovery?: RecoveryBounds;
 }
 
 export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
@@ -164,6 +180,46 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'exchange',
     members: { roles: ['voter', 'voter', 'learner'], changes: 2, changingLeaders: 2 },
+  },
+  {
+    name: 'raft-releases',
+    purpose: 'a member is rolled back and upgraded, while the leader changes and the first change ends format 1',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    releases: { rollbacks: 1 },
+  },
+  {
+    name: 'raft-recovery',
+    purpose: 'a cluster is restored or forced beside survivors that elect leaders',
+    terms: 3,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    recovery: { recoveries: 1, joins: 0 },
+  },
+  {
+    name: 'raft-recovery-join',
+    purpose: 'an empty directory joins the recovered cluster or the old one',
+    terms: 2,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    recovery: { recoveries: 1, joins: 1 },
+  },
+  {
+    name: 'raft-two-recoveries',
+    purpose: 'two recoveries, on one machine or on two',
+    terms: 1,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    recovery: { recoveries: 2, joins: 0 },
   },
 ];
 

@@ -1,4 +1,5 @@
-// `npm run model -- --ci` explores the configurations with changes of members. This shows that they can find a harm.
+// `npm run model -- --ci` explores the configurations with changes of members, recoveries and mixed releases. This shows that
+// they can find a harm.
 import { expect, test } from 'vitest';
 import { compiledModelDir } from '../../../scripts/model/compile.mjs';
 import { replicaConfigurationNamed } from './configurations.js';
@@ -9,6 +10,9 @@ const { checkReplicas }: typeof import('./check.js') = await import(`${from}/tes
 const mutants: typeof import('../../core/raft/mutants/without.js') = await import(
   `${from}/test/core/raft/mutants/without.js`
 );
+const recoveries: typeof import('../../core/raft/mutants/recoveries.js') = await import(
+  `${from}/test/core/raft/mutants/recoveries.js`
+);
 
 test('mutant: an entry is lost if a leader changes the members before its first commit', { timeout: 120_000 }, () => {
   const { story } = checkReplicas(replicaConfigurationNamed('raft-removals'), {
@@ -16,3 +20,24 @@ test('mutant: an entry is lost if a leader changes the members before its first 
   });
   expect(story?.lines.at(-1)).toMatch(/was committed, and . is elected without it/);
 });
+
+test.each([
+  [{ recover: recoveries.keepsTheTerm }, /was won twice|goes on from term \d+, after token/],
+  [{ recover: recoveries.dropsTheLastEntry }, /commits another entry|is elected without it/],
+  [{ Group: recoveries.HasNoClusterId }, /begins, though . has told it of a leader/],
+  [{ Group: recoveries.NeverYields }, /begins, though . has told it of a leader/],
+  [{ Group: recoveries.SendsNoNotice }, /goes on, though it has reached a later cluster's leader/],
+  [{ Group: recoveries.YieldsToAnyRecovery }, /stops, though no later cluster has begun/],
+])('mutant %#: a recovery that lacks a part of rule 43 does harm', { timeout: 60_000 }, (mutant, harm) => {
+  const { story } = checkReplicas(replicaConfigurationNamed('raft-recovery'), mutant);
+  expect(story?.lines.at(-1)).toMatch(harm);
+});
+
+test.each(['UsesFormat2TooEarly', 'TrustsOldAcknowledgements'] as const)(
+  'mutant: %s locks out a member that was rolled back',
+  { timeout: 60_000 },
+  (mutant) => {
+    const { story } = checkReplicas(replicaConfigurationNamed('raft-releases'), { Group: mutants[mutant] });
+    expect(story?.lines.at(-1)).toMatch(/format 2 lists ., which runs the previous release/);
+  },
+);

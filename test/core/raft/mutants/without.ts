@@ -1,7 +1,9 @@
 import type { Message } from '../../../../src/base/messages.js';
 import type { Sending } from '../../../../src/core/election/effects.js';
 import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
+import { FormatUpgrade } from '../../../../src/core/raft/format-upgrade.js';
 import { Leadership } from '../../../../src/core/raft/leadership.js';
+import { MemberChanges } from '../../../../src/core/raft/member-changes.js';
 import { RAFT_PARTS, RaftGroup } from '../../../../src/core/raft/raft-group.js';
 import { type RaftGroupOptions, RaftState } from '../../../../src/core/raft/raft-state.js';
 import { EntrySender } from '../../../../src/core/replication/entry-sender.js';
@@ -64,3 +66,30 @@ export class ChangesBeforeItsFirstCommit extends RaftGroup {
     super(options, Object.freeze({ ...RAFT_PARTS, replicator }));
   }
 }
+
+function groupWith(Mutant: typeof FormatUpgrade): typeof RaftGroup {
+  const parts = Object.freeze({ ...RAFT_PARTS, changes: (term: number) => new MemberChanges(term, new Mutant()) });
+  return class extends RaftGroup {
+    constructor(options: RaftGroupOptions) {
+      super(options, parts);
+    }
+  };
+}
+
+/** Without rule 45 (formats): the first change does not wait for all members that stay. */
+export const UsesFormat2TooEarly = groupWith(
+  class extends FormatUpgrade {
+    override findObstacle(): undefined {
+      return undefined;
+    }
+  },
+);
+
+/** Without a part of rule 45 (formats): an acknowledgement from before a rollback counts. */
+export const TrustsOldAcknowledgements = groupWith(
+  class extends FormatUpgrade {
+    protected override isRecent(): boolean {
+      return true;
+    }
+  },
+);

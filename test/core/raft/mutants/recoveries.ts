@@ -1,0 +1,68 @@
+import type { Message } from '../../../../src/base/messages.js';
+import type { OwnLog } from '../../../../src/core/raft/candidate.js';
+import { RAFT_PARTS, RaftGroup } from '../../../../src/core/raft/raft-group.js';
+import type { RaftGroupOptions } from '../../../../src/core/raft/raft-state.js';
+import { type RecoveryPlan, type RecoveryWrite, recoveryRecords } from '../../../../src/core/raft/recovery.js';
+import { type ForeignVerdict, Succession } from '../../../../src/core/raft/succession.js';
+import type { ReplicaMessage } from '../../../../src/core/replication/messages.js';
+
+// Recoveries and RaftGroups that each lack one part of rule 43 (recovery).
+
+/** The new cluster goes on from the term of the survivor or the backup. */
+export function keepsTheTerm(plan: RecoveryPlan): RecoveryWrite {
+  return recoveryRecords({ ...plan, wallMs: 0 });
+}
+
+/** Forcing drops the last entry, which the survivor does not know to be committed. */
+export function dropsTheLastEntry(plan: RecoveryPlan): RecoveryWrite {
+  const { index, term } = plan.last;
+  const write = recoveryRecords({ ...plan, last: { index: index - 1, term } });
+  return plan.hardState.term === 0
+    ? recoveryRecords(plan)
+    : { ...write, records: [{ kind: 'truncate', from: index }, ...write.records] };
+}
+
+/** Messages of another cluster with the same name count. */
+export class HasNoClusterId extends RaftGroup {
+  override admits(): boolean {
+    return true;
+  }
+}
+
+function groupWith(Mutant: typeof Succession): typeof RaftGroup {
+  const parts = Object.freeze({ ...RAFT_PARTS, succession: (waitMs: number) => new Mutant(waitMs) });
+  return class extends RaftGroup {
+    constructor(options: RaftGroupOptions) {
+      super(options, parts);
+    }
+  };
+}
+
+/** A recovered cluster begins after its wait, whatever it has learned. */
+export const NeverYields = groupWith(
+  class extends Succession {
+    override onForeign(...parameters: Parameters<Succession['onForeign']>): ForeignVerdict {
+      return this.isYielding ? { kind: 'none' } : super.onForeign(...parameters);
+    }
+  },
+);
+
+/** The new cluster does not answer the heartbeats of the old one with a notice. */
+export const SendsNoNotice = groupWith(
+  class extends Succession {
+    override onForeign(...parameters: Parameters<Succession['onForeign']>): ForeignVerdict {
+      const verdict = super.onForeign(...parameters);
+      return verdict.kind === 'notify' ? { kind: 'none' } : verdict;
+    }
+  },
+);
+
+/** A later recovery replaces a cluster even before it has a leader. */
+export const YieldsToAnyRecovery = groupWith(
+  class extends Succession {
+    override onForeign(message: Message | ReplicaMessage, log: OwnLog, hasLeader: boolean, nowMs: number) {
+      const led = message.kind === 'seatNotice' ? { ...message, hasLeader: true } : message;
+      return super.onForeign(led, log, hasLeader, nowMs);
+    }
+  },
+);
