@@ -71,7 +71,7 @@ const expensive = [
   'test/verification/simulation/timings.test.ts',
   'test/storage/{vote-file/disk-faults,lock/lock-race}.test.ts',
   'test/support/wall-clock.test.ts',
-  'test/thread/{end,hooks,node,renewed-credentials}.test.ts',
+  'test/thread/{end,grpc,hooks,node,renewed-credentials}.test.ts',
 ];
 /** These run only with `--all` too. Most of their time is waiting, so two files run at a time. */
 const long = 'test/**/*.long.test.ts';

@@ -6,6 +6,7 @@
  * - `between/` has the messages that the two exchange, and the memory that they share.
  */
 export type {
+  GrpcDescription,
   HttpDescription,
   ModuleDescription,
   NatsDescription,

@@ -25,6 +25,7 @@ describe('what cannot cross is refused, and named', () => {
       'rpc.nats.reconnectDelayHandler is a function',
     ],
     ['a server to be mounted into', { rpc: { http: { peers: {}, listen: 'mounted' } } }, 'rpc.http.listen'],
+    ['a gRPC server to be mounted into', { rpc: { grpc: { peers: {}, listen: 'mounted' } } }, 'rpc.grpc.listen'],
     ['undici', { rpc: { http: { peers: {}, undici: { Pool: class Pool {} } } } }, 'rpc.http.undici.Pool is a function'],
     [
       'a function for a module of one’s own, however deep',

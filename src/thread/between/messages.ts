@@ -6,6 +6,7 @@ import type { ElectionOptions, Settings } from '../../core/election/options.js';
 import type { NodeStatus } from '../../node/status.js';
 import type { TraceEvents } from '../../node/tracer.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
+import type { GrpcDriverOptions } from '../../transport/grpc/grpc-rpc-driver.js';
 import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.js';
 import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
 import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
@@ -94,6 +95,7 @@ export type FromWorker =
 export type RpcDescription =
   | { readonly nats: NatsDescription; readonly options?: NatsDriverOptions }
   | { readonly http: HttpDescription }
+  | { readonly grpc: GrpcDescription }
   | ModuleDescription;
 
 /** Options for the client's `connect` (docs/reference/nats.md). The driver opens a connection of its own with them. */
@@ -104,6 +106,11 @@ export type NatsDescription = Omit<NatsConnectOptions, 'authenticator' | 'reconn
  * another thread.
  */
 export type HttpDescription = Omit<HttpDriverOptions, 'listen' | 'undici'> & {
+  readonly listen?: HttpListenOptions;
+};
+
+/** The same for a `GrpcRpcDriver` (docs/reference/grpc.md). */
+export type GrpcDescription = Omit<GrpcDriverOptions, 'listen' | 'grpc'> & {
   readonly listen?: HttpListenOptions;
 };
 

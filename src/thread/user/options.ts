@@ -95,7 +95,7 @@ export function parseThreadedOptions(options: ThreadedNodeOptions): ThreadedSett
 }
 
 const EXAMPLES =
-  "give { nats: { servers } }, { http: { peers } } or { module: new URL('./my-driver.js', import.meta.url) }";
+  "give { nats: { servers } }, { http: { peers } }, { grpc: { peers } } or { module: new URL('./my-driver.js', import.meta.url) }";
 
 function parseRpc(rpc: RpcDescription): RpcDescription {
   if (typeof rpc !== 'object' || rpc === null) {
@@ -104,14 +104,15 @@ function parseRpc(rpc: RpcDescription): RpcDescription {
   if ('init' in rpc && typeof rpc.init === 'function') {
     throw notTransferable('rpc', 'a driver of this thread', `the worker makes its own: ${EXAMPLES}`);
   }
-  const kinds = (['nats', 'http', 'module'] as const).filter((kind) => kind in rpc);
+  const kinds = (['nats', 'http', 'grpc', 'module'] as const).filter((kind) => kind in rpc);
   if (kinds.length !== 1) {
     const found = kinds.length === 0 ? Object.keys(rpc).join(', ') || 'nothing' : kinds.join(' and ');
     throw new GraftError('MISSING_DRIVER', `rpc must describe exactly one driver, but has ${found}: ${EXAMPLES}`);
   }
   if ('module' in rpc) return parseModule(rpc);
   if ('nats' in rpc) checkNats(rpc.nats);
-  if ('http' in rpc) checkHttp(rpc.http);
+  if ('http' in rpc) checkPeerOptions('rpc.http', rpc.http, 'https');
+  if ('grpc' in rpc) checkPeerOptions('rpc.grpc', rpc.grpc, 'grpcs');
   checkTransferable('rpc', rpc);
   return rpc;
 }
@@ -132,13 +133,13 @@ function checkNats(nats: unknown): void {
   }
 }
 
-function checkHttp(http: unknown): void {
-  if (typeof http !== 'object' || http === null) {
-    throw invalidOption('rpc.http', http, "give { peers: { a: 'https://a:7400', ... } }");
+function checkPeerOptions(name: string, options: unknown, scheme: string): void {
+  if (typeof options !== 'object' || options === null) {
+    throw invalidOption(name, options, `give { peers: { a: '${scheme}://a:7400', ... } }`);
   }
-  if ('listen' in http && http.listen === 'mounted') {
+  if ('listen' in options && options.listen === 'mounted') {
     const what = "'mounted', into a server of this thread";
-    throw notTransferable('rpc.http.listen', what, 'let the driver listen by itself, at a port of its own');
+    throw notTransferable(`${name}.listen`, what, 'let the driver listen by itself, at a port of its own');
   }
 }
 

@@ -18,6 +18,10 @@ export async function makeDriver(description: RpcDescription): Promise<RpcDriver
     const { HttpRpcDriver } = await import('../../transport/http/index.js');
     return new HttpRpcDriver(description.http);
   }
+  if ('grpc' in description) {
+    const { GrpcRpcDriver } = await import('../../transport/grpc/index.js');
+    return new GrpcRpcDriver(description.grpc);
+  }
   return await importDriver(description);
 }
 
