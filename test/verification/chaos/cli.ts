@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Cast } from './fault.js';
+import { type Cast, describeNetwork } from './fault.js';
 import { type ChaosOptions, HELP, parseOptions } from './options.js';
 import { report } from './report.js';
 import { CannotRun, run } from './run.js';
@@ -47,7 +47,7 @@ export async function main(args: readonly string[], provider: Provider): Promise
 
 async function perform(cast: Cast, options: ChaosOptions, provider: Provider): Promise<number> {
   const { transport, pool, jetstream, replica, seed, minutes, trustsEvents } = options;
-  const what = pool ? 'pool' : jetstream ? 'jetstream' : replica ? 'replica' : transport;
+  const what = pool ? 'pool' : jetstream ? 'jetstream' : replica ? `replica-${transport}` : transport;
   const directory = resolve(options.out ?? join(provider.defaultFolder, `${what}-${seed}`));
   rmSync(join(directory, 'histories'), { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
@@ -75,8 +75,8 @@ async function findServer({ natsServer }: Provider, isForJetstream: boolean): Pr
 }
 
 function introduction(cast: Cast, options: ChaosOptions): string {
-  const { transport, members, voters, servers, isOnJetstream, isReplicated, diskMember, clockMember } = cast;
-  const over = transport === 'nats' ? `${servers.length} nats-servers` : 'plain HTTP, without a broker';
+  const { members, voters, isOnJetstream, isReplicated, diskMember, clockMember } = cast;
+  const over = describeNetwork(cast);
   return [
     `Chaos: ${members.length - voters.length - cast.spares.length} processes elect ${voters.length > 0 ? `through ${voters.length} voters ` : ''}over ${over}, for ${options.minutes} minutes, seed ${options.seed}.`,
     `${isOnJetstream ? 'The' : `The disk of ${diskMember} will be full at times${isReplicated ? ' and lost at others' : ''}, the`} wall clock of ${clockMember} will jump.`,

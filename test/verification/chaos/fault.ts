@@ -73,7 +73,7 @@ export interface Fault {
   readonly action: Action;
 }
 
-export type Transport = 'nats' | 'http';
+export type Transport = 'nats' | 'http' | 'grpc';
 
 /** Who plays. */
 export interface Cast {
@@ -83,7 +83,7 @@ export interface Cast {
   readonly voters: readonly string[];
   /** Those of the members that run only while a change of the voters needs them. */
   readonly spares: readonly string[];
-  /** Empty over HTTP. */
+  /** Empty without NATS. */
   readonly servers: readonly string[];
   /** True if a bucket on the servers keeps the votes. Then the members have no disks, and nobody else votes. */
   readonly isOnJetstream: boolean;
@@ -146,4 +146,8 @@ export function describeAction(action: Action): string {
 function describePlace(place: Place): string {
   if (place.kind === 'pair') return `${place.one}-${place.other}`;
   return place.kind === 'member' ? place.member : place.server;
+}
+
+export function describeNetwork({ transport, servers }: Cast): string {
+  return { nats: `${servers.length} nats-servers`, http: 'plain HTTP', grpc: 'gRPC' }[transport];
 }

@@ -1,8 +1,10 @@
-import type { Place } from './fault.js';
+import type { Place, Transport } from './fault.js';
 import { freePorts } from './free-ports.js';
 import { Link } from './link.js';
 import type { DriverSettings } from './member-settings.js';
 import type { Line, Network } from './network.js';
+
+type PeerTransport = Exclude<Transport, 'nats'>;
 
 interface PeerLink {
   readonly from: string;
@@ -10,17 +12,22 @@ interface PeerLink {
   readonly link: Link;
 }
 
-/** No server: each member dials each other one, and each of these lines is a proxy of its own. */
+/**
+ * No server: each member dials each other one, over HTTP or gRPC, and each of these lines is a proxy of its own. Replicas
+ * announce no address, since the others would use it to get around the proxies.
+ */
 export class HttpNetwork implements Network {
+  readonly #transport: PeerTransport;
   readonly #ports: ReadonlyMap<string, number>;
   readonly #links: readonly PeerLink[];
 
-  private constructor(ports: ReadonlyMap<string, number>, links: readonly PeerLink[]) {
+  private constructor(transport: PeerTransport, ports: ReadonlyMap<string, number>, links: readonly PeerLink[]) {
+    this.#transport = transport;
     this.#ports = ports;
     this.#links = links;
   }
 
-  static async start(members: readonly string[]): Promise<HttpNetwork> {
+  static async start(members: readonly string[], transport: PeerTransport = 'http'): Promise<HttpNetwork> {
     const free = await freePorts(members.length);
     const ports = new Map(members.map((member, index) => [member, free[index] ?? 0]));
     const links: PeerLink[] = [];
@@ -29,15 +36,15 @@ export class HttpNetwork implements Network {
         links.push({ from, to, link: await Link.open(`${from}-${to}`, () => ports.get(to) ?? 0) });
       }
     }
-    return new HttpNetwork(ports, links);
+    return new HttpNetwork(transport, ports, links);
   }
 
   driverOf(member: string): DriverSettings {
     const peers = this.#links.filter(({ from }) => from === member).map(({ to, link }) => [to, link.port] as const);
     const all = [...peers, [member, this.#ports.get(member) ?? 0] as const];
     return {
-      transport: 'http',
-      peers: Object.fromEntries(all.map(([id, port]) => [id, `http://127.0.0.1:${port}`])),
+      transport: this.#transport,
+      peers: Object.fromEntries(all.map(([id, port]) => [id, `${this.#transport}://127.0.0.1:${port}`])),
     };
   }
 

@@ -1,7 +1,7 @@
 /** How a member reaches the others. */
 export type DriverSettings =
   | { readonly transport: 'nats'; readonly client: 'nats' | '@nats-io/transport-node'; readonly servers: string[] }
-  | { readonly transport: 'http'; readonly peers: Readonly<Record<string, string>> };
+  | { readonly transport: 'http' | 'grpc'; readonly peers: Readonly<Record<string, string>> };
 
 /** Where the members write what only one of them may write at a time. */
 export type RegisterSettings =

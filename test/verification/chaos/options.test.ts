@@ -39,9 +39,12 @@ describe('The command line of a chaos run', () => {
     }
   });
 
-  test('runs replicas, over NATS alone', () => {
+  test('runs replicas, over any transport', () => {
     expect(parseOptions(['--replica'], draw)).toMatchObject({ transport: 'nats', replica: true });
-    for (const other of [['--pool'], ['--jetstream'], ['--transport', 'http']]) {
+    for (const transport of ['http', 'grpc']) {
+      expect(parseOptions(['--replica', '--transport', transport], draw)).toMatchObject({ transport, replica: true });
+    }
+    for (const other of [['--pool'], ['--jetstream']]) {
       expect(() => parseOptions(['--replica', ...other], draw)).toThrow('--replica excludes');
     }
   });
@@ -57,7 +60,7 @@ describe('The command line of a chaos run', () => {
     ['--seed', '-1', /--seed/],
     ['--seed', '1.5', /--seed is 1.5: give a whole number/],
     ['--seed', '4294967296', /--seed is 4294967296/],
-    ['--transport', 'smoke', /--transport is smoke: give nats or http/],
+    ['--transport', 'smoke', /--transport is smoke: give nats, http or grpc/],
     ['--fast', 'x', /--fast/],
   ])('refuses %s %s with the value and what to give', (name, value, says) => {
     expect(() => parseOptions([name, value], draw)).toThrow(says);

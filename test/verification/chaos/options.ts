@@ -3,6 +3,7 @@ import type { Transport } from './fault.js';
 
 export const HELP = `npm run chaos                            five minutes over NATS, with a seed of its own
 npm run chaos -- --transport http        without a broker: the members are each other's peers
+npm run chaos -- --transport grpc        the same over gRPC. Both also go with --replica
 npm run chaos -- --pool                  a pool: four members that lead, and voters that change
 npm run chaos -- --jetstream             a pool without voters: the servers keep the votes
 npm run chaos -- --replica               replicas of a map, with clients; members change, and disks are lost
@@ -48,12 +49,12 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
   });
   if (values.help) return undefined;
   const { transport, pool, jetstream, replica } = values;
-  if (transport !== 'nats' && transport !== 'http') throw new Error(`--transport is ${transport}: give nats or http`);
-  if (pool && transport !== 'nats') throw new Error('--pool goes over NATS alone: leave --transport http out');
-  if (jetstream && (pool || transport !== 'nats')) throw new Error('--jetstream excludes --pool and --transport http');
-  if (replica && (pool || jetstream || transport !== 'nats')) {
-    throw new Error('--replica excludes --pool, --jetstream and --transport http');
+  if (transport !== 'nats' && transport !== 'http' && transport !== 'grpc') {
+    throw new Error(`--transport is ${transport}: give nats, http or grpc`);
   }
+  if (pool && transport !== 'nats') throw new Error('--pool goes over NATS alone: leave --transport out');
+  if (jetstream && (pool || transport !== 'nats')) throw new Error('--jetstream excludes --pool and --transport');
+  if (replica && (pool || jetstream)) throw new Error('--replica excludes --pool and --jetstream');
   return {
     minutes: number('--minutes', values.minutes, { least: 0.4, most: 60 }),
     seed: values.seed === undefined ? drawSeed() : wholeNumber('--seed', values.seed),

@@ -4,7 +4,6 @@ import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { ReplicatedMap } from '../../../src/replica/index.js';
 import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { LeaderDuties } from './leader-duties.js';
 import { fullWhile } from './log-disk.js';
 import { MapClients } from './map-clients.js';
@@ -17,7 +16,6 @@ const SNAPSHOT_AFTER_BYTES = 1_048_576;
 const SEGMENT_BYTES = 262_144;
 
 await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
-  if (!(rpc instanceof NatsRpcDriver)) throw new Error('replicas go over NATS alone');
   const { id, founders, directory, fullFlag, trustsEvents } = settings;
   /** The term of the newest event. The twin believes it. */
   let toldTerm: number | undefined;
@@ -28,7 +26,7 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
   const fs = fullFlag === undefined ? undefined : fullWhile(fullFlag, directFileSystem(process.platform));
   const map = await ReplicatedMap.start<string>({
     cluster: { name: 'chaos', voters: founders },
-    join: founders === undefined,
+    join: founders === undefined && joinTargets(settings),
     id,
     rpc,
     storage: new DirectoryLogStorage({ directory, owner, fs, segmentBytes: SEGMENT_BYTES }),
@@ -58,6 +56,11 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
     await duties.end();
   };
 });
+
+function joinTargets({ id, driver }: ReplicaMemberSettings): true | readonly string[] {
+  if (driver.transport === 'nats') return true;
+  return Object.entries(driver.peers).flatMap(([peer, address]) => (peer === id ? [] : [address]));
+}
 
 async function carryOut({ replica }: ReplicatedMap<string>, request: MemberRequest): Promise<MemberAnswer> {
   if ('id' in request) {

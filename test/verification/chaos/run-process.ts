@@ -1,3 +1,4 @@
+import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { type NatsConnectionLike, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { isExcused } from './excuse.js';
@@ -6,8 +7,8 @@ import type { DriverSettings, ProcessSettings } from './member-settings.js';
 
 /** Means that every process of a run has. */
 export interface ProcessTools {
-  readonly rpc: HttpRpcDriver | NatsRpcDriver;
-  /** The connection to NATS; `undefined` over HTTP. */
+  readonly rpc: GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver;
+  /** The connection to NATS; `undefined` over HTTP and gRPC. */
   readonly connection: NatsConnectionLike | undefined;
   readonly history: HistoryFile;
 }
@@ -53,8 +54,9 @@ function die(): void {
 }
 
 async function openTransport(driver: DriverSettings): Promise<Transport> {
-  if (driver.transport === 'http') {
-    return { rpc: new HttpRpcDriver({ peers: driver.peers }), connection: undefined, close: async () => undefined };
+  if (driver.transport !== 'nats') {
+    const Driver = driver.transport === 'http' ? HttpRpcDriver : GrpcRpcDriver;
+    return { rpc: new Driver({ peers: driver.peers }), connection: undefined, close: async () => undefined };
   }
   const { connect } = driver.client === 'nats' ? await import('nats') : await import('@nats-io/transport-node');
   const connection = await connect({

@@ -25,7 +25,7 @@ function overlapping(faults: readonly Fault[], isOfOne: (one: Action, other: Act
   );
 }
 
-describe.each(['nats', 'http'] as const)('The faults over %s', (transport) => {
+describe.each(['nats', 'http', 'grpc'] as const)('The faults over %s', (transport) => {
   test('are the same for the same seed, and others for another', () => {
     expect(drawn(transport, 7)).toEqual(drawn(transport, 7));
     expect(drawn(transport, 7).faults).not.toEqual(drawn(transport, 8).faults);

@@ -190,13 +190,16 @@ const ANYWHERE: readonly Draw[] = [
   ...[cut(ofMember), silence(ofMember), silence(ofMember), delay(ofMember), throttle(ofMember)],
 ];
 
+const BETWEEN_PEERS: readonly Draw[] = [...ANYWHERE, cut(ofPeers), cut(ofPeers), silence(ofPeers), delay(ofPeers)];
+
 const KINDS: Readonly<Record<Transport, readonly Draw[]>> = {
   nats: [
     ...ANYWHERE,
     ...[serverKill, serverFreeze, serverRestart, cut(ofServer)],
     ...[cut(ofRoute), silence(ofRoute), delay(ofRoute), throttle(ofRoute)],
   ],
-  http: [...ANYWHERE, cut(ofPeers), cut(ofPeers), silence(ofPeers), delay(ofPeers)],
+  http: BETWEEN_PEERS,
+  grpc: BETWEEN_PEERS,
 };
 
 function kindsOf({ transport, voters, isOnJetstream, isReplicated }: Cast): readonly Draw[] {

@@ -48,7 +48,7 @@ export class Stage implements AsyncDisposable {
   readonly voters: VoterChanges;
   readonly replicas: MemberChanges;
   readonly network: Network;
-  /** None over HTTP. */
+  /** None without NATS. */
   readonly servers: ReadonlyMap<string, NatsServer>;
   readonly disk: LogDisk;
   readonly clock: WallClock;
@@ -98,7 +98,7 @@ export class Stage implements AsyncDisposable {
       const network =
         cast.transport === 'nats'
           ? await NatsNetwork.start(cast.servers, cast.members, cast.isOnJetstream ? scratch : undefined)
-          : await HttpNetwork.start(cast.members);
+          : await HttpNetwork.start(cast.members, cast.transport);
       cleanup.use(network);
       const servers: ReadonlyMap<string, NatsServer> = network instanceof NatsNetwork ? network.servers : new Map();
       return new Stage(options, { cleanup, network, servers, vault, disk, clock, scratch });

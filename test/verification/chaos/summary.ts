@@ -29,7 +29,7 @@ export function replayCommand({ cast, seed, minutes, trustsEvents }: RunRecord):
   const transport = cast.isOnJetstream
     ? '--jetstream'
     : cast.isReplicated
-      ? '--replica'
+      ? `--replica --transport ${cast.transport}`
       : `--transport ${cast.transport}`;
   const what = cast.voters.length > 0 ? '--pool' : transport;
   return `npm run chaos -- ${what} --minutes ${minutes} --seed ${seed}${twin}`;

@@ -1,4 +1,5 @@
 import type { Stretch } from './availability.js';
+import { describeNetwork } from './fault.js';
 import type { RunRecord } from './record.js';
 import { element, text, tooltip } from './svg.js';
 import { BANDS, COLOURS, colourOfTerm } from './timeline-colours.js';
@@ -61,7 +62,7 @@ function cutIntoStrips({ sinceUs, untilUs }: Stretch): readonly Stretch[] {
 }
 
 function titleOf({ cast, seed, minutes, trustsEvents }: RunRecord): string {
-  const over = cast.transport === 'nats' ? `${cast.servers.length} nats-servers` : 'plain HTTP';
+  const over = describeNetwork(cast);
   const twin = trustsEvents ? ', TWIN that trusts events' : '';
   return `Chaos: ${cast.members.length} processes over ${over}, ${minutes} min, seed ${seed}${twin}`;
 }

@@ -26,7 +26,7 @@ export interface VaultOptions {
 
 export async function openVault(cleanup: Cleanup, options: VaultOptions): Promise<Vault> {
   const { isGuarded } = options;
-  if (options.transport === 'http') {
+  if (options.transport !== 'nats') {
     const path = join(options.directory, 'register');
     writeFileSync(path, '');
     return { settings: { kind: 'file', path, isGuarded }, taken: async () => readFileRegister(path, { isGuarded }) };
