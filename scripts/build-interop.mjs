@@ -1,13 +1,15 @@
 // Builds the Go programs that the interop tests need: the newest nats-server, the same with a clock that can be set,
-// `frames` and `histories`. Their versions are in test/verification/interop/go/go.mod, and they go into .cache/bin. As a command, it prints the path of the nats-server, and exits
+// `frames`, `histories`, grpcurl and a gRPC client. Their versions are in the go.mod files of test/verification/interop,
+// and they go into .cache/bin. As a command, it prints the path of the nats-server, and exits
 // with code 3 if there is no Go toolchain. It may import only modules of Node itself.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 const module = join(project, 'test/verification/interop/go');
+const grpcModule = join(project, 'test/verification/interop/grpc');
 const target = join(project, '.cache/bin');
 const suffix = process.platform === 'win32' ? '.exe' : '';
 
@@ -28,11 +30,37 @@ export function buildInterop() {
   checkGo();
   mkdirSync(target, { recursive: true });
   const natsServer = build('nats-server-newest', 'github.com/nats-io/nats-server/v2');
-  const clockServer = build('nats-server-clock', 'github.com/nats-io/nats-server/v2', ['-overlay', clockOverlay()]);
+  const clockServer = build('nats-server-clock', 'github.com/nats-io/nats-server/v2', {
+    options: ['-overlay', clockOverlay()],
+  });
   const frames = build('frames', './frames');
   const histories = build('histories', './histories');
   const { stdout } = spawnSync(natsServer, ['--version'], { encoding: 'utf8' });
-  return { natsServer, clockServer, frames, histories, version: /nats-server: v(\S+)/.exec(stdout)?.[1] };
+  return {
+    natsServer,
+    clockServer,
+    frames,
+    histories,
+    version: /nats-server: v(\S+)/.exec(stdout)?.[1],
+    ...buildGrpcClients(),
+  };
+}
+
+/** Generates Go code from proto/, as a user would with protoc, and builds the clients. */
+function buildGrpcClients() {
+  const where = { cwd: grpcModule };
+  const plugins = [
+    build('protoc-gen-go', 'google.golang.org/protobuf/cmd/protoc-gen-go', where),
+    build('protoc-gen-go-grpc', 'google.golang.org/grpc/cmd/protoc-gen-go-grpc', where),
+  ];
+  rmSync(join(grpcModule, 'proto'), { recursive: true, force: true });
+  const args = [join(project, 'proto'), ...plugins];
+  const { status, stderr } = spawnSync(build('generate', './generate', where), args, { ...where, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`no Go code can be generated from proto/: ${stderr}`);
+  return {
+    grpcClient: build('grpc-client', './client', where),
+    grpcurl: build('grpcurl', 'github.com/fullstorydev/grpcurl/cmd/grpcurl', where),
+  };
 }
 
 /**
@@ -70,10 +98,10 @@ function isOlder(version, than) {
   return at !== -1 && (a[at] ?? 0) < b[at];
 }
 
-function build(name, source, options = []) {
+function build(name, source, { options = [], cwd = module } = {}) {
   const path = join(target, `${name}${suffix}`);
   const { status } = spawnSync('go', ['build', ...options, '-mod=readonly', '-buildvcs=false', '-o', path, source], {
-    cwd: module,
+    cwd,
     // No C compiler is needed, and a Go workspace of the user must not change the versions.
     env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },
     // Go's own output goes to stderr, since stdout carries the path.

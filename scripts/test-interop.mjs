@@ -1,5 +1,6 @@
 // `npm run test:interop`: tests mixed clusters, the migration, and the messages between Go and JavaScript, against the
-// newest nats-server (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
+// newest nats-server, and the gRPC service with clients in Go
+// (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
 // no Go toolchain.
 import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -10,7 +11,7 @@ import { ensureDependencies } from './ensure-dependencies.mjs';
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
 try {
-  const { natsServer, clockServer, frames, histories, version } = buildInterop();
+  const { natsServer, clockServer, frames, histories, grpcClient, grpcurl, version } = buildInterop();
   ensureDependencies();
   console.error(`nats-server ${version}: ${natsServer}`);
   const vitest = spawn(
@@ -27,6 +28,8 @@ try {
         GRAFT_NATS_SERVER_CLOCK: clockServer,
         GRAFT_GO_FRAMES: frames,
         GRAFT_GO_HISTORIES: histories,
+        GRAFT_GO_GRPC_CLIENT: grpcClient,
+        GRAFT_GRPCURL: grpcurl,
       },
       stdio: 'inherit',
     },
