@@ -164,7 +164,7 @@ async function help(): Promise<string> {
     [...COMMANDS].map(async ([name, load]) => `  ${name.padEnd(17)} ${(await load()).summary}`),
   );
   return [
-    'graft: leader election and replicated state, over NATS or HTTP',
+    'graft: leader election and replicated state, over NATS, HTTP or gRPC',
     'Usage: graft COMMAND [options]',
     `Commands:\n${commands.join('\n')}`,
     [

@@ -105,7 +105,10 @@ export class AdminClient {
   async #exchange(to: NodeId, op: string, args: object, limitMs: number, signal: AbortSignal | undefined) {
     const inquirer = this.#inquirer;
     if (inquirer.exchange === undefined) {
-      throw new GraftError('INVALID_OPTION', 'the inquirer has no exchange(): give a NatsInquirer or an HttpInquirer');
+      throw new GraftError(
+        'INVALID_OPTION',
+        'the inquirer has no exchange(): give a NatsInquirer, an HttpInquirer or a GrpcInquirer',
+      );
     }
     const text = `${to} has not answered ${op} within ${limitMs} ms, and may still perform it`;
     const attempt = new Attempt({ limitMs, signal, expired: () => new GraftError('NO_ANSWER', text) });

@@ -23,7 +23,7 @@ import { StallWatch } from './problems.js';
 export interface ClusterClientOptions {
   /** The cluster's name. */
   readonly cluster: string;
-  /** The transport: a `NatsInquirer` or an `HttpInquirer`. */
+  /** The transport: a `NatsInquirer`, an `HttpInquirer` or a `GrpcInquirer`. */
   readonly inquirer: Inquirer;
   /**
    * The voters; those that do not respond are reported as missing. Default: the list that the nodes report.
@@ -38,7 +38,7 @@ const GROUP: OptionGroup = {
     cluster: true,
     inquirer: required({
       accepts: (value) => typeof Object(value).ask === 'function',
-      advice: 'give a NatsInquirer or an HttpInquirer',
+      advice: 'give a NatsInquirer, an HttpInquirer or a GrpcInquirer',
     }),
     voters: true,
   } satisfies OptionTable<ClusterClientOptions>,
@@ -100,7 +100,7 @@ export class ClusterClient {
   }
 
   /**
-   * Queries every node. Resolves shortly after every voter has responded, or over HTTP when no response is outstanding.
+   * Queries every node. Resolves shortly after every voter has responded, or without NATS when no response is outstanding.
    * If voters are missing or unknown, it resolves after `limitMs`, by default 1000. A node that gets no heartbeats, or
    * a replica that applies nothing, is listed in `troubles` once two calls at least 2 s apart have seen it so.
    * @throws GraftError `DRIVER_FAILED` or `DRIVER_DISCONNECTED` when no node can be reached; `INVALID_OPTION`.

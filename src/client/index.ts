@@ -1,6 +1,7 @@
 /**
  * Queries a cluster and sends it commands from outside (`graft-election/client`). The transport is a
- * `NatsInquirer` of `graft-election/nats`, or an `HttpInquirer` of `graft-election/http`.
+ * `NatsInquirer` of `graft-election/nats`, an `HttpInquirer` of `graft-election/http`, or a `GrpcInquirer` of
+ * `graft-election/grpc`.
  */
 
 export type { BackupProgress, SnapshotStream } from '../base/backups.js';

@@ -42,7 +42,7 @@ export interface ReplicationOptions {
   /** The id of this replica: one of `cluster.voters`, or any id with `join`. */
   readonly id: string;
   /**
-   * Joins a running cluster, unless this replica is a member already: `true` over NATS, and over HTTP the address of any
+   * Joins a running cluster, unless this replica is a member already: `true` over NATS, and otherwise the address of any
    * member, or several. A restart is the same call. Default false.
    */
   readonly join?: boolean | string | readonly string[] | undefined;
@@ -51,8 +51,8 @@ export interface ReplicationOptions {
   /** Whether this replica, if it was removed before this start, joins again with its log. Default false. */
   readonly rejoin?: boolean | undefined;
   /**
-   * Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, or in tests a `MockRpcDriver`. One driver serves one
-   * replica.
+   * Carries the messages: a `NatsRpcDriver`, an `HttpRpcDriver`, a `GrpcRpcDriver`, or in tests a `MockRpcDriver`.
+   * One driver serves one replica.
    */
   readonly rpc: RpcDriver & (ChannelDriver | PeerChannelDriver);
   /**
@@ -198,7 +198,7 @@ export function parseReplicaOptions<Command, Result>(
   checkVersioning(machine);
   if (!['openChannel', 'openPeerChannel'].some((method) => typeof Object(rpc)[method] === 'function')) {
     const text =
-      'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver or an HttpRpcDriver';
+      'rpc has no openChannel() and no openPeerChannel(): give a replica a NatsRpcDriver, an HttpRpcDriver or a GrpcRpcDriver';
     throw new GraftError('MISSING_DRIVER', text);
   }
   if (priority === 0) {

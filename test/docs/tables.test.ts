@@ -48,6 +48,7 @@ describe('docs/reference/options.md', () => {
     ['Replicas', ['ReplicaOptions']],
     ['NATS driver', ['NatsDriverOptions']],
     ['HTTP driver', ['HttpDriverOptions']],
+    ['gRPC driver', ['GrpcDriverOptions']],
     ['Cluster client', ['ClusterClientOptions']],
     ['State machine simulation', ['StateMachineSimulationOptions']],
   ])('lists under %j the fields of %j, and no others', async (section, types) => {

@@ -32,7 +32,7 @@ export const membersCommand: Command = {
     {
       title: 'The member',
       flags: {
-        address: { value: 'URL', help: 'for add and update: its address over HTTP' },
+        address: { value: 'URL', help: 'for add and update: its address over HTTP or gRPC' },
         learner: { help: 'for add: it stays a learner' },
       },
     },

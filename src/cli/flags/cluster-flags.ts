@@ -2,14 +2,16 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { ClusterClient } from '../../client/index.js';
 import { warn } from '../../runtime/warnings.js';
+import type { Inquirer } from '../../transport/control/inquirer.js';
 import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
 import { NatsInquirer } from '../../transport/nats/index.js';
-import { withoutLogin } from '../../transport/peers/addresses.js';
+import { HTTP, withoutLogin } from '../../transport/peers/addresses.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { durationText } from '../text/time-text.js';
 import { type Flag, type Flags, type FlagValues, readableFile } from './flags.js';
 import { NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.js';
+import { chooseProtocol } from './peer-protocol.js';
 
 const CLUSTER_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
@@ -29,12 +31,12 @@ const ENDPOINTS_FLAG = {
   },
 } as const satisfies Flags;
 
-/** The connection flags. `served` adds the HTTP flags that only a node has, or only a client. */
+/** The connection flags. `served` adds the flags for HTTP and gRPC that only a node has, or only a client. */
 export function transportFlags(served: Flags = {}) {
   return [
     { title: 'NATS (named as in the nats CLI)', flags: NATS_FLAGS },
-    { title: 'HTTP, instead of NATS', flags: { ...HTTP_FLAGS, ...served } },
-    { title: 'TLS, for NATS or HTTP; the variables apply to NATS only', flags: TLS_FLAGS },
+    { title: 'HTTP or gRPC, instead of NATS', flags: { ...HTTP_FLAGS, ...served } },
+    { title: 'TLS, for any transport; the variables apply to NATS only', flags: TLS_FLAGS },
   ] as const;
 }
 
@@ -46,20 +48,25 @@ export function clusterClientFlags(limitMs: number, help = 'how long to wait for
 }
 
 /** Creates a client for the cluster named on the command line. */
-export async function openClient({ flags, env }: CommandCall): Promise<ClusterClient> {
-  const cluster = flags.required('cluster');
+export async function openClient(call: CommandCall): Promise<ClusterClient> {
+  const cluster = call.flags.required('cluster');
+  const inquirer = await createInquirer(call);
+  return new ClusterClient({ cluster, voters: call.flags.list('voters'), inquirer });
+}
+
+async function createInquirer({ flags, env }: CommandCall): Promise<Inquirer> {
   const endpoints = flags.list('endpoints');
   const http = await readHttpFlags(flags, { isSelected: endpoints !== undefined });
-  const inquirer =
-    http === undefined
-      ? new NatsInquirer(await natsSource(flags, env, 'graft'))
-      : new HttpInquirer({ ...http, endpoints });
-  return new ClusterClient({ cluster, voters: flags.list('voters'), inquirer });
+  if (http === undefined) return new NatsInquirer(await natsSource(flags, env, 'graft'));
+  const { prefix, ...options } = { ...http, endpoints };
+  if (chooseProtocol(flags, http.peers) === HTTP) return new HttpInquirer({ ...options, prefix });
+  const { GrpcInquirer } = await import('../../transport/grpc/index.js');
+  return new GrpcInquirer(options);
 }
 
 export const HTTP_FLAGS = {
-  peers: { value: 'ID=URL,...', env: 'GRAFT_PEERS', help: 'URLs of all nodes; selects HTTP instead of NATS' },
-  prefix: { value: 'PATH', help: 'path prefix of the routes', default: '/cluster' },
+  peers: { value: 'ID=URL,...', env: 'GRAFT_PEERS', help: 'URLs of all nodes: http://, https://, grpc:// or grpcs://' },
+  prefix: { value: 'PATH', help: 'path prefix of the routes over HTTP', default: '/cluster' },
   'secret-file': { value: 'FILE', help: 'file with the secret that all nodes share' },
 } as const satisfies Flags;
 
@@ -71,7 +78,7 @@ interface HttpFlagValues {
   readonly tls: HttpTlsOptions | undefined;
 }
 
-/** Returns `undefined` without `--peers`, unless another flag has selected HTTP. */
+/** Reads the flags for HTTP and gRPC. Returns `undefined` without `--peers`, unless another flag has ruled out NATS. */
 export async function readHttpFlags(
   flags: FlagValues,
   { isSelected = false } = {},

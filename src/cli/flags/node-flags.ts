@@ -1,12 +1,15 @@
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.js';
+import type { GrpcRpcDriver } from '../../transport/grpc/index.js';
 import { HttpRpcDriver } from '../../transport/http/index.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
+import { HTTP } from '../../transport/peers/addresses.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { readHttpFlags } from './cluster-flags.js';
-import { type Flags, type FlagValues, parseListenAddress } from './flags.js';
+import type { Flags, FlagValues } from './flags.js';
 import { natsSource } from './nats-flags.js';
+import { chooseProtocol, parseListenFlag } from './peer-protocol.js';
 
 export const NODE_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
@@ -62,28 +65,26 @@ export function readTimingFlags(flags: FlagValues): Partial<Timings> {
 export async function createDriver(
   { flags, env }: CommandCall,
   command: string,
-): Promise<HttpRpcDriver | NatsRpcDriver> {
+): Promise<GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver> {
   const address = flags.text('address');
   const http = await readHttpFlags(flags, { isSelected: address !== undefined });
   const allowAdmin = flags.switch('allow-admin');
   const members = flags.list('tls-members');
   if (members !== undefined && http?.tls === undefined) {
-    throw new UsageError('--tls-members is for nodes over HTTP with --tlscert, --tlskey and --tlsca');
+    throw new UsageError('--tls-members is for nodes over HTTP or gRPC with --tlscert, --tlskey and --tlsca');
   }
   const allowStepDown = flags.switch('allow-step-down');
   const listenText = flags.text('listen');
   if (http !== undefined) {
-    const listen = listenText === undefined ? {} : parseListenAddress(listenText);
-    return new HttpRpcDriver({
-      ...http,
-      tls: http.tls && { ...http.tls, members },
-      address,
-      listen,
-      allowStepDown,
-      allowAdmin,
-    });
+    const { prefix, tls, ...common } = http;
+    const protocol = chooseProtocol(flags, http.peers);
+    const listen = listenText === undefined ? {} : parseListenFlag(listenText, protocol, tls);
+    const options = { ...common, tls: tls && { ...tls, members }, address, listen, allowStepDown, allowAdmin };
+    if (protocol === HTTP) return new HttpRpcDriver({ ...options, prefix });
+    const grpc = await import('../../transport/grpc/index.js');
+    return new grpc.GrpcRpcDriver(options);
   }
-  if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP: give --peers too');
+  if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP or gRPC: give --peers too');
   const source = await natsSource(flags, env, `graft ${command} ${flags.required('id')}`);
   // Wait indefinitely for the first connection, as after losing one.
   return new NatsRpcDriver(source, { allowStepDown, allowAdmin, initTimeoutMs: MAX_TIMER_MS });

@@ -34,7 +34,10 @@ const REPLICA_FLAGS = {
 } as const satisfies Flags;
 
 const ADDRESS_FLAGS = {
-  address: { value: 'URL', help: 'URL at which the others reach this node; selects HTTP, and makes --peers optional' },
+  address: {
+    value: 'URL',
+    help: 'URL at which the others reach this node; selects HTTP or gRPC; --peers is then optional',
+  },
   'tls-members': { value: 'PATTERNS', help: "ids whose certificates may join, besides those in --peers: 'kv-*'" },
   listen: { value: 'HOST:PORT', help: 'listen address, if different from its own URL' },
 } as const satisfies Flags;
@@ -195,7 +198,7 @@ function readJoinFlag(flags: FlagValues): true | readonly string[] | undefined {
   if (isHttp === (targets.join() !== 'nats')) return isHttp ? targets : true;
   throw new UsageError(
     isHttp
-      ? '--join is nats, and this node uses HTTP: give the URL of a member'
+      ? '--join is nats, and this node uses HTTP or gRPC: give the URL of a member'
       : '--join with a URL needs --address, the URL of this node. Over NATS, give --join nats',
   );
 }

@@ -91,6 +91,6 @@ test('an address that this machine does not have gives an error that names --lis
 test('--listen without --peers is a usage error, since nothing listens for NATS', async () => {
   const node = ['run', '-c', 'web', '--voters', 'a', '--id', 'a', '--log', join(folder, 'nats.json')];
   expect(await graft([...node, '--listen', '7400', '--', 'true'])).toMatchObject({
-    ...{ code: 2, stderr: expect.stringContaining('--listen is for nodes over HTTP: give --peers too') },
+    ...{ code: 2, stderr: expect.stringContaining('--listen is for nodes over HTTP or gRPC: give --peers too') },
   });
 });
