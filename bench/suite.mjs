@@ -21,7 +21,7 @@ import { size } from './size.mjs';
 import { steady } from './steady.mjs';
 import { thread } from './thread.mjs';
 import { handoverTimeline, timeline } from './timeline.mjs';
-import { transports } from './transports.mjs';
+import { grpc, transports } from './transports.mjs';
 
 /** All benchmarks, in the order in which they run. */
 export const BENCHMARKS = [
@@ -33,6 +33,7 @@ export const BENCHMARKS = [
   coldStart,
   rollingRestart,
   transports,
+  grpc,
   thread,
   pool,
   poolCrowd,

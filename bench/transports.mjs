@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NatsServer } from '../scripts/demo/nats-server.mjs';
 import { ensureNatsServer } from '../scripts/ensure-nats-server.mjs';
+import { PeerReplicas } from './cluster/peer-replicas.mjs';
 import { TransportCluster } from './cluster/transport-cluster.mjs';
-import { percentile } from './statistics.mjs';
+import { median, percentile } from './statistics.mjs';
 
 /** The number of turns of each transport. They take turns, so that other programs on the machine disturb all alike. */
 const ROUNDS = 4;
@@ -92,5 +93,96 @@ function rowsOf(what, byTransport) {
       ...(other !== name &&
         byTransport[other] !== undefined && { beside: { name: other, value: percentile(byTransport[other], share) } }),
     }));
+  });
+}
+
+const PEER_TRANSPORTS = ['http', 'grpc'];
+const FULL = {
+  handovers: 30,
+  crashes: 7,
+  restarts: 4,
+  downMs: 1_500,
+  warmUps: 5,
+  loads: 12,
+  loadMs: 700,
+  snapshots: 2,
+};
+const TINY = { handovers: 1, crashes: 1, restarts: 1, downMs: 50, warmUps: 0, loads: 1, loadMs: 100, snapshots: 1 };
+
+/** Measures nodes and replicas over gRPC and over HTTP. Both clusters are up, and take turns. */
+export const grpc = {
+  name: 'grpc',
+  about: 'gRPC beside HTTP: handover, failover, a restarted peer, commits, and a snapshot over a slow link',
+  async run({ library, tiny, progress }) {
+    const turns = new Turns(progress);
+    const plan = { ...(tiny ? TINY : FULL), snapshotBytes: tiny ? 1e6 : 100e6, library: library.folder };
+    const parts = [measureElections, measureReplicas, measureSnapshots];
+    if (tiny) await Promise.all(parts.map((part) => part(turns, plan)));
+    else for (const part of parts) await part(turns, plan);
+    return { rows: turns.rows, notes: ['Medians over gRPC. A restart counts from listening to the first read.'] };
+  },
+};
+
+/** Takes each measurement over both transports in turn, and keeps a row of their medians. */
+class Turns {
+  rows = [];
+  #progress;
+
+  constructor(progress) {
+    this.#progress = progress;
+  }
+
+  /** @param measure gets the index of the transport. The default aim is to be no worse than HTTP. */
+  async take({ figure, count, unit = 'ms', aim }, measure) {
+    const samples = PEER_TRANSPORTS.map(() => []);
+    for (let turn = 0; turn < count; turn += 1) {
+      this.#progress(`${figure}, ${turn + 1} of ${count}`);
+      for (const index of turn % 2 === 0 ? [0, 1] : [1, 0]) samples[index].push(await measure(index));
+    }
+    const [http, value] = samples.map(median);
+    aim ??= unit === 'ms' ? { atMost: http } : { atLeast: http };
+    this.rows.push({ figure, value, unit, samples: count, aim, beside: { name: HTTP, value: http } });
+  }
+}
+
+async function measureElections(turns, { handovers, crashes, library }) {
+  const start = (transport) => TransportCluster.start({ transport, voters: THREE, library });
+  const clusters = await Promise.all(PEER_TRANSPORTS.map(start));
+  const afterRest = (ms, measure) => async (index) => {
+    await sleep(ms + 100 * Math.random());
+    return await measure(clusters[index]);
+  };
+  try {
+    const handOver = afterRest(SETTLE_MS, (cluster) => cluster.handOver());
+    await turns.take({ figure: 'handover', count: handovers }, handOver);
+    const crash = afterRest(crashes > 1 ? RECOVER_MS : SETTLE_MS, (cluster) => cluster.crash());
+    await turns.take({ figure: 'failover', count: crashes }, crash);
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+async function measureReplicas(turns, { restarts, downMs, warmUps, loads, loadMs, library }) {
+  const clusters = PEER_TRANSPORTS.map((transport) => new PeerReplicas(transport, library));
+  try {
+    await Promise.all(clusters.map((cluster) => cluster.found()));
+    for (const moves of [false, true]) {
+      const figure = `a restarted peer is reached${moves ? ', at a new address' : ''}`;
+      const restart = (index) => clusters[index].restartFollower({ downMs, moves });
+      await turns.take({ figure, count: restarts, aim: { atMost: 1_000 } }, restart);
+    }
+    const load = (index) => clusters[index].load({ outstanding: 256, payloadBytes: 256, ms: loadMs });
+    for (let turn = 0; turn < 2 * warmUps; turn += 1) await load(turn % 2);
+    await turns.take({ figure: 'commits at 256 outstanding', count: loads, unit: '/s' }, load);
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+async function measureSnapshots(turns, { snapshots, snapshotBytes, library }) {
+  const figure = `a snapshot of ${snapshotBytes / 1e6} MB, 50 ms round trip`;
+  await turns.take({ figure, count: snapshots }, async (index) => {
+    const cluster = new PeerReplicas(PEER_TRANSPORTS[index], library);
+    return await cluster.sendSnapshot({ snapshotBytes, roundTripMs: 50 }).finally(() => cluster.stop());
   });
 }

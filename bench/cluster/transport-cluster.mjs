@@ -20,7 +20,7 @@ export class TransportCluster {
     const scratch = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     const isTls = transport === 'https';
     if (isTls) for (const name of ['ca', ...voters]) certificate(scratch, name);
-    const address = async (id) => [id, `${isTls ? 'https' : 'http'}://127.0.0.1:${await freePort()}`];
+    const address = async (id) => [id, `${transport}://127.0.0.1:${await freePort()}`];
     const peers = Object.fromEntries(await Promise.all(voters.map(address)));
     const cluster = new TransportCluster({ transport, voters, library, natsUrl, peers, isDeaf }, scratch);
     const elected = cluster.#members.until((message) => message.elected);

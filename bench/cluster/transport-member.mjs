@@ -13,6 +13,10 @@ async function driver() {
     const { NatsRpcDriver } = await load('transport/nats/index.js');
     return new NatsRpcDriver({ servers: natsUrl });
   }
+  if (transport === 'grpc') {
+    const { GrpcRpcDriver } = await load('transport/grpc/index.js');
+    return new GrpcRpcDriver({ peers });
+  }
   const { HttpRpcDriver } = await load('transport/http/index.js');
   if (!isDeaf) return new HttpRpcDriver({ peers, ...(tls && { tls }) });
   /** A driver that does not tell its node about a peer that is gone. */
