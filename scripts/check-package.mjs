@@ -11,6 +11,7 @@ import { checkAlone, prepareAlone } from './package/alone.mjs';
 import { countFailures } from './package/check.mjs';
 import { checkClients, checkNewestClients, prepareClients, prepareNewestClients } from './package/clients.mjs';
 import { checkContents } from './package/contents.mjs';
+import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
 import { startNatsServer } from './package/nats-server.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
@@ -23,6 +24,7 @@ const PARTS = {
   types: [prepareTypes, checkTypes],
   clients: [prepareClients, checkClients],
   'newest-clients': [prepareNewestClients, checkNewestClients],
+  grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   recipes: [prepareRecipes, checkRecipes],
   // Last, since it installs in the background until it is checked.

@@ -52,7 +52,7 @@ export async function checkAlone(user) {
       expectEqual(stdout + stderr, '');
     });
   }
-  await check('a service that imports only the election loads no pool, replica or simulator code', async () => {
+  await check('a service that imports only the election loads no pool, replica, gRPC or simulator code', async () => {
     user.write('loaded.mjs', LOADED_SCRIPTS);
     const scripts = (await user.node('loaded.mjs')).split('\n').filter((url) => url.includes('/graft-election/dist/'));
     // The bundler names the source file of each part in a comment.
@@ -61,7 +61,7 @@ export async function checkAlone(user) {
     );
     expectEqual(sources.includes('src/node/node.ts'), true);
     expectEqual(
-      sources.filter((path) => /\/(?:pool|journal|replica|replication|raft|segments|testing)\b/.test(path)),
+      sources.filter((path) => /\/(?:pool|journal|replica|replication|raft|segments|testing|grpc)\b/.test(path)),
       [],
     );
   });

@@ -54,7 +54,7 @@ export async function checkClients(user, server) {
 }
 
 export async function checkNewestClients(user, server) {
-  const include = ['elect-over-*.ts'];
+  const include = ['elect-over-http.ts', 'elect-over-nats.ts'];
   await check('the connections of the newest clients are taken', () =>
     compile(user, NEWEST, { module: 'nodenext', skipLibCheck: true, include, outDir: 'out' }),
   );

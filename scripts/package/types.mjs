@@ -38,7 +38,7 @@ async function checkWith(user, compiler, out) {
       if (!options.include.includes('commonjs/*.ts')) return;
       user.write(`${outDir}/package.json`, '{ "type": "commonjs" }');
       const output = await user.node(`${outDir}/commonjs/service.js`);
-      expectEqual(output, 'a led; ClusterClient HttpRpcDriver NodeMetrics ThreadedNode\n');
+      expectEqual(output, 'a led; ClusterClient GrpcRpcDriver HttpRpcDriver NodeMetrics ThreadedNode\n');
     });
   }
 }

@@ -3,6 +3,7 @@
 import { MemoryLog, Node, type NodeOptions } from 'graft-election';
 import { ClusterClient } from 'graft-election/client';
 import type { RpcDriver } from 'graft-election/driver';
+import { GrpcRpcDriver } from 'graft-election/grpc';
 import { HttpRpcDriver } from 'graft-election/http';
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
@@ -10,7 +11,7 @@ import { MemoryNetwork, MockRpcDriver } from 'graft-election/testing';
 import { ThreadedNode } from 'graft-election/thread';
 
 const drivers: readonly RpcDriver[] = [new MockRpcDriver(new MemoryNetwork()), new NatsRpcDriver({})];
-const others = [ClusterClient, HttpRpcDriver, NodeMetrics, ThreadedNode];
+const others = [ClusterClient, GrpcRpcDriver, HttpRpcDriver, NodeMetrics, ThreadedNode];
 
 async function main(): Promise<void> {
   const [rpc = new NatsRpcDriver({})] = drivers;
