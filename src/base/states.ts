@@ -63,7 +63,13 @@ export function shownAs(role: Role, leading: boolean): State {
  */
 export type ReplicaRole = 'voter' | 'staging' | 'learner';
 
-/** A member of a cluster of replicas. Only the leader knows the last three properties; elsewhere they are undefined. */
+/** How much of a snapshot a member has received. */
+export interface TransferProgress {
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
+/** A member of a cluster of replicas. Only the leader knows the last four properties; elsewhere they are undefined. */
 export interface ReplicaMember {
   readonly id: NodeId;
   readonly role: ReplicaRole;
@@ -76,6 +82,8 @@ export interface ReplicaMember {
   readonly lastHeardMs: number | undefined;
   /** How many committed entries it lacks. Undefined if it has not answered this leader. */
   readonly entriesBehind: number | undefined;
+  /** Present while it receives and installs a snapshot. `entriesBehind` does not fall meanwhile. */
+  readonly snapshot?: TransferProgress | undefined;
 }
 
 /** The state of a replica's log. Indexes start at 1. The optional properties are absent from release 03c27d7. */

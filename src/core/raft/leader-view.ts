@@ -39,6 +39,7 @@ export function describeMembers({
     const entriesBehind =
       progress?.storageId === undefined ? undefined : Math.max(0, replicator.commitIndex - progress.matchIndex);
     const isActive = lastHeardMs !== undefined && !heartbeats.isSilent(id);
-    return { id, role, address, isLeader, isActive, lastHeardMs, entriesBehind };
+    const snapshot = progress?.snapshot;
+    return { id, role, address, isLeader, isActive, lastHeardMs, entriesBehind, ...(snapshot && { snapshot }) };
   });
 }

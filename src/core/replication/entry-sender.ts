@@ -1,15 +1,13 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { TransferProgress } from '../../base/states.js';
 import { hasMember, storageIdOf } from '../membership/configuration.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
 import type { LogEntry, LogIndex } from './log.js';
 import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
+import { Progress } from './progress.js';
 import type { ReplicationState } from './replication-state.js';
 
-/** The payload limit of one request, unless a single entry is larger. */
-const REQUEST_BYTES = 256 * 1024;
-/** The limit of requests with entries that are in flight to one follower. */
-const MAX_IN_FLIGHT = 16;
 /** A follower that is up to date is probed after this many resend intervals. */
 const IDLE_INTERVALS = 10;
 /** Rule 29, bounds. */
@@ -17,96 +15,6 @@ const MAX_UNCOMMITTED_BYTES = 16 * 1_048_576;
 /** How long a removed member is still sent the log, so that it learns of its removal (rule 39, removal). */
 const DEPARTURE_MS = 10_000;
 export const NOBODY: readonly NodeId[] = Object.freeze([]);
-
-/** What a leader knows about the log of one follower. */
-export class Progress {
-  readonly id: NodeId;
-  /** Undefined until the follower has responded. */
-  storageId: StorageId | undefined;
-  /** Whether the follower has reported that it is a voter (rule 22, lost disk). */
-  isVoter = false;
-  /** The newest format that the follower knows; undefined until it has acknowledged (rule 45, formats). */
-  format: 1 | 2 | undefined;
-  /** The entry that a learner must have before it is promoted. It was appended after the learner's request. */
-  promoteAfter: LogIndex | undefined;
-  /** The last entry that is known to be durable there. It never decreases (rule 21, matching). */
-  matchIndex: LogIndex = 0;
-  commitIndex: LogIndex = 0;
-  nextIndex: LogIndex;
-  /** While probing for the index at which the logs match, one request is in flight. Afterwards requests are pipelined. */
-  isProbing = true;
-  /** The index that is being probed: the entry before the next one. */
-  probedIndex: LogIndex;
-  /** Whether a request has timed out. The next one then has no entries, since the follower may be down. */
-  isSilent = false;
-  /** Whether entries for it are being read from disk, or a snapshot is being sent to it. */
-  isLoading = false;
-  sentCommitIndex: LogIndex = 0;
-  /** `Infinity` while no request is in flight. */
-  resendAtMs = Number.POSITIVE_INFINITY;
-  /** The last entry of each request that is in flight. */
-  readonly #inFlight: LogIndex[] = [];
-
-  constructor(id: NodeId, nextIndex: LogIndex) {
-    this.id = id;
-    this.nextIndex = nextIndex;
-    this.probedIndex = nextIndex - 1;
-  }
-
-  get inFlight(): number {
-    return this.#inFlight.length;
-  }
-
-  /** The follower's storage id, if it has acknowledged the entry `index`. */
-  acknowledgedBy(index: LogIndex): StorageId | undefined {
-    return index > 0 && index <= this.matchIndex ? this.storageId : undefined;
-  }
-
-  /** Records that the entries from `nextIndex` to `last` were sent. */
-  sent(last: LogIndex): void {
-    this.nextIndex = last + 1;
-    this.#inFlight.push(last);
-  }
-
-  /** Acknowledgements may be reordered, so an older one takes nothing back. */
-  acknowledged(matchIndex: LogIndex, commitIndex: LogIndex): void {
-    this.matchIndex = Math.max(this.matchIndex, matchIndex);
-    this.commitIndex = Math.max(this.commitIndex, commitIndex);
-    this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
-    this.isProbing = false;
-    this.isSilent = false;
-    while ((this.#inFlight[0] ?? Number.POSITIVE_INFINITY) <= this.matchIndex) this.#inFlight.shift();
-  }
-
-  /**
-   * Resumes after a snapshot that ends at `index`. That is no acknowledgement (rule 17): a follower also declines a
-   * snapshot whose entries it is still writing, and a power cut can lose those.
-   */
-  gotSnapshot(index: LogIndex): void {
-    this.#probe(Math.max(this.matchIndex, index));
-    this.isSilent = false;
-  }
-
-  /** Probes an earlier index, since the logs do not match at `previousIndex`. */
-  rejected(previousIndex: LogIndex, lastIndex: LogIndex): void {
-    this.#probe(Math.max(this.matchIndex, Math.min(lastIndex, previousIndex - 1)));
-    this.isSilent = false;
-  }
-
-  /** Restarts from the last response: a request or its response was lost, or the follower is down. */
-  timedOut(): void {
-    this.#probe(this.isProbing ? this.probedIndex : this.matchIndex);
-    this.isSilent = true;
-  }
-
-  #probe(index: LogIndex): void {
-    this.probedIndex = index;
-    this.nextIndex = index + 1;
-    this.isProbing = true;
-    this.resendAtMs = Number.POSITIVE_INFINITY;
-    this.#inFlight.length = 0;
-  }
-}
 
 /** The leader's side of log replication: sends entries and advances the commit index (rules 17, 20 and 21; diss. 3.5). */
 export class EntrySender {
@@ -127,7 +35,9 @@ export class EntrySender {
     this.state = state;
     this.term = state.term;
     this.firstIndex = state.log.last.index + 1;
-    this.#followers = state.configuration.peers.map((voter) => new Progress(voter, this.firstIndex));
+    this.#followers = state.configuration.peers.map(
+      (voter) => new Progress(voter, this.firstIndex, state.resendAfterMs),
+    );
     // Entries of older terms commit only together with one of this term, so that must not wait for a proposal (rule 20,
     // commit).
     this.append([new Uint8Array()]);
@@ -173,7 +83,7 @@ export class EntrySender {
 
   /** Appends a configuration of format 2, and sends to its members from now on (rule 34, one voter at a time). */
   reconfigure(voters: SeatList, nowMs: number): void {
-    const { configuration, log } = this.state;
+    const { configuration } = this.state;
     const before = configuration.peers;
     const hadRoles = configuration.hasRoles;
     this.#appendConfiguration(voters);
@@ -181,7 +91,7 @@ export class EntrySender {
     // An older release could not read the entry of its removal.
     const removed = before.filter((id) => !peers.includes(id) && (hadRoles || this.follower(id)?.format === 2));
     const added = peers.filter((id) => this.follower(id) === undefined);
-    this.#followers = [...this.#followers, ...added.map((id) => new Progress(id, log.last.index + 1))];
+    this.#followers = [...this.#followers, ...added.map((id) => this.#newProgress(id))];
     const remaining = this.#departures.filter(({ id }) => !peers.includes(id));
     this.#setDepartures([...remaining, ...removed.map((id) => ({ id, atMs: nowMs + DEPARTURE_MS }))]);
   }
@@ -224,18 +134,16 @@ export class EntrySender {
     follower.isVoter = isSeated;
     // A late acknowledgement may come from the process before a rollback.
     if (matchIndex >= follower.matchIndex) follower.format = format >= 2 ? 2 : 1;
-    follower.acknowledged(matchIndex, commitIndex);
+    const hasAdvanced = follower.acknowledged(matchIndex, commitIndex, nowMs);
+    // Under steady writes, responses to the commit index keep coming. They must not put off the timeout of lost entries.
+    if (!hasAdvanced && follower.inFlight > 0) return;
     const isComplete = matchIndex >= this.lastIndexFor(follower) && commitIndex >= this.state.commitIndex;
     // A follower that is up to date may restart and lose its commit index, and nobody would tell the leader.
-    follower.resendAtMs = nowMs + this.state.resendAfterMs * (isComplete ? IDLE_INTERVALS : 1);
+    follower.resendAtMs = nowMs + (isComplete ? this.state.resendAfterMs * IDLE_INTERVALS : follower.timeoutMs);
   }
 
-  /** Probes an earlier index. While one index is being probed, late responses about others are ignored. */
-  onMismatch({ voter, previousIndex, lastIndex, storageId }: Mismatch): void {
-    const follower = this.#progressOf(voter, storageId);
-    if (follower === undefined || previousIndex <= follower.matchIndex) return;
-    if (follower.isProbing && previousIndex !== follower.probedIndex) return;
-    follower.rejected(previousIndex, lastIndex);
+  onMismatch({ voter, previousIndex, lastIndex, storageId }: Mismatch, nowMs: number): void {
+    this.#progressOf(voter, storageId)?.rejected(previousIndex, lastIndex, nowMs);
   }
 
   /** Sends entries that were read from the disk, if the follower still needs them. */
@@ -255,11 +163,17 @@ export class EntrySender {
     }
   }
 
+  onSnapshotAdvanced(to: NodeId, snapshot: TransferProgress): void {
+    const follower = this.follower(to);
+    if (follower?.isLoading === true) follower.snapshot = snapshot;
+  }
+
   /** Resumes with the entries after a snapshot, or retries later if the snapshot could not be sent. */
   onSnapshotSent(to: NodeId, index: LogIndex | undefined, nowMs: number): void {
     const follower = this.follower(to);
     if (follower === undefined) return;
     follower.isLoading = false;
+    follower.snapshot = undefined;
     if (index === undefined) follower.resendAtMs = nowMs + this.state.resendAfterMs;
     else follower.gotSnapshot(index);
   }
@@ -362,25 +276,27 @@ export class EntrySender {
       return;
     }
     const lastIndex = this.lastIndexFor(follower);
-    if (follower.isProbing) {
+    if (follower.isProbing || follower.isSilent) {
       if (follower.resendAtMs !== Number.POSITIVE_INFINITY) return;
       if (follower.isSilent || follower.nextIndex > lastIndex) this.#send(follower, [], nowMs);
       else this.#sendNext(follower, nowMs);
       return;
     }
-    while (follower.nextIndex <= lastIndex && follower.inFlight < MAX_IN_FLIGHT) {
+    while (follower.nextIndex <= lastIndex && follower.hasRoom) {
       if (!this.#sendNext(follower, nowMs)) return;
     }
-    if (follower.sentCommitIndex < commitIndex) this.#send(follower, [], nowMs);
+    // A follower that is behind has no use for a commit index beyond the entries that it was sent.
+    const isBehind = follower.nextIndex <= Math.min(lastIndex, follower.sentCommitIndex + 1);
+    if (follower.sentCommitIndex < commitIndex && !isBehind) this.#send(follower, [], nowMs);
   }
 
   /** @returns false if the entries have to be read from the disk first. */
   #sendNext(follower: Progress, nowMs: number): boolean {
-    const { id, nextIndex } = follower;
-    const entries = this.state.log.recent(nextIndex, REQUEST_BYTES);
+    const { id, nextIndex, requestBytes } = follower;
+    const entries = this.state.log.recent(nextIndex, requestBytes);
     if (entries === undefined) {
       follower.isLoading = true;
-      this.state.add({ kind: 'load', to: id, from: nextIndex, maxBytes: REQUEST_BYTES });
+      this.state.add({ kind: 'load', to: id, from: nextIndex, maxBytes: requestBytes });
       return false;
     }
     this.#send(follower, entries, nowMs);
@@ -388,12 +304,12 @@ export class EntrySender {
   }
 
   #send(follower: Progress, available: readonly LogEntry[], nowMs: number): void {
-    const { log, commitIndex, id, resendAfterMs } = this.state;
+    const { log, commitIndex, id } = this.state;
     const lastIndex = this.lastIndexFor(follower);
     const entries = lastIndex === log.last.index ? available : available.filter(({ index }) => index <= lastIndex);
-    // A request without entries refers to an entry that the follower is known to have. Otherwise it could overtake entries
-    // that are in flight, and be rejected.
-    const isProbe = follower.isProbing || entries.length > 0;
+    // A request that only carries the commit index refers to an entry that the follower is known to have. Otherwise it could
+    // overtake entries that are in flight, and be rejected.
+    const isProbe = follower.isProbing || follower.isSilent || entries.length > 0;
     const index = isProbe ? follower.nextIndex - 1 : follower.matchIndex;
     const term = log.termOf(index);
     // That entry may have been compacted, even while the following ones were read from disk. Its term is unknown then, and
@@ -412,9 +328,8 @@ export class EntrySender {
       acknowledgedBy,
     });
     follower.sentCommitIndex = commitIndex;
-    follower.resendAtMs = Math.min(follower.resendAtMs, nowMs + resendAfterMs);
-    const last = entries.at(-1);
-    if (last !== undefined) follower.sent(last.index);
+    follower.resendAtMs = Math.min(follower.resendAtMs, nowMs + follower.timeoutMs);
+    follower.sent(entries, nowMs);
   }
 
   /** A follower with a different storage id than before has lost its log, so its progress starts over. */
@@ -423,10 +338,14 @@ export class EntrySender {
     if (known === undefined) return undefined;
     known.storageId ??= storageId;
     if (known.storageId === storageId) return known;
-    const progress = new Progress(id, this.state.log.last.index + 1);
+    const progress = this.#newProgress(id);
     progress.storageId = storageId;
     this.#followers = this.#followers.map((follower) => (follower === known ? progress : follower));
     return progress;
+  }
+
+  #newProgress(id: NodeId): Progress {
+    return new Progress(id, this.state.log.last.index + 1, this.state.resendAfterMs);
   }
 
   follower(id: NodeId): Progress | undefined {

@@ -1,12 +1,14 @@
 import type { Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { TransferProgress } from '../../base/states.js';
 import type { Configuration } from '../membership/configuration.js';
 import type { SeatList } from '../membership/seats.js';
 import { ConfigurationExchange } from './configuration-exchange.js';
 import { EntryReceiver } from './entry-receiver.js';
-import { EntrySender, NOBODY, type Progress } from './entry-sender.js';
+import { EntrySender, NOBODY } from './entry-sender.js';
 import type { LogEntry, LogIndex, LogPosition } from './log.js';
 import type { LogMessage } from './messages.js';
+import type { Progress } from './progress.js';
 import {
   type ElectionFacts,
   FlushedEntries,
@@ -26,6 +28,8 @@ export type ReplicatorInput = { readonly nowMs: number } & (
   | { readonly kind: 'loaded'; readonly to: NodeId; readonly entries: readonly LogEntry[] }
   /** A snapshot from the leader is durable here. `last` is its last entry, and `voters` its configuration. */
   | { readonly kind: 'installed'; readonly last: LogPosition; readonly voters: SeatList | undefined }
+  /** The follower `to` has this much of the snapshot that is being sent. It only shows in the status. */
+  | { readonly kind: 'snapshotAdvanced'; readonly to: NodeId; readonly progress: TransferProgress }
   /** The follower `to` has installed a snapshot that ends at `index`; undefined if it could not be sent. */
   | { readonly kind: 'snapshotSent'; readonly to: NodeId; readonly index: LogIndex | undefined }
   /** A durable snapshot of this replica covers the entries up to here. */
@@ -144,7 +148,9 @@ export class Replicator {
   }
 
   /** What this leader knows about a follower's log. */
-  progressOf(id: NodeId): Readonly<Pick<Progress, 'storageId' | 'matchIndex' | 'format' | 'isSilent'>> | undefined {
+  progressOf(
+    id: NodeId,
+  ): Readonly<Pick<Progress, 'storageId' | 'matchIndex' | 'format' | 'isSilent' | 'snapshot'>> | undefined {
     return this.#sender?.follower(id);
   }
 
@@ -196,6 +202,9 @@ export class Replicator {
         this.#state.install(input.last, input.voters);
         this.#receiver.onInstalled(input.last.index);
         break;
+      case 'snapshotAdvanced':
+        this.#sender?.onSnapshotAdvanced(input.to, input.progress);
+        break;
       case 'snapshotSent':
         this.#sender?.onSnapshotSent(input.to, input.index, input.nowMs);
         break;
@@ -227,7 +236,7 @@ export class Replicator {
     } else if (message.term === this.#sender?.term) {
       // Responses of another term say nothing about this leadership.
       if (message.kind === 'acknowledgement') this.#sender.onAcknowledgement(message, nowMs);
-      else this.#sender.onMismatch(message);
+      else this.#sender.onMismatch(message, nowMs);
     }
   }
 

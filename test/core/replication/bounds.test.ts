@@ -79,7 +79,10 @@ test('a follower takes all entries, also before it knows of a commit, and keeps 
   }
 });
 
-test('a follower with a slow disk holds 4 MiB that are not written, however far the others get ahead', () => {
+test.each([
+  ['4 MiB that are not written', 5, 16],
+  ['no more than it writes in about a second', 30, 4],
+])('a follower with a slow disk holds %s, however far the others get ahead', (_what, stepMs, unwritten) => {
   const [leader, slow] = [replicatorOf(A, EMPTY_LOG), replicatorOf(C, EMPTY_LOG)];
   const following = { ...election, leads: false };
   let nowMs = 0;
@@ -99,14 +102,14 @@ test('a follower with a slow disk holds 4 MiB that are not written, however far 
   // Each write has one entry, so the number of a write is that of its entry.
   let written = 0;
   for (let index = 2; index < 200; index++) {
-    nowMs += 30;
+    nowMs += stepMs;
     tell(leader, { nowMs: 0, kind: 'propose', payloads: [PAYLOAD] });
     tell(leader, { nowMs: 0, kind: 'written', write: index });
     tell(leader, acknowledged(B, index));
     if (index % 10 === 0) tell(slow, { nowMs: 0, kind: 'written', write: ++written });
     expect((slow.position.index - written) * PAYLOAD.length).toBeLessThanOrEqual(4 * MIB);
   }
-  expect([leader.commitIndex, slow.position.index]).toEqual([199, written + 16]);
+  expect([leader.commitIndex, slow.position.index]).toEqual([199, written + unwritten]);
 });
 
 test.each([

@@ -38,13 +38,13 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'rule 17: a follower acknowledges entries that the leader has not proved',
     options: withParts({ receiver: (state) => new AcknowledgesAllThatItHas(state) }),
-    from: 100,
+    from: 250,
     seeds: 50,
   },
   {
     name: 'rule 17: a follower commits as far as the leader, whatever is proved',
     options: withParts({ receiver: (state) => new CommitsAsFarAsTheLeader(state) }),
-    from: 100,
+    from: 1_040,
     seeds: 50,
   },
   {
@@ -71,6 +71,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'rule 21: a request cuts the log behind what it carries',
     options: withParts({ receiver: (state) => new CutsBehindWhatARequestCarries(state) }),
+    from: 60,
     seeds: 100,
   },
   {
