@@ -201,6 +201,11 @@ const OF_MEMBERS: readonly MemberReading[] = [
     help: 'On the leader: the committed entries that this member lacks.',
     read: ({ entriesBehind }) => entriesBehind,
   },
+  {
+    name: 'graft_member_snapshot_remaining_bytes',
+    help: 'On the leader: the bytes that this member lacks of the snapshot that it is being sent; 0 if there is none.',
+    read: ({ snapshot }) => (snapshot === undefined ? 0 : snapshot.totalBytes - snapshot.bytes),
+  },
 ];
 
 /** The labels that identify a node. */

@@ -166,8 +166,8 @@ export class ApplyQueue {
       }
       this.#isBusy = false;
     } catch (error) {
-      // The queue stays busy, so it applies nothing more.
-      this.#deps.onFailure(error);
+      // The queue stays busy, so it applies nothing more. Closing ends a read or a restore with an error.
+      if (this.#closed === undefined) this.#deps.onFailure(error);
     }
   }
 

@@ -2,11 +2,14 @@ import type { BackupProgress, SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { ClusterName } from '../base/names.js';
 import { type OptionTable, ofType, oneOf } from '../base/options.js';
+import type { SeatList } from '../core/membership/seats.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
-import { encodeSnapshotFile } from '../storage/segments/snapshot-format.js';
-import { decodeStateHeader, encodeStateHeader, formatOf, frameChunks } from '../wire/replica/codec.js';
+import { frameState, StateDigest, type StateFrame } from '../storage/segments/snapshot-format.js';
+import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/replica/codec.js';
+import { ByteQueue } from '../wire/replica/state-chunks.js';
 import type { Reads } from './reads.js';
-import { captureSnapshot, collect, inTurns, type SnapshotDeps } from './snapshots.js';
+import { captureSnapshot, type SnapshotDeps } from './snapshots.js';
+import { encodeState } from './state-stream.js';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {
@@ -34,12 +37,12 @@ export interface BackupDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'queu
 }
 
 const PART_BYTES = 256 * 1024;
-/** Each backup holds an encoded copy of the state in memory. */
+/** Each backup takes processor time, and holds an encoded copy of the state unless its capture is repeatable. */
 const MAX_CONCURRENT = 2;
 
 /**
- * Makes backups (docs/internals/replication.md, rule 42, backups). They are encoded in memory, so they also work when the
- * disk is full, and leave the log as it is.
+ * Makes backups (docs/internals/replication.md, rule 42, backups). They use no file, so they also work when the disk is
+ * full, and leave the log as it is.
  */
 export class Backups {
   readonly #deps: BackupDeps;
@@ -79,19 +82,23 @@ export class Backups {
     const { term, index } = captured;
     const founding = group.replicator?.configuration.saved;
     const unappliedEntries = stale === true ? Math.max(0, (group.replicator?.position.index ?? 0) - index) : 0;
-    const [first = new Uint8Array(), ...chunks] = await inTurns(clock, collect(captured.chunks), signal);
-    const header = decodeStateHeader(first);
-    // The configuration of the first start is in no entry, so the state does not have it.
-    const voters = header.voters ?? founding;
-    const state = frameChunks([encodeStateHeader({ ...header, voters }), ...chunks]);
-    const file = { cluster, version: formatOf(voters), term, index, state };
-    const pieces = await inTurns(clock, encodeSnapshotFile(file), signal);
-    const totalBytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    const state = new BackupState(captured.chunks, founding);
+    const encode = (): AsyncIterable<Uint8Array> => encodeState(clock, state, PART_BYTES);
+    // The file begins with the length and the checksum of the state, so all of it is encoded before the first byte is sent.
+    const digest = new StateDigest();
+    const kept: Uint8Array[] | undefined = this.#deps.state.isCaptureRepeatable ? undefined : [];
+    for await (const piece of encode()) {
+      signal?.throwIfAborted();
+      digest.add(piece);
+      kept?.push(piece);
+    }
+    const frame = frameState({ cluster, version: state.version, term, index }, digest);
+    const totalBytes = frame.head.length + digest.bytes + frame.tail.length;
     return {
       ...{ bytes: totalBytes, index, term, unappliedEntries },
       async *[Symbol.asyncIterator]() {
         let bytes = 0;
-        for (const part of inParts(pieces)) {
+        for await (const part of inParts(frame, kept ?? checkRepeated(encode(), digest))) {
           signal?.throwIfAborted();
           yield part;
           bytes += part.length;
@@ -115,20 +122,60 @@ export class Backups {
   }
 }
 
-/** Regroups pieces of any length into parts of {@link PART_BYTES}. A state machine may yield millions of tiny chunks. */
-function* inParts(pieces: readonly Uint8Array[]): Iterable<Uint8Array> {
-  let part: Uint8Array[] = [];
-  let room = PART_BYTES;
-  for (const piece of pieces) {
-    for (let at = 0; at < piece.length; ) {
-      const slice = piece.subarray(at, at + room);
-      part.push(slice);
-      at += slice.length;
-      room -= slice.length;
-      if (room > 0) continue;
-      yield Buffer.concat(part);
-      [part, room] = [[], PART_BYTES];
+/** The chunks of a capture, with a configuration in the header. That of the first start is in no entry, so a state lacks it. */
+class BackupState implements Iterable<Uint8Array> {
+  /** Known after the first chunk. */
+  version: 1 | 2 = 1;
+  readonly #chunks: Iterable<Uint8Array>;
+  readonly #founding: SeatList | undefined;
+
+  constructor(chunks: Iterable<Uint8Array>, founding: SeatList | undefined) {
+    this.#chunks = chunks;
+    this.#founding = founding;
+  }
+
+  *[Symbol.iterator](): Iterator<Uint8Array> {
+    let isFirst = true;
+    for (const chunk of this.#chunks) {
+      yield isFirst ? this.#withVoters(decodeStateHeader(chunk)) : chunk;
+      isFirst = false;
     }
   }
-  if (part.length > 0) yield Buffer.concat(part);
+
+  #withVoters(header: StateHeader): Uint8Array {
+    const voters = header.voters ?? this.#founding;
+    this.version = formatOf(voters);
+    return encodeStateHeader({ ...header, voters });
+  }
+}
+
+/** Passes on the second encoding of a state. @throws GraftError `STATE_MACHINE_FAILED` if it differs from the first. */
+async function* checkRepeated(pieces: AsyncIterable<Uint8Array>, first: StateDigest): AsyncGenerator<Uint8Array> {
+  const second = new StateDigest();
+  for await (const piece of pieces) {
+    second.add(piece);
+    if (second.bytes > first.bytes) break;
+    // The last piece would complete a file that looks whole.
+    if (second.bytes === first.bytes && second.checksum !== first.checksum) break;
+    yield piece;
+  }
+  if (second.bytes === first.bytes && second.checksum === first.checksum) return;
+  const text = 'the result of snapshot() gave other bytes in a second iteration, so the backup is incomplete';
+  throw new GraftError('STATE_MACHINE_FAILED', `${text}: remove snapshotIsRepeatable from the state machine`);
+}
+
+/** Yields a whole file in parts of {@link PART_BYTES}. */
+async function* inParts(
+  { head, tail }: StateFrame,
+  state: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const queue = new ByteQueue();
+  const take = (): Uint8Array => Buffer.from(queue.take(PART_BYTES).buffer);
+  queue.push(head);
+  for await (const piece of state) {
+    queue.push(piece);
+    while (queue.length >= PART_BYTES) yield take();
+  }
+  queue.push(tail);
+  while (queue.length > 0) yield take();
 }

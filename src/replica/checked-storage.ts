@@ -1,7 +1,13 @@
 import { causeText, GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
-import type { LogPorts, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
+import type {
+  LogPorts,
+  LogStorage,
+  SnapshotReader,
+  SnapshotStreams,
+  StoredLog,
+} from '../storage/segments/log-storage.js';
 import { describeRefused, isThenable, isUint8Array } from './state-machine.js';
 
 /**
@@ -34,12 +40,14 @@ export function checkedStorage(storage: LogStorage): LogStorage {
 }
 
 class CheckedLog implements StoredLog {
+  readonly snapshotStreams: SnapshotStreams | undefined;
   readonly #log: StoredLog;
   readonly #failed: (cause: unknown) => void;
 
   constructor(log: StoredLog, failed: (cause: unknown) => void) {
     this.#log = log;
     this.#failed = failed;
+    this.snapshotStreams = log.snapshotStreams && checkedStreams(log.snapshotStreams);
   }
 
   get storageId(): StoredLog['storageId'] {
@@ -114,6 +122,52 @@ class CheckedLog implements StoredLog {
   close(): Promise<void> {
     return guarded('LOG_WRITE_FAILED', 'close', () => this.#log.close());
   }
+}
+
+function checkedStreams(streams: SnapshotStreams): SnapshotStreams {
+  return {
+    async create(last) {
+      const writer = await guarded('LOG_WRITE_FAILED', 'snapshotStreams.create', () => streams.create(last));
+      return {
+        write: (bytes) => guarded('LOG_WRITE_FAILED', 'SnapshotWriter.write', () => writer.write(bytes)),
+        commit: () => guarded('LOG_WRITE_FAILED', 'SnapshotWriter.commit', () => writer.commit()),
+        abort: () => guarded('LOG_WRITE_FAILED', 'SnapshotWriter.abort', () => writer.abort()),
+      };
+    },
+    async open() {
+      const reader = await guarded('LOG_READ_FAILED', 'snapshotStreams.open', () => streams.open());
+      if (reader === undefined) return undefined;
+      if (reader === null)
+        throw unusable('the result of snapshotStreams.open()', 'null', 'undefined if there is no snapshot');
+      const { term, index, bytes } = reader;
+      const close = (): Promise<void> => guarded('LOG_READ_FAILED', 'SnapshotReader.close', () => reader.close());
+      try {
+        for (const [name, value] of Object.entries({ term, index, bytes }))
+          checkInteger(`the ${name} of the snapshot`, value);
+      } catch (error) {
+        await close().catch(() => undefined);
+        throw error;
+      }
+      return { term, index, bytes, read: () => checkedPieces(reader), close };
+    },
+  };
+}
+
+/** A state that ends early, between two chunks, would be restored without an error. */
+async function* checkedPieces(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  try {
+    for await (const piece of reader.read()) {
+      checkBytes('a piece of the snapshot', piece);
+      bytes += piece.length;
+      if (bytes > reader.bytes) break;
+      yield piece;
+    }
+  } catch (cause) {
+    throw storageError('LOG_READ_FAILED', 'SnapshotReader.read', cause);
+  }
+  if (bytes !== reader.bytes)
+    throw unusable('the snapshot', `${bytes} bytes`, `the ${reader.bytes} that it has announced`);
 }
 
 type StorageCode = 'LOG_READ_FAILED' | 'LOG_WRITE_FAILED';

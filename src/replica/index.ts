@@ -12,10 +12,10 @@ export type { BackupProgress, SnapshotStream } from '../base/backups.js';
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
 export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
-export type { ReplicaMember, ReplicaRole, ReplicaStatus } from '../base/states.js';
+export type { ReplicaMember, ReplicaRole, ReplicaStatus, TransferProgress } from '../base/states.js';
 export type { Timings, TimingsName } from '../base/timings.js';
 export type { ReplicaSeat, Roster, RosterMember, SeatList, StorageId } from '../core/membership/seats.js';
-export type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
+export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
 export type { ElectionNode } from '../node/election-node.js';
 export type { Handler } from '../node/handler.js';
 export type { LoggerLike } from '../runtime/logger.js';
@@ -24,7 +24,16 @@ export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from 
 export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';
-export type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from '../storage/segments/log-storage.js';
+export type {
+  LogOwner,
+  LogPorts,
+  LogStorage,
+  SnapshotPlace,
+  SnapshotReader,
+  SnapshotStreams,
+  SnapshotWriter,
+  StoredLog,
+} from '../storage/segments/log-storage.js';
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';

@@ -1,4 +1,5 @@
-import { readFile, realpath } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { open, readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { causeText, GraftError } from '../base/errors.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
@@ -7,16 +8,16 @@ import type { Rng } from '../base/random.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
-import type { LogSnapshot } from '../core/replication/log.js';
 import { type Clock, systemClock } from '../runtime/clock.js';
 import { CLOCK, RNG } from '../runtime/host.js';
-import { logFailure } from '../storage/files/file-system.js';
-import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import { type ByteRange, logFailure } from '../storage/files/file-system.js';
+import { nodeFileSystem, readRange } from '../storage/files/node-file-system.js';
 import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
 import type { LogOwner, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
-import { decodeSnapshotFile } from '../storage/segments/snapshot-format.js';
-import { votersIn } from '../wire/replica/codec.js';
+import { type SnapshotDefect, SnapshotFile } from '../storage/segments/snapshot-format.js';
+import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../storage/segments/snapshot-streams.js';
+import { votersIn } from '../wire/replica/state-chunks.js';
 import { parseStorage } from './options.js';
 import { drawStorageId, readContent } from './replica-log.js';
 
@@ -99,8 +100,9 @@ const RESTORE_OPTIONS: OptionTable<RestoreSnapshotOptions> = {
  * @throws GraftError `BACKUP_CORRUPT`; `LOG_READ_FAILED` if the file cannot be read.
  */
 export async function verifySnapshot(file: string | Uint8Array): Promise<VerifiedSnapshot> {
-  const { name, bytes, snapshot, list } = await readBackup(file);
-  return { name, bytes, index: snapshot.index, term: snapshot.term, members: idsIn(list) };
+  await using backup = await openBackup(file);
+  const { index, term } = backup.snapshot.place;
+  return { name: backup.name, bytes: backup.bytes, index, term, members: idsIn(backup.list) };
 }
 
 /**
@@ -111,14 +113,15 @@ export async function verifySnapshot(file: string | Uint8Array): Promise<Verifie
 export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<Recovery> {
   checkOptions(options, { call: 'restoreSnapshot', prefix: '', names: RESTORE_OPTIONS });
   const id = parseNodeId(options.id);
-  const { name, snapshot, list } = await readBackup(options.file);
+  await using backup = await openBackup(options.file);
+  const { name, snapshot, list } = backup;
   const owner = { cluster: parseClusterName(options.name ?? name, 'name'), id };
   await using log = await RecoveringLog.open(options, owner);
   await log.assertEmpty(snapshot);
   // The entry comes first. A crash then leaves a log that cannot be started, instead of a snapshot of the old cluster
   // with no sign of the recovery.
-  const recovery = await log.appendRecovery({ last: snapshot, isRestarted: true, lists: [list] });
-  await log.stored.saveSnapshot(snapshot);
+  const recovery = await log.appendRecovery({ last: snapshot.place, isRestarted: true, lists: [list] });
+  await writeSnapshot(snapshotStreamsOf(log.stored), snapshot.place, snapshot.read());
   return recovery;
 }
 
@@ -137,7 +140,9 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   const found = directory === undefined ? undefined : await ownerOf(directory);
   const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
   await using log = await RecoveringLog.open(options, { cluster, id: parseNodeId(options.id ?? found?.id) });
-  const { log: view, voters, snapshotVoters, votersInLog } = await readContent(log.stored);
+  const snapshot = await snapshotStreamsOf(log.stored).open();
+  const content = await readContent(log.stored, snapshot).finally(() => snapshot?.close());
+  const { log: view, voters, snapshotVoters, votersInLog } = content;
   const last = view.positions.at(-1) ?? view.base;
   if (last.index === 0) {
     const text = `${log.name} has no entries, so there is nothing to recover`;
@@ -147,24 +152,65 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   return await log.appendRecovery({ last, isRestarted: view.isRestarted, lists });
 }
 
-async function readBackup(file: string | Uint8Array) {
+/** A backup that has been verified, and is open for reading. */
+interface OpenBackup extends AsyncDisposable {
+  readonly name: ClusterName;
+  readonly bytes: number;
+  readonly snapshot: SnapshotFile;
+  readonly list: SeatList | undefined;
+}
+
+async function openBackup(file: string | Uint8Array): Promise<OpenBackup> {
   const what = typeof file === 'string' ? `backup ${file}` : 'the backup';
   const unreadable = (error: unknown): never => {
     throw logFailure('LOG_READ_FAILED', `${what} cannot be read`, error);
   };
-  const bytes = typeof file === 'string' ? await readFile(file).catch(unreadable) : file;
-  const decoded = decodeSnapshotFile(bytes);
-  if (decoded.kind === 'corrupt') {
-    throw new GraftError('BACKUP_CORRUPT', `${what} is corrupt: ${decoded.reason}. Copy it again, or use another one`);
-  }
+  const errorFor = ({ kind, reason }: SnapshotDefect): GraftError => {
+    const text =
+      kind === 'corrupt'
+        ? `is corrupt: ${reason}. Copy it again, or use another one`
+        : `is not a snapshot that this release can read: ${reason}. Check the path, or use the release that wrote it`;
+    return new GraftError('BACKUP_CORRUPT', `${what} ${text}`);
+  };
+  const { size, readAt, close } = typeof file === 'string' ? await openPath(file).catch(unreadable) : inMemory(file);
   try {
-    if (decoded.kind === 'unknown') throw new Error(decoded.reason);
-    const { cluster, snapshot } = decoded;
-    return { name: parseClusterName(cluster), bytes: bytes.length, snapshot, list: votersIn(snapshot.state) };
-  } catch (cause) {
-    const text = `${what} is not a snapshot that this release can read: ${causeText(cause)}`;
-    throw new GraftError('BACKUP_CORRUPT', `${text}. Check the path, or use the release that wrote it`, { cause });
+    const snapshot = await SnapshotFile.open({ size, readAt: (range) => readAt(range).catch(unreadable), errorFor });
+    await snapshot.verify();
+    try {
+      const [name, list] = [parseClusterName(snapshot.cluster), await votersIn(snapshot.read())];
+      return { name, bytes: size, snapshot, list, [Symbol.asyncDispose]: close };
+    } catch (cause) {
+      throw errorFor({ kind: 'unknown', reason: causeText(cause) });
+    }
+  } catch (error) {
+    await close();
+    throw error;
   }
+}
+
+interface BackupBytes {
+  readonly size: number;
+  readonly readAt: (range: ByteRange) => Promise<Uint8Array>;
+  readonly close: () => Promise<void>;
+}
+
+async function openPath(path: string): Promise<BackupBytes> {
+  const stats = await stat(path);
+  // A pipe can be read only once.
+  if (!stats.isFile()) return inMemory(await readFile(path));
+  const file = await open(path, 'r');
+  return { size: stats.size, readAt: (range) => readRange(file, range), close: () => file.close() };
+}
+
+function inMemory(bytes: Uint8Array): BackupBytes {
+  const readAt = async ({ position, length }: ByteRange) => bytes.subarray(position, position + length);
+  return { size: bytes.length, readAt, close: async () => undefined };
+}
+
+async function hashOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const piece of pieces) hash.update(piece);
+  return hash.digest('hex');
 }
 
 /** Reads the owner under the lock, since the files of a running replica can look corrupt. Creates no log. */
@@ -223,13 +269,16 @@ class RecoveringLog implements AsyncDisposable {
   }
 
   /** Also accepts what an earlier restore has left, if that was interrupted or had the same snapshot, and never ran. */
-  async assertEmpty(snapshot: LogSnapshot): Promise<void> {
+  async assertEmpty(backup: SnapshotFile): Promise<void> {
     const { stored } = this;
-    const present = await stored.readSnapshot();
-    if ((present === undefined && stored.nextIndex === 1) || isUnfinishedRestore(stored)) return;
-    const isSame = present?.index === snapshot.index && Buffer.compare(present.state, snapshot.state) === 0;
-    const hasOnlyRecovery = stored.firstIndex === snapshot.index + 1 && stored.nextIndex === snapshot.index + 2;
-    if (isSame && hasOnlyRecovery && stored.voters?.roster?.recoveredAtMs === stored.hardState.term) return;
+    const { index } = backup.place;
+    if ((stored.snapshot === undefined && stored.nextIndex === 1) || isUnfinishedRestore(stored)) return;
+    const hasOnlyRecovery = stored.firstIndex === index + 1 && stored.nextIndex === index + 2;
+    const hasNeverRun = hasOnlyRecovery && stored.voters?.roster?.recoveredAtMs === stored.hardState.term;
+    if (hasNeverRun && stored.snapshot?.index === index) {
+      const present = await withSnapshot(snapshotStreamsOf(stored), (snapshot) => hashOf(snapshot.read()));
+      if (present === (await hashOf(backup.read()))) return;
+    }
     const text = `${this.name} already has a log, which may hold newer writes than the backup`;
     throw new GraftError('DIRECTORY_NOT_EMPTY', `${text}: move it away, or recover it with graft force-new-cluster`);
   }

@@ -7,11 +7,19 @@ import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore } from '../core/raft/recovery.js';
 import { REPLACED_TEXT } from '../core/raft/succession.js';
-import type { LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
+import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.js';
 import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type { Timers } from '../runtime/clock.js';
-import type { LogStorage, SnapshotPlace, StoredLog } from '../storage/segments/log-storage.js';
-import { votersIn } from '../wire/replica/codec.js';
+import type {
+  LogStorage,
+  SnapshotPlace,
+  SnapshotReader,
+  SnapshotStreams,
+  SnapshotWriter,
+  StoredLog,
+} from '../storage/segments/log-storage.js';
+import { snapshotStreamsOf } from '../storage/segments/snapshot-streams.js';
+import { votersIn } from '../wire/replica/state-chunks.js';
 
 export interface ReplicaLogOptions {
   readonly storage: LogStorage;
@@ -24,7 +32,8 @@ export interface ReplicaLogOptions {
 
 /** The content of a log that has just been opened, with its newest snapshot. */
 export interface LogContent extends RecoveredLog {
-  readonly snapshot: LogSnapshot | undefined;
+  /** Open until the listener closes it, or the log is closed for good. */
+  readonly snapshot: SnapshotReader | undefined;
 }
 
 /** Receives the events of a {@link ReplicaLog}. None of these methods may throw. */
@@ -53,9 +62,11 @@ export class ReplicaLog {
   #log: StoredLog | undefined;
   #isClosed = false;
   /** The last of the queued compaction tasks, which save a snapshot or remove old entries. Never rejects. */
-  #lastTask: Promise<void> = Promise.resolve();
+  #lastTask: Promise<unknown> = Promise.resolve();
   /** The task that is working on the open log. Unlike `#lastTask`, it never waits for a reopening. Never rejects. */
-  #runningTask: Promise<void> = Promise.resolve();
+  #runningTask: Promise<unknown> = Promise.resolve();
+  readonly #writers = new Set<SnapshotWriter>();
+  readonly #readers = new Set<SnapshotReader>();
   #reopening: Promise<void> | undefined;
   #endBackoff: () => void = () => undefined;
 
@@ -72,6 +83,7 @@ export class ReplicaLog {
     const { storage, rng, voters } = this.#options;
     let opened: StoredLog | undefined;
     let failure: GraftError | undefined;
+    let snapshot: SnapshotReader | undefined;
     const isCurrent = (): boolean => opened !== undefined && failure === undefined;
     const log = await storage.open({
       createStorageId: () => drawStorageId(rng),
@@ -85,7 +97,8 @@ export class ReplicaLog {
     try {
       if (log.voters?.roster?.isReplaced === true) throw new GraftError('CLUSTER_REPLACED', REPLACED_TEXT);
       checkVoters(log.voters, voters);
-      const content = await readContent(log);
+      snapshot = await this.#openSnapshot(log);
+      const content = await readContent(log, snapshot);
       if (failure !== undefined) throw failure;
       opened = log;
       this.#log = log;
@@ -94,6 +107,7 @@ export class ReplicaLog {
       return listener;
     } catch (error) {
       this.#log = undefined;
+      await snapshot?.close();
       await log.close().catch(() => undefined);
       throw error;
     }
@@ -132,22 +146,21 @@ export class ReplicaLog {
     return this.#log?.snapshot;
   }
 
-  /** {@inheritDoc StoredLog.saveSnapshot} Calls are queued, since one may come from the leader during another. */
-  async saveSnapshot(snapshot: LogSnapshot): Promise<void> {
-    await this.#enqueue((log) => log.saveSnapshot(snapshot));
-  }
-
-  /** {@inheritDoc StoredLog.readSnapshot} */
-  async readSnapshot(): Promise<LogSnapshot | undefined> {
-    return await (await this.#whenOpen()).readSnapshot();
-  }
+  /**
+   * The log's snapshots. The calls of all writers are queued, since a snapshot may come from the leader during another. A
+   * writer fails with `NODE_CLOSED` once the log has been closed or reopened, and a reader once it has been closed for good.
+   */
+  readonly snapshots: SnapshotStreams = {
+    create: (last) => this.#enqueue(async (log) => this.#trackWriter(await snapshotStreamsOf(log).create(last))),
+    open: async () => await this.#openSnapshot(await this.#whenOpen()),
+  };
 
   /** {@inheritDoc StoredLog.dropPrefix} Does nothing while the log is closing: the next snapshot removes the entries. */
   async dropPrefix(upTo: LogIndex): Promise<void> {
     if (!this.#isClosed) await this.#enqueue((log) => log.dropPrefix(upTo));
   }
 
-  /** Closes the log permanently, after the writes in flight and a snapshot that is being written. */
+  /** Closes the log permanently, after the writes in flight. An unfinished snapshot is discarded. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#endBackoff();
@@ -155,19 +168,62 @@ export class ReplicaLog {
     await this.#lastTask;
     const log = this.#log;
     this.#log = undefined;
+    await this.#abortWriters();
+    for (const reader of [...this.#readers]) await this.#closeReader(reader);
     await log?.close();
   }
 
-  async #enqueue(task: (log: StoredLog) => Promise<void>): Promise<void> {
+  #trackWriter(writer: SnapshotWriter): SnapshotWriter {
+    const writers = this.#writers.add(writer);
+    const ended = (): Promise<never> => Promise.reject(this.#closedError());
+    return {
+      write: (bytes) => this.#enqueue(() => (writers.has(writer) ? writer.write(bytes) : ended())),
+      commit: () => this.#enqueue(() => (writers.delete(writer) ? writer.commit() : ended())),
+      abort: () =>
+        this.#enqueue(async () => (writers.delete(writer) ? writer.abort() : undefined)).catch(() => undefined),
+    };
+  }
+
+  async #abortWriters(): Promise<void> {
+    for (const writer of [...this.#writers]) {
+      if (this.#writers.delete(writer)) await writer.abort().catch(() => undefined);
+    }
+  }
+
+  async #openSnapshot(log: StoredLog): Promise<SnapshotReader | undefined> {
+    const reader = await snapshotStreamsOf(log).open();
+    if (reader === undefined) return undefined;
+    this.#readers.add(reader);
+    const close = (): Promise<void> => this.#closeReader(reader);
+    if (this.#isClosed) {
+      await close();
+      throw this.#closedError();
+    }
+    return { term: reader.term, index: reader.index, bytes: reader.bytes, read: () => this.#whileOpen(reader), close };
+  }
+
+  async *#whileOpen(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
+    if (!this.#readers.has(reader)) throw this.#closedError();
+    for await (const piece of reader.read()) {
+      yield piece;
+      if (!this.#readers.has(reader)) throw this.#closedError();
+    }
+  }
+
+  async #closeReader(reader: SnapshotReader): Promise<void> {
+    if (this.#readers.delete(reader)) await reader.close().catch(() => undefined);
+  }
+
+  async #enqueue<Result>(task: (log: StoredLog) => Promise<Result>): Promise<Result> {
     const done = this.#lastTask.then(async () => {
       const log = await this.#whenOpen();
       if (this.#isClosed || log !== this.#log) throw this.#closedError();
       const running = task(log);
       this.#runningTask = running.catch(() => undefined);
-      await running;
+      return await running;
     });
     this.#lastTask = done.catch(() => undefined);
-    await done;
+    return await done;
   }
 
   async #whenOpen(): Promise<StoredLog> {
@@ -190,6 +246,7 @@ export class ReplicaLog {
   async #reopen(log: StoredLog, listener: LogListener): Promise<void> {
     // A file that is removed while the directory is being read would look like corruption.
     await this.#runningTask;
+    await this.#abortWriters();
     await log.close().catch(() => undefined);
     while (!this.#isClosed) {
       try {
@@ -240,13 +297,12 @@ function checkVoters(stored: SeatList | undefined, configured: readonly NodeId[]
   throw new GraftError('INVALID_CLUSTER', `${text}: ${advice}`);
 }
 
-/** Reads the snapshot, the terms of all entries, and the configurations in them. */
-export async function readContent(stored: StoredLog): Promise<LogContent> {
+/** Reads the terms of all entries, and the configurations in them and in the log's newest snapshot. */
+export async function readContent(stored: StoredLog, snapshot: SnapshotReader | undefined): Promise<LogContent> {
   if (isUnfinishedRestore(stored)) {
     const text = 'the log is that of a restore which was interrupted, and has no state';
     throw new GraftError('LOG_CORRUPT', `${text}: run graft snapshot restore, or restoreSnapshot(), again`);
   }
-  const snapshot = await stored.readSnapshot();
   const positions: LogPosition[] = [];
   const inLog: ConfigurationEntry[] = [];
   let last: LogPosition = { term: 0, index: stored.firstIndex - 1 };
@@ -261,8 +317,8 @@ export async function readContent(stored: StoredLog): Promise<LogContent> {
   }
   if (last.term !== 0) positions.push(last);
   const { hardState, storageId, voters, nextIndex } = stored;
-  const log = openLog({ snapshot, positions, nextIndex });
-  const [snapshotIndex, snapshotVoters] = [snapshot?.index ?? 0, snapshot && votersIn(snapshot.state)];
+  const log = openLog({ snapshot: snapshot && { term: snapshot.term, index: snapshot.index }, positions, nextIndex });
+  const [snapshotIndex, snapshotVoters] = [snapshot?.index ?? 0, snapshot && (await votersIn(snapshot.read()))];
   const votersInLog = log.isRestarted ? [] : inLog;
   return { storageId, hardState, log, snapshot, snapshotIndex, voters, snapshotVoters, votersInLog };
 }

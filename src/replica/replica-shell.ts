@@ -24,7 +24,9 @@ import { Reads } from './reads.js';
 import { ReplicaChannel } from './replica-channel.js';
 import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './replica-log.js';
 import { ReplicatedState } from './replicated-state.js';
-import { SnapshotReceiver, SnapshotSender, SnapshotTaker } from './snapshots.js';
+import { SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotSender } from './snapshot-sender.js';
+import { restoreFrom, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
 
 /** A pending write that includes term and vote. */
 interface HardStateWrite {
@@ -55,7 +57,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
   readonly #channel: ReplicaChannel;
-  readonly #state: ReplicatedState<Command, Result>;
+  readonly #restoring: Pick<SnapshotDeps, 'clock' | 'queue' | 'state'>;
   readonly #comparison: ReplicaComparison;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
@@ -149,7 +151,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.members = new MemberRequests({ ...deps, rpc });
     this.#log = log;
     this.#channel = channel;
-    this.#state = state;
+    this.#restoring = deps;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
     this.#comparison = new ReplicaComparison({ ...deps, onFailure }, options.compareChecksums);
@@ -159,9 +161,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       comparison: this.#comparison,
       forward: options.forward,
     });
-    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes);
-    this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotSender = new SnapshotSender(deps);
+    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
+    this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.delay.adviseReplica();
     this.onFailure((error) => {
@@ -395,8 +397,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   #restore({ snapshot }: LogContent): void {
-    if (snapshot !== undefined)
-      void this.queue.replace(snapshot.index, () => this.#state.restore(snapshot.state, snapshot.index));
+    if (snapshot !== undefined) void restoreFrom(this.#restoring, snapshot);
   }
 
   // ---------------------------------------------------------------- shutdown
@@ -446,6 +447,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       new GraftError('NODE_CLOSED', `replica ${this.settings.id} closed before it had the newest entries`),
     );
     this.#snapshotSender.close();
+    this.#snapshotReceiver.close();
     return this.#channel.close();
   }
 }

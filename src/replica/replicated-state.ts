@@ -5,16 +5,11 @@ import { commandIndexAfter, isRecoveryEntry } from '../core/raft/recovery.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
-import {
-  decodeCommandBatch,
-  decodeStateHeader,
-  encodeStateHeader,
-  machineVersionIn,
-  splitChunks,
-} from '../wire/replica/codec.js';
+import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersionIn } from '../wire/replica/codec.js';
 import { Checksums } from './checksums.js';
+import { captureChunks, restoreChunks } from './machine-snapshots.js';
 import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
-import { describeRefused, isThenable, tagOf, toBytes } from './state-machine.js';
+import { describeRefused, isThenable } from './state-machine.js';
 
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }
@@ -128,33 +123,33 @@ export class ReplicatedState<Command, Result> {
       outcomes: this.checksums.outcomes,
     };
     const chunks = captureChunks(this.#machine);
-    return (function* () {
-      yield encodeStateHeader(header);
-      yield* chunks;
-    })();
+    return {
+      *[Symbol.iterator]() {
+        yield encodeStateHeader(header);
+        yield* chunks;
+      },
+    };
+  }
+
+  /** Whether the result of {@link capture} can be iterated more than once. */
+  get isCaptureRepeatable(): boolean {
+    return this.#machine.snapshotIsRepeatable === true;
   }
 
   /**
-   * Replaces the state by one that was captured after the entry `index`. Returns and throws as {@link restoreChunks} does.
-   * @throws GraftError `MACHINE_TOO_OLD`, before anything has changed.
+   * Replaces the state by one that was captured after the entry `index`. It must not be touched until that has ended.
+   * @throws GraftError `MACHINE_TOO_OLD`, before anything has changed; `STATE_MACHINE_FAILED`; the error of `chunks`.
    */
-  restore(state: Uint8Array, index: LogIndex = 0): Promise<unknown> | undefined {
-    const chunks = splitChunks(state);
-    const {
-      timeMs,
-      commandIndex,
-      recentProposals,
-      voters,
-      machineVersion = 1,
-      outcomes,
-    } = decodeStateHeader(chunks.next().value ?? new Uint8Array());
-    this.requireVersion(machineVersion, `the snapshot of entry ${index}`);
-    this.checksums.restore(outcomes, index);
-    this.#timeMs = timeMs;
-    this.#commandIndex = commandIndex;
-    this.#voters = voters;
-    this.#recent = new RecentProposals(recentProposals);
-    return restoreChunks(this.#machine, chunks, this.#context());
+  async restore(chunks: AsyncGenerator<Uint8Array>, index: LogIndex = 0): Promise<void> {
+    const first = await chunks.next();
+    const header = decodeStateHeader(first.done === true ? new Uint8Array() : first.value);
+    this.requireVersion(header.machineVersion ?? 1, `the snapshot of entry ${index}`);
+    this.checksums.restore(header.outcomes, index);
+    this.#timeMs = header.timeMs;
+    this.#commandIndex = header.commandIndex;
+    this.#voters = header.voters;
+    this.#recent = new RecentProposals(header.recentProposals);
+    await restoreChunks(this.#machine, chunks, this.#context());
   }
 
   /** Puts a version into effect. @throws GraftError `MACHINE_TOO_OLD`. */
@@ -231,84 +226,4 @@ function read<T>(codec: Pick<CommandCodec<T>, 'decode'>, bytes: Uint8Array, inde
 function refuse(result: PromiseLike<unknown>): never {
   const text = `apply() of the state machine has returned ${describeRefused(result)}: it has to be done when it returns`;
   throw new GraftError('INVALID_OPTION', `${text}. Wait for what it needs before propose()`);
-}
-
-// Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
-// wrong would lose acknowledged commands for good (docs/internals/replication.md, rule 28, snapshots).
-
-type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore' | 'restoreStream'>;
-
-const SNAPSHOT_ADVICE = 'No snapshot was written, and the log grows until one is';
-
-/**
- * Captures the current state. The chunks after the first are encoded lazily.
- * @throws GraftError `STATE_MACHINE_FAILED`, now or during iteration.
- */
-function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
-  const returned: unknown = inSnapshot(() => machine.snapshot());
-  if (!isIterable(returned) || ArrayBuffer.isView(returned)) {
-    throw unusable(
-      `returned ${describeRefused(returned)}: return an array of Uint8Array, or yield them, without await`,
-    );
-  }
-  // Later commands may append to an array that is part of the state.
-  const chunks = inSnapshot(() => (Array.isArray(returned) ? [...returned] : returned)[Symbol.iterator]());
-  // A generator starts running with this call. Any later, it would capture a later state.
-  const first = nextChunk(chunks);
-  return (function* () {
-    for (let chunk = first; chunk !== undefined; chunk = nextChunk(chunks)) yield chunk;
-  })();
-}
-
-/**
- * Replaces the state. Returns a promise if `restore()` does: the state must not be touched before that resolves.
- * @throws GraftError `STATE_MACHINE_FAILED`, also as the rejection of that promise.
- */
-function restoreChunks(
-  machine: Snapshotting,
-  chunks: Iterable<Uint8Array>,
-  entry: Entry,
-): Promise<unknown> | undefined {
-  const fail = (cause: unknown): never => {
-    const text = `restore() of the state machine failed: ${causeText(cause)}`;
-    const advice = 'The snapshot is kept: start a version that can read it';
-    throw new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}`, { cause });
-  };
-  try {
-    const stream = async function* () {
-      yield* chunks;
-    };
-    const returned: unknown =
-      machine.restoreStream === undefined ? machine.restore(chunks) : machine.restoreStream(stream(), entry);
-    if (tagOf(returned).endsWith('Generator')) throw new TypeError('it is a generator, so its body never runs');
-    return isThenable(returned) ? Promise.resolve(returned).catch(fail) : undefined;
-  } catch (cause) {
-    return fail(cause);
-  }
-}
-
-/** Returns a copy of the next chunk, since a generator may fill the same buffer again. */
-function nextChunk(chunks: Iterator<unknown>): Uint8Array | undefined {
-  const { done, value } = inSnapshot(() => chunks.next());
-  if (done) return undefined;
-  const bytes = toBytes(value);
-  if (bytes !== undefined) return new Uint8Array(bytes);
-  throw unusable(`gave ${describeRefused(value)} as a chunk: give a Uint8Array, for example from TextEncoder`);
-}
-
-function inSnapshot<T>(call: () => T): T {
-  try {
-    return call();
-  } catch (cause) {
-    const text = `snapshot() of the state machine failed: ${causeText(cause)}. ${SNAPSHOT_ADVICE}`;
-    throw new GraftError('STATE_MACHINE_FAILED', text, { cause });
-  }
-}
-
-function unusable(what: string): GraftError {
-  return new GraftError('STATE_MACHINE_FAILED', `snapshot() of the state machine ${what}. ${SNAPSHOT_ADVICE}`);
-}
-
-function isIterable(value: unknown): value is Iterable<unknown> {
-  return typeof value === 'object' && value !== null && typeof Reflect.get(value, Symbol.iterator) === 'function';
 }

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Observation } from '../../src/cli/dashboard/observation.js';
 import { membersOf, roleText } from '../../src/cli/dashboard/page/members.js';
-import { changeText } from '../../src/cli/text/cluster-text.js';
+import { changeText, memberLines } from '../../src/cli/text/cluster-text.js';
 import { changesBetween } from '../../src/client/cluster-status.js';
 import { following, leading, statusOf } from '../cli/dashboard/reports.js';
 
@@ -62,4 +62,10 @@ test('the dashboard shows each role, and the lag that the leader reports', () =>
     ['staging', 7],
     ['learner', 0],
   ]);
+});
+
+test('the list of members shows how much of a snapshot has arrived', () => {
+  const members = [{ id: 'c', role: 'staging', entriesBehind: 7, snapshot: { bytes: 450, totalBytes: 1_000 } }];
+  const lines = memberLines({ cluster: 'flags', leader: 'a', members }, { paint: (_style, text) => text });
+  expect(lines.at(-1)).toContain('7 (snapshot 45%)');
 });

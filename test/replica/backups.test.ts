@@ -2,9 +2,8 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { Backups } from '../../src/replica/backups.js';
 import type { BackupProgress, SnapshotStream } from '../../src/replica/index.js';
-import { decodeSnapshotFile } from '../../src/storage/segments/snapshot-format.js';
-import { splitChunks } from '../../src/wire/replica/codec.js';
-import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
+import { decodeSnapshotFile, splitChunks } from '../support/snapshot-files.js';
+import { SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.js';
 import { SimulatedMaps } from './map/simulated-maps.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -15,7 +14,6 @@ async function chunksIn(stream: SnapshotStream): Promise<string[]> {
   for await (const part of stream) parts.push(part);
   const bytes = Buffer.concat(parts);
   const file = decodeSnapshotFile(bytes);
-  if (file.kind !== 'intact') throw new Error(file.reason);
   expect([bytes.length, file.snapshot.index, file.snapshot.term]).toEqual([stream.bytes, stream.index, stream.term]);
   return [...splitChunks(file.snapshot.state)].slice(1).map((chunk) => Buffer.from(chunk).toString());
 }
@@ -92,4 +90,42 @@ test('a third concurrent backup, a wrong option and a closed replica are refused
   await expect(replica.snapshot({ stale: 'yes' })).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   await world.settled(replica.close());
   await expect(replica.snapshot()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
+});
+
+/** Starts replicas whose snapshots have 40 chunks of 100 kB, which `chunkAt` encodes lazily. */
+async function withLazyChunks(snapshotIsRepeatable: boolean, chunkAt: (at: number) => Uint8Array) {
+  const chunks = {
+    *[Symbol.iterator]() {
+      for (let at = 0; at < 40; at++) yield chunkAt(at);
+    },
+  };
+  const machine = () => Object.assign(new Tally(), { snapshotIsRepeatable, snapshot: () => chunks });
+  const world = await SimulatedReplicas.start({}, 2, machine);
+  return await world.settled(world.leader.replica.snapshot());
+}
+
+test.each([
+  ['a repeatable snapshot is encoded again while the backup is read, so no copy is held', true, [43, 80]],
+  ['any other snapshot is iterated only once', false, [40, 40]],
+])('%s', async (_claim, isRepeatable, expected) => {
+  let encoded = 0;
+  const stream = await withLazyChunks(isRepeatable, (at) => {
+    encoded += 1;
+    return new Uint8Array(100_000).fill(at);
+  });
+  const parts = stream[Symbol.asyncIterator]();
+  await parts.next();
+  const atFirstPart = encoded;
+  while (!(await parts.next()).done);
+  expect([atFirstPart, encoded]).toEqual(expected);
+  expect(await chunksIn(stream)).toHaveLength(40);
+});
+
+test('a backup fails before its end if a snapshot that claims to be repeatable is not', async () => {
+  let encoded = 0;
+  const stream = await withLazyChunks(true, () => new Uint8Array(100_000).fill(encoded++));
+  await expect(chunksIn(stream)).rejects.toMatchObject({
+    code: 'STATE_MACHINE_FAILED',
+    message: expect.stringContaining('remove snapshotIsRepeatable'),
+  });
 });

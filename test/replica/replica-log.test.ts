@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
+import { readWholeSnapshot, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
 import { SimulatedLogStorage, type SimulatedLogStorageOptions } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { seededRng } from '../../src/testing/random.js';
@@ -36,8 +37,8 @@ test('a log rejects voters other than its own', async () => {
 test('a snapshot from the leader that comes while a replica writes one of its own spoils neither', async () => {
   const { log } = await openLog(newStorage());
   const snapshots = [7, 9].map((index) => ({ term: 1, index, state: new Uint8Array(100_000).fill(index) }));
-  await Promise.all(snapshots.map((snapshot) => log.saveSnapshot(snapshot)));
-  const found = await log.readSnapshot();
+  await Promise.all(snapshots.map((snapshot) => writeSnapshot(log.snapshots, snapshot, [snapshot.state])));
+  const found = await readWholeSnapshot(log.snapshots);
   expect(found?.index).toBe(9);
   expect(found?.state.length === 100_000 && found.state.every((byte) => byte === 9)).toBe(true);
   await log.close();
@@ -54,7 +55,7 @@ test('a log that closes keeps its directory until a snapshot that is being writt
   });
   const { log } = await openLog(storage);
   isHeld = true;
-  const saved = log.saveSnapshot({ term: 1, index: 7, state: new Uint8Array(10) });
+  const saved = writeSnapshot(log.snapshots, { term: 1, index: 7 }, [new Uint8Array(10)]);
   await vi.waitUntil(() => rename !== undefined, { timeout: 30_000 });
   let hasEnded = false;
   const ended = log.close().then(() => {
@@ -98,4 +99,18 @@ test('after a failed write, a log is not read again while an old segment is bein
   await dropped;
   await vi.waitUntil(() => log.durableTerm === 5, { timeout: 30_000 });
   await log.close();
+});
+
+test('a log that closes discards an unfinished snapshot, and ends the reading of a finished one', async () => {
+  const storage = newStorage();
+  const { log } = await openLog(storage);
+  await writeSnapshot(log.snapshots, { term: 1, index: 7 }, [new Uint8Array(10)]);
+  const reader = await log.snapshots.open();
+  const writer = await log.snapshots.create({ term: 1, index: 9 });
+  await writer.write(new Uint8Array(50_000));
+  expect(storage.disk.read('/snapshot.tmp')).not.toHaveLength(0);
+  await log.close();
+  expect(storage.disk.read('/snapshot.tmp')).toHaveLength(0);
+  await expect(writer.commit()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
+  await expect(reader.read()[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
 });

@@ -2,7 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../src/replica/json-codec.js';
 import { type ProposalOutcome, ReplicatedState } from '../../src/replica/replicated-state.js';
 import type { StateMachine } from '../../src/replica/state-machine.js';
-import { encodeCommandBatches, joinChunks } from '../../src/wire/replica/codec.js';
+import { encodeCommandBatches } from '../../src/wire/replica/codec.js';
+import { streamOf } from '../support/snapshot-files.js';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */
 class Sum implements StateMachine<number, number> {
@@ -76,14 +77,14 @@ test('an apply that is asynchronous is refused, and its rejection ends no proces
   expect(unheard).toEqual([]);
 });
 
-test('a snapshot that a generator writes has the state of the moment when it was captured', () => {
+test('a snapshot that a generator writes has the state of the moment when it was captured', async () => {
   const machine = new Sum();
   const state = stateOf(machine);
   applyEntry(state, 1, [1]);
   const captured = state.capture();
   applyEntry(state, 2, [2]);
   expect(machine.sum).toBe(3);
-  state.restore(joinChunks([...captured]));
+  await state.restore(streamOf(captured));
   expect(machine.sum).toBe(1);
 });
 

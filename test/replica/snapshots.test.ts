@@ -3,20 +3,28 @@ import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
-import { SnapshotReceiver, SnapshotSender, SnapshotTaker } from '../../src/replica/snapshots.js';
+import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
+import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
+import { SnapshotTaker } from '../../src/replica/snapshots.js';
+import { snapshotStreamsOf } from '../../src/storage/segments/snapshot-streams.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
-import { encodeStateHeader, joinChunks } from '../../src/wire/replica/codec.js';
+import { encodeStateHeader } from '../../src/wire/replica/codec.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
+import { joinChunks } from '../support/snapshot-files.js';
 
 const nothing = (): undefined => undefined;
+const NOBODY_BEHIND = { neededAfter: () => Number.POSITIVE_INFINITY };
 const HEADER = encodeStateHeader({ timeMs: 0, commandIndex: 0, recentProposals: [], voters: undefined });
 
 /** Stand-ins for the rest of a replica in term 2. */
 function depsOf(id: typeof A, clock: SimulatedClock) {
   return {
     clock,
-    group: { elector: { term: 2, settings: { id } }, replicator: { commitIndex: 0, termOf: () => 1 } },
+    group: {
+      elector: { term: 2, settings: { id } },
+      replicator: { commitIndex: 0, termOf: () => 1, progressOf: () => ({}) },
+    },
     loop: { post: nothing },
     channel: { send: nothing },
     queue: { applied: 7, replace: async () => undefined, betweenEntries: async (action: () => unknown) => action() },
@@ -73,7 +81,11 @@ test.each([
     return clock.afterPendingInput(callback);
   };
   const slowClock = { nowMs: () => spentMs, afterPendingInput };
-  const taker = new SnapshotTaker({ ...depsOf(B, clock), log, state: { capture }, clock: slowClock }, 1_000);
+  const taker = new SnapshotTaker(
+    { ...depsOf(B, clock), log, state: { capture }, clock: slowClock },
+    1_000,
+    NOBODY_BEHIND,
+  );
   await Promise.all([taker.take(), clock.advance(1)]);
   expect(turnsMs).toEqual(Array.from({ length: 100 / longestMs }, (_, at) => (at + 1) * longestMs));
   expect(log.snapshot?.index).toBe(7);
@@ -82,6 +94,7 @@ test.each([
 test('a snapshot that cannot be saved is not sent again for ten seconds', async () => {
   const clock = new SimulatedClock();
   const state = joinChunks([HEADER, new Uint8Array(5_000_000)]);
+  const readSnapshot = async () => ({ term: 1, index: 9, state });
   let isDiskFull = true;
   let installed = 0;
   let sentBytes = 0;
@@ -91,7 +104,10 @@ test('a snapshot that cannot be saved is not sent again for ten seconds', async 
     loop: { post: () => installed++ },
     log: {
       durableTerm: 2,
-      saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
+      snapshots: snapshotStreamsOf({
+        saveSnapshot: async () => (isDiskFull ? Promise.reject(new Error('disk full')) : undefined),
+        readSnapshot,
+      }),
     },
   });
   const send = (_to: unknown, part: SnapshotPart): void => {
@@ -101,9 +117,11 @@ test('a snapshot that cannot be saved is not sent again for ten seconds', async 
   const sender = new SnapshotSender({
     ...depsOf(A, clock),
     channel: { send, maxDataBytes: 1_000_000 },
-    log: { readSnapshot: async () => ({ term: 1, index: 9, state }) },
+    log: { snapshots: snapshotStreamsOf({ readSnapshot }) },
     // A leader tries again as soon as it finds that the follower still lacks entries.
-    loop: { post: ({ index }: { index?: number }) => index ?? clock.setTimer(100, () => void sender.begin(B)) },
+    loop: {
+      post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
+    },
   });
   await sender.begin(B);
   await clock.advance(9_900);
@@ -112,4 +130,18 @@ test('a snapshot that cannot be saved is not sent again for ten seconds', async 
   isDiskFull = false;
   await clock.advance(2_000);
   expect(installed).toBe(1);
+});
+
+test.each([
+  ['the log is kept for a follower that is catching up', 8_000, 3],
+  ['but not beyond eight times snapshotAfterBytes', 8_001, 5],
+])('%s', async (_claim, diskBytes, upTo) => {
+  const dropped: number[] = [];
+  const log = {
+    ...{ diskBytes, snapshot: { index: 5, bytes: 10 }, dropPrefix: async (index: number) => dropped.push(index) },
+    snapshots: snapshotStreamsOf({ saveSnapshot: async () => undefined }),
+  };
+  const deps = { ...depsOf(A, new SimulatedClock()), log, state: { capture: () => [HEADER] } };
+  await new SnapshotTaker(deps, 1_000, { neededAfter: () => 3 }).take();
+  expect(dropped).toEqual([upTo]);
 });

@@ -1,3 +1,4 @@
+import type { ReplicaMember } from '../../base/states.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';
@@ -64,8 +65,14 @@ function replicaCells({ id, replica }: NodeReport, { members }: ClusterStatus, t
   if (replica === undefined) return [];
   const { counts, commitIndex, appliedIndex, role = '' } = replica;
   const no = role === 'learner' || role === 'removed' ? 'no' : terminal.paint('red', 'no');
-  const behind = members?.find((member) => member.id === id)?.entriesBehind ?? '';
-  return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), role, String(behind)];
+  const behind = behindText(members?.find((member) => member.id === id) ?? {});
+  return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), role, behind];
+}
+
+function behindText({ entriesBehind, snapshot }: Partial<Pick<ReplicaMember, 'entriesBehind' | 'snapshot'>>): string {
+  if (snapshot === undefined) return String(entriesBehind ?? '');
+  const percent = Math.floor((100 * snapshot.bytes) / Math.max(1, snapshot.totalBytes));
+  return `${entriesBehind ?? ''} (snapshot ${percent}%)`.trimStart();
 }
 
 /** Renders the members of a cluster of replicas for the terminal. */
@@ -76,7 +83,7 @@ export function memberLines(status: ClusterStatus, terminal: Terminal): readonly
       ? terminal.paint('red', 'nobody leads, so this list may be out of date')
       : terminal.paint('green', `${leader} leads`);
   const headings = ['', 'id', 'role', 'active', 'last heard', 'behind', 'address'];
-  const rows = members.map(({ id, role, isLeader, isActive, lastHeardMs, entriesBehind, address }) => [
+  const rows = members.map(({ id, role, isLeader, isActive, lastHeardMs, entriesBehind, snapshot, address }) => [
     isLeader ? terminal.paint('green', '●') : role === 'voter' ? '○' : '◌',
     id,
     role,
@@ -84,7 +91,7 @@ export function memberLines(status: ClusterStatus, terminal: Terminal): readonly
     isLeader || lastHeardMs === undefined
       ? ''
       : `${lastHeardMs < 10_000 ? brief(lastHeardMs) : elapsed(lastHeardMs)} ago`,
-    String(entriesBehind ?? ''),
+    behindText({ entriesBehind, snapshot }),
     address ?? '',
   ]);
   const dimmed = headings.map((heading) => terminal.paint('dim', heading));

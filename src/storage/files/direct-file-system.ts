@@ -101,16 +101,16 @@ function withDirectWrites(file: LogFileHandle, { direct, memory, write }: Direct
 
 /** Lends the page-aligned memory that a direct write needs. */
 class AlignedMemory {
-  #spare: Uint8Array | undefined;
+  /** At most as many as writes were in flight at once: one of a segment, and one of a snapshot. */
+  readonly #spares: Uint8Array[] = [];
 
   take(): Uint8Array {
-    const spare = this.#spare;
-    this.#spare = undefined;
+    const spare = this.#spares.pop();
     // V8 gives a resizable buffer pages of its own. Other buffers are not aligned.
     return spare ?? new Uint8Array(new ArrayBuffer(MAX_WRITE_BYTES, { maxByteLength: MAX_WRITE_BYTES }));
   }
 
   giveBack(memory: Uint8Array): void {
-    this.#spare = memory;
+    this.#spares.push(memory);
   }
 }

@@ -19,25 +19,49 @@ export interface Replacement {
  * @returns the new file, open for writing.
  */
 export async function replaceFile(fs: LogFileSystem, replacement: Replacement): Promise<LogFileHandle> {
-  const { file, temporaryFile, directory, bytes } = replacement;
+  const { temporaryFile, bytes } = replacement;
   let handle: LogFileHandle | undefined;
   try {
-    handle = await fs.open(temporaryFile, 'w', LOG_FILE_MODE);
-    // The mode passed to open is reduced by the umask.
-    await handle.chmod(LOG_FILE_MODE);
+    handle = await createFile(fs, temporaryFile);
     await handle.writeFile(bytes);
-    // Sync first: a file system may reorder the write and the rename, leaving the new name on an empty file.
-    await handle.sync();
-    await fs.rename(temporaryFile, file);
-    // Until the directory is synced, a power cut can bring back the old file and lose a vote that others have seen.
-    await directory.sync();
+    await publishFile(fs, handle, replacement);
     return handle;
   } catch (error) {
-    // Report the first error. A leftover file is harmless.
-    await handle?.close().catch(() => undefined);
-    await fs.rm(temporaryFile, { force: true }).catch(() => undefined);
+    await discardFile(fs, handle, temporaryFile);
     throw error;
   }
+}
+
+/** Creates an empty file, or empties an existing one. */
+export async function createFile(fs: LogFileSystem, path: string): Promise<LogFileHandle> {
+  const handle = await fs.open(path, 'w', LOG_FILE_MODE);
+  try {
+    // The mode passed to open is reduced by the umask.
+    await handle.chmod(LOG_FILE_MODE);
+    return handle;
+  } catch (error) {
+    await handle.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Gives a temporary file its final name, and resolves once content and name are durable. */
+export async function publishFile(
+  fs: LogFileSystem,
+  handle: LogFileHandle,
+  { file, temporaryFile, directory }: Omit<Replacement, 'bytes'>,
+): Promise<void> {
+  // Sync first: a file system may reorder the write and the rename, leaving the new name on an empty file.
+  await handle.sync();
+  await fs.rename(temporaryFile, file);
+  // Until the directory is synced, a power cut can bring back the old file and lose a vote that others have seen.
+  await directory.sync();
+}
+
+/** Closes and removes a temporary file. Never rejects, so that the first error is reported. A leftover file is harmless. */
+export async function discardFile(fs: LogFileSystem, handle: LogFileHandle | undefined, path: string): Promise<void> {
+  await handle?.close().catch(() => undefined);
+  await fs.rm(path, { force: true }).catch(() => undefined);
 }
 
 /** Bytes to write, and their offset in a file. */

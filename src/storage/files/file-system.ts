@@ -22,11 +22,13 @@ export interface SegmentFileSystem extends LogFileSystem {
 export interface LogFileHandle {
   chmod(mode: number): Promise<void>;
   readFile(): Promise<Uint8Array>;
+  /** Reads a range, also after the file has been removed; returns fewer bytes if the file ends first. */
+  readAt(range: ByteRange): Promise<Uint8Array>;
   /** Writes from the beginning. The file is empty. */
   writeFile(bytes: Uint8Array): Promise<void>;
   /**
-   * Overwrites existing bytes, and resolves once the new ones are durable. After a rejection, any part of them may be
-   * on disk, even if all of them can be read back.
+   * Writes at a position up to the end of the file, and resolves once the bytes are durable. After a rejection, any part
+   * of them may be on disk, even if all of them can be read back.
    */
   overwrite(bytes: Uint8Array, position: number): Promise<void>;
   sync(): Promise<void>;

@@ -2,7 +2,7 @@ import { constants, statSync } from 'node:fs';
 import nodeFs, { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isError } from '../../base/errors.js';
-import type { LogFileHandle, SegmentFileSystem } from './file-system.js';
+import type { ByteRange, LogFileHandle, SegmentFileSystem } from './file-system.js';
 import { errnoOf } from './file-system.js';
 
 /**
@@ -19,8 +19,9 @@ export const LOCAL_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** The part of Node's `FileHandle` that is used. */
-export interface NodeFile extends Omit<LogFileHandle, 'overwrite'> {
+export interface NodeFile extends Omit<LogFileHandle, 'overwrite' | 'readAt'> {
   readonly fd: number;
+  read(into: Uint8Array, from: number, length: number, position: number): Promise<{ readonly bytesRead: number }>;
   /** May write fewer bytes than requested. */
   write(bytes: Uint8Array, from: number, length: number, position: number): Promise<{ readonly bytesWritten: number }>;
   datasync(): Promise<void>;
@@ -69,12 +70,13 @@ export function nodeFileSystem(
       return {
         chmod: (to) => file.chmod(to),
         readFile: () => file.readFile(),
+        readAt: (range) => readRange(file, range),
         writeFile: (bytes) => file.writeFile(bytes),
         async overwrite(bytes, position) {
           const { length } = bytes;
           const { bytesWritten } = await file.write(bytes, 0, length, position);
           if (bytesWritten !== length) throw new Error(`${bytesWritten} of ${length} bytes could be written`);
-          // The file's length and blocks are unchanged, so only the data has to be synced.
+          // This syncs the file's length too, if it has changed, but no timestamps.
           if (!isSynchronous) await file.datasync();
         },
         sync: () => file.sync(),
@@ -82,11 +84,10 @@ export function nodeFileSystem(
         close: () => file.close(),
       };
     },
-    async readAt(path, { position, length }) {
+    async readAt(path, range) {
       const file = await nodeFs.open(path, 'r');
       try {
-        const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
-        return buffer.subarray(0, bytesRead);
+        return await readRange(file, range);
       } finally {
         await file.close();
       }
@@ -99,6 +100,17 @@ export function nodeFileSystem(
     stat: async (path, options) =>
       local.has(dirname(path)) ? statSync(path, options) : await nodeFs.stat(path, options),
   };
+}
+
+export async function readRange(file: Pick<NodeFile, 'read'>, { position, length }: ByteRange): Promise<Uint8Array> {
+  const bytes = Buffer.alloc(length);
+  let filled = 0;
+  while (filled < length) {
+    const { bytesRead } = await file.read(bytes, filled, length - filled, position + filled);
+    if (bytesRead === 0) break;
+    filled += bytesRead;
+  }
+  return bytes.subarray(0, filled);
 }
 
 const { O_RDWR, O_WRONLY, O_CREAT, O_TRUNC, O_DSYNC } = constants;

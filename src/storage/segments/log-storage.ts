@@ -1,11 +1,57 @@
 import type { GraftError } from '../../base/errors.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
 import type { SeatList, StorageId } from '../../core/membership/seats.js';
-import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../../core/replication/log.js';
+import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 
 /** Describes a {@link LogSnapshot} without its state. */
 export interface SnapshotPlace extends Omit<LogSnapshot, 'state'> {
   readonly bytes: number;
+}
+
+/** Stores snapshots piece by piece. They are the same snapshots as those of `saveSnapshot` and `readSnapshot`. */
+export interface SnapshotStreams {
+  /**
+   * Begins a snapshot that ends at the entry `last`. Two may be unfinished at once, a replica's own and its leader's. Calls
+   * of their writers do not overlap, and all are committed or aborted before the log is closed.
+   * @throws GraftError `LOG_WRITE_FAILED`.
+   */
+  create(last: LogPosition): Promise<SnapshotWriter>;
+
+  /**
+   * Opens the newest snapshot; undefined if there is none.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+   */
+  open(): Promise<SnapshotReader | undefined>;
+}
+
+/** An unfinished snapshot. Nothing of it is visible before {@link commit}, not even after a crash. */
+export interface SnapshotWriter {
+  /**
+   * Appends to the state. Nothing changes the bytes afterwards.
+   * @throws GraftError `LOG_WRITE_FAILED`. The writer is aborted next.
+   */
+  write(bytes: Uint8Array): Promise<void>;
+
+  /**
+   * Makes the snapshot durable, as `saveSnapshot` does. It ends the writer, also if it fails.
+   * @throws GraftError `LOG_WRITE_FAILED`.
+   */
+  commit(): Promise<void>;
+
+  /** Discards what was written. */
+  abort(): Promise<void>;
+}
+
+/** An open snapshot. It stays readable until {@link close}, even if a newer one replaces it or the log is closed. */
+export interface SnapshotReader extends SnapshotPlace {
+  /**
+   * Reads the state from its start, in pieces of any length that nothing changes afterwards. May be called again, and the
+   * iteration may be abandoned. Corruption must be reported before the last byte is given, or it would reach a follower.
+   * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
+   */
+  read(): AsyncIterable<Uint8Array>;
+
+  close(): Promise<void>;
 }
 
 /** The node to which a log belongs. */
@@ -90,6 +136,9 @@ export interface StoredLog {
    * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
    */
   readSnapshot(): Promise<LogSnapshot | undefined>;
+
+  /** If present, a replica uses it instead of the two methods above, and never holds a whole snapshot in memory. */
+  readonly snapshotStreams?: SnapshotStreams | undefined;
 
   /**
    * Allows the log to compact away all entries up to `upTo`, which a durable snapshot covers. It may keep some of them.

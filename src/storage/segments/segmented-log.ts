@@ -7,7 +7,7 @@ import type { BatchFile } from '../wal/batch-file.js';
 import { BATCH_BLOCK_BYTES, blocksOf, ReusedMemory, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter } from './entry-places.js';
-import type { LogOwner, LogPorts, SnapshotPlace, StoredLog } from './log-storage.js';
+import type { LogOwner, LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
 import {
   corruptSegment,
@@ -19,9 +19,10 @@ import {
   segmentPath,
 } from './segments.js';
 import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.js';
+import { readWholeSnapshot, writeSnapshot } from './snapshot-streams.js';
 
 /** The arguments of {@link SegmentedLog.open}. */
-export interface SegmentedLogOptions extends SegmentDirectory, SnapshotDirectory {
+export interface SegmentedLogOptions extends SegmentDirectory, Pick<SnapshotDirectory, 'keepSnapshots'> {
   /** Releases the directory's lock. Called once, after the log has been closed. */
   readonly release: () => Promise<void>;
   /** Reads a monotonic clock, in milliseconds. */
@@ -137,22 +138,18 @@ export class SegmentedLog implements StoredLog {
     return this.#snapshots.newest;
   }
 
+  get snapshotStreams(): SnapshotStreams {
+    return this.#snapshots;
+  }
+
   /** {@inheritDoc StoredLog.saveSnapshot} */
-  async saveSnapshot(snapshot: LogSnapshot): Promise<void> {
-    try {
-      await this.#snapshots.save(snapshot);
-    } catch (error) {
-      throw logFailure('LOG_WRITE_FAILED', `a snapshot in ${this.#options.directory} could not be written`, error);
-    }
+  async saveSnapshot({ state, ...last }: LogSnapshot): Promise<void> {
+    await writeSnapshot(this.#snapshots, last, [state]);
   }
 
   /** {@inheritDoc StoredLog.readSnapshot} */
-  async readSnapshot(): Promise<LogSnapshot | undefined> {
-    try {
-      return await this.#snapshots.read();
-    } catch (error) {
-      throw logFailure('LOG_READ_FAILED', `the snapshot in ${this.#options.directory} could not be read`, error);
-    }
+  readSnapshot(): Promise<LogSnapshot | undefined> {
+    return readWholeSnapshot(this.#snapshots);
   }
 
   /** {@inheritDoc StoredLog.write} */

@@ -1,29 +1,37 @@
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
-import type { LogSnapshot } from '../../core/replication/log.js';
-import { formatOf, votersIn } from '../../wire/replica/codec.js';
-import { replaceFile } from '../files/durable-writes.js';
-import type { LogFileHandle } from '../files/file-system.js';
-import { readIfThere } from '../files/file-system.js';
-import type { SnapshotPlace } from './log-storage.js';
+import type { LogPosition } from '../../core/replication/log.js';
+import { decodeStateHeader, formatOf } from '../../wire/replica/codec.js';
+import { ByteQueue, ChunkSplitter } from '../../wire/replica/state-chunks.js';
+import { createFile, discardFile, publishFile } from '../files/durable-writes.js';
+import { type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
+import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
+import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
 import type { LogDirectory } from './segments.js';
-import { decodeSnapshotFile, encodeSnapshotFile } from './snapshot-format.js';
+import { frameState, type SnapshotDefect, SnapshotFile, StateDigest, type StateFrame } from './snapshot-format.js';
 
 const NAME = /^\d{16}\.snapshot$/;
+const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
+/** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */
+const WRITE_BYTES = 1_048_576;
 
 export interface SnapshotDirectory extends LogDirectory {
   /** How many snapshots to keep. The older ones are only for `restoreSnapshot` (rule 42, backups). Default 1. */
   readonly keepSnapshots?: number | undefined;
+  /** No write of a snapshot is longer than a segment, so that the small snapshots of simulations take several too. */
+  readonly segmentBytes?: number | undefined;
 }
 
 /**
  * The snapshots next to a log's segments (docs/internals/replication.md, rule 28, snapshots). Each file is named after
- * its last index, and gets that name only once it is complete and durable.
+ * its last index, and gets that name only once it is complete, verified and durable.
  */
-export class SnapshotFiles {
+export class SnapshotFiles implements SnapshotStreams {
   readonly #log: SnapshotDirectory;
   /** The open directory of the log. */
   readonly #directory: LogFileHandle;
+  /** The temporary files of the unfinished snapshots. */
+  readonly #unfinished = new Set<string>();
   #newest: SnapshotPlace | undefined;
 
   private constructor(log: SnapshotDirectory, directory: LogFileHandle, newest: SnapshotPlace | undefined) {
@@ -33,56 +41,179 @@ export class SnapshotFiles {
   }
 
   /**
-   * Finds the newest snapshot, and removes surplus ones, which a crash may have left. It never falls back to an older
-   * one, since the entries after that are gone.
+   * Finds and verifies the newest snapshot, and removes surplus and unfinished ones, which a crash may have left. It never
+   * falls back to an older one, since the entries after that are gone.
    * @throws GraftError `LOG_CORRUPT`, or the system's error.
    */
   static async open(log: SnapshotDirectory, directory: LogFileHandle): Promise<SnapshotFiles> {
-    const newest = (await namesIn(log)).at(-1);
-    const snapshot = newest === undefined ? undefined : await read(log, join(log.directory, newest));
-    await removeSurplus(log);
-    return new SnapshotFiles(log, directory, snapshot && placeOf(snapshot));
+    const name = (await namesIn(log, NAME)).at(-1);
+    const newest = name === undefined ? undefined : await verify(log, join(log.directory, name));
+    const files = new SnapshotFiles(log, directory, newest);
+    await files.#removeSurplus();
+    for (const name of await namesIn(log, TEMPORARY_NAME))
+      await discardFile(log.fs, undefined, join(log.directory, name));
+    return files;
   }
 
   get newest(): SnapshotPlace | undefined {
     return this.#newest;
   }
 
-  /** {@inheritDoc StoredLog.readSnapshot} */
-  async read(): Promise<LogSnapshot | undefined> {
-    return this.#newest && (await read(this.#log, this.#path(this.#newest)));
+  /** {@inheritDoc SnapshotStreams.open} */
+  async open(): Promise<SnapshotReader | undefined> {
+    const place = this.#newest;
+    if (place === undefined) return undefined;
+    const unreadable = (error: unknown): GraftError =>
+      logFailure('LOG_READ_FAILED', `the snapshot in ${this.#log.directory} could not be read`, error);
+    try {
+      const { file, handle } = await openFile(this.#log, this.#path(place));
+      return {
+        ...place,
+        async *read() {
+          try {
+            yield* file.read();
+          } catch (error) {
+            throw unreadable(error);
+          }
+        },
+        close: () => handle.close(),
+      };
+    } catch (error) {
+      // A newer snapshot has replaced the file while it was being opened.
+      if (this.#newest !== place) return await this.open();
+      throw unreadable(error);
+    }
   }
 
-  /** Resolves when the snapshot is durable. Rejects with the system's error. */
-  async save(snapshot: LogSnapshot): Promise<void> {
-    const older = this.#newest;
+  /** {@inheritDoc SnapshotStreams.create} */
+  async create(last: LogPosition): Promise<SnapshotWriter> {
+    const { directory } = this.#log;
+    let path = join(directory, 'snapshot.tmp');
+    for (let number = 1; this.#unfinished.has(path); number++) path = join(directory, `snapshot.${number}.tmp`);
+    this.#unfinished.add(path);
+    const file = new UnfinishedFile(this.#log, path, last);
+    const abort = async (): Promise<void> => {
+      await file.discard();
+      this.#unfinished.delete(path);
+    };
+    const unwritable = (error: unknown): never => {
+      throw logFailure('LOG_WRITE_FAILED', `a snapshot in ${directory} could not be written`, error);
+    };
+    return {
+      write: (bytes) => file.append(bytes).catch(unwritable),
+      commit: () => this.#commit(file, last).finally(abort).catch(unwritable),
+      abort,
+    };
+  }
+
+  async #commit(file: UnfinishedFile, last: LogPosition): Promise<void> {
     // A slow snapshot must not replace a newer one that has arrived from the leader in the meantime.
-    if (older !== undefined && older.index >= snapshot.index) return;
-    const { fs, directory, owner } = this.#log;
-    const { term, index, state } = snapshot;
-    const encoding = encodeSnapshotFile({
-      cluster: owner.cluster,
-      version: versionOf(state),
-      term,
-      index,
-      state: [state],
-    });
-    let step = encoding.next();
-    while (step.done !== true) step = encoding.next();
-    const handle = await replaceFile(fs, {
-      file: this.#path(snapshot),
-      temporaryFile: join(directory, 'snapshot.tmp'),
-      directory: this.#directory,
-      bytes: Buffer.concat(step.value),
-    });
-    await handle.close();
-    this.#newest = placeOf(snapshot);
+    if (this.#newest !== undefined && this.#newest.index >= last.index) return;
+    this.#newest = await file.publish(this.#path(last), this.#directory);
     // If this fails, the next snapshot or start removes them.
-    await removeSurplus(this.#log).catch(() => undefined);
+    await this.#removeSurplus().catch(() => undefined);
   }
 
-  #path({ index }: Pick<LogSnapshot, 'index'>): string {
+  async #removeSurplus(): Promise<void> {
+    const { fs, directory, keepSnapshots = 1 } = this.#log;
+    // A commit that failed after its rename may have left a file with a later name than the newest snapshot.
+    const newest = this.#newest && this.#path(this.#newest);
+    for (const name of (await namesIn(this.#log, NAME)).slice(0, -keepSnapshots)) {
+      const path = join(directory, name);
+      if (path !== newest) await fs.rm(path, { force: true });
+    }
+  }
+
+  #path({ index }: LogPosition): string {
     return join(this.#log.directory, `${String(index).padStart(16, '0')}.snapshot`);
+  }
+}
+
+/** A snapshot in a temporary file. The head depends on the whole state, so the first block is written again at the end. */
+class UnfinishedFile {
+  readonly #log: SnapshotDirectory;
+  readonly #path: string;
+  readonly #last: LogPosition;
+  readonly #digest = new StateDigest();
+  readonly #pending = new ByteQueue();
+  /** Set until the state's header, which determines the version, is complete. */
+  #splitter: ChunkSplitter | undefined = new ChunkSplitter();
+  #version: 1 | 2 = 1;
+  #handle: LogFileHandle | undefined;
+  /** Whether there may be a file with the temporary name. */
+  #exists = false;
+  #firstBlock: Uint8Array | undefined;
+  #written = 0;
+
+  constructor(log: SnapshotDirectory, path: string, last: LogPosition) {
+    this.#log = log;
+    this.#path = path;
+    this.#last = last;
+    this.#pending.push(this.#frame().head);
+  }
+
+  async append(bytes: Uint8Array): Promise<void> {
+    const limit = Math.min(WRITE_BYTES, this.#log.segmentBytes ?? WRITE_BYTES);
+    const writeBytes = Math.ceil(limit / BATCH_BLOCK_BYTES) * BATCH_BLOCK_BYTES;
+    // In slices, since the checksum of one very long piece would block the event loop.
+    for (let at = 0; at < bytes.length; at += writeBytes) {
+      this.#add(bytes.subarray(at, at + writeBytes));
+      if (this.#pending.length >= writeBytes) await this.#write(this.#pending.take(writeBytes));
+    }
+  }
+
+  /** Completes the file, and gives it the name `file` once it has been read back and is durable. */
+  async publish(file: string, directory: LogFileHandle): Promise<SnapshotPlace> {
+    const { head, tail } = this.#frame();
+    this.#pending.push(tail);
+    const rest = this.#pending.take(this.#pending.length);
+    const first = this.#firstBlock;
+    (first ?? rest).set(head);
+    const handle = await this.#open();
+    if (rest.length > 0) await this.#write(rest);
+    if (first !== undefined) await handle.overwrite(first, 0);
+    // The entries and the older snapshot are removed next, so this has to be readable.
+    const place = await verify(this.#log, this.#path).catch((cause: unknown) => {
+      throw cause instanceof GraftError ? new Error(`${this.#path} differs from what was written`, { cause }) : cause;
+    });
+    await publishFile(this.#log.fs, handle, { file, temporaryFile: this.#path, directory });
+    this.#exists = false;
+    return place;
+  }
+
+  /** Closes the file, and removes it unless it has been published. Never rejects. */
+  async discard(): Promise<void> {
+    const [handle, exists] = [this.#handle, this.#exists];
+    [this.#handle, this.#exists] = [undefined, false];
+    if (exists) await discardFile(this.#log.fs, handle, this.#path);
+    else await handle?.close().catch(() => undefined);
+  }
+
+  #add(bytes: Uint8Array): void {
+    this.#digest.add(bytes);
+    this.#pending.push(bytes);
+    this.#splitter?.push(bytes);
+    const header = this.#splitter?.next();
+    if (header === undefined) return;
+    this.#splitter = undefined;
+    this.#version = versionOf(header);
+  }
+
+  #frame(): StateFrame {
+    return frameState({ ...this.#last, cluster: this.#log.owner.cluster, version: this.#version }, this.#digest);
+  }
+
+  async #open(): Promise<LogFileHandle> {
+    this.#exists = true;
+    this.#handle ??= await createFile(this.#log.fs, this.#path);
+    return this.#handle;
+  }
+
+  async #write(blocks: Uint8Array): Promise<void> {
+    const handle = await this.#open();
+    await (this.#written === 0 ? handle.writeFile(blocks) : handle.overwrite(blocks, this.#written));
+    this.#firstBlock ??= blocks.slice(0, BATCH_BLOCK_BYTES);
+    this.#written += blocks.length;
   }
 }
 
@@ -92,39 +223,46 @@ export class SnapshotFiles {
  */
 export async function readSnapshotPlaces(log: LogDirectory): Promise<readonly SnapshotPlace[]> {
   const places: SnapshotPlace[] = [];
-  for (const name of await namesIn(log)) places.push(placeOf(await read(log, join(log.directory, name))));
+  for (const name of await namesIn(log, NAME)) places.push(await verify(log, join(log.directory, name)));
   return places;
 }
 
-async function namesIn({ fs, directory }: LogDirectory): Promise<string[]> {
-  return (await fs.readdir(directory)).filter((name) => NAME.test(name)).sort();
+async function namesIn({ fs, directory }: LogDirectory, pattern: RegExp): Promise<string[]> {
+  return (await fs.readdir(directory)).filter((name) => pattern.test(name)).sort();
 }
 
-async function removeSurplus(log: SnapshotDirectory): Promise<void> {
-  const { fs, directory, keepSnapshots = 1 } = log;
-  for (const name of (await namesIn(log)).slice(0, -keepSnapshots)) await fs.rm(join(directory, name), { force: true });
-}
-
-/** A storage takes any bytes as a state, so there may be no header. */
-function versionOf(state: Uint8Array): 1 | 2 {
+/** A storage takes any bytes as a state, so the first chunk may be no header. */
+function versionOf(header: Uint8Array): 1 | 2 {
   try {
-    return formatOf(votersIn(state));
+    return formatOf(decodeStateHeader(header).voters);
   } catch {
     return 1;
   }
 }
 
-function placeOf({ term, index, state }: LogSnapshot): SnapshotPlace {
-  return { term, index, bytes: state.length };
+async function verify(log: LogDirectory, path: string): Promise<SnapshotPlace> {
+  const { file, handle } = await openFile(log, path);
+  await file.verify().finally(() => handle.close());
+  const { cluster } = log.owner;
+  if (file.cluster === cluster) return file.place;
+  throw unusable(path, { kind: 'unknown', reason: `it belongs to cluster ${file.cluster}, not ${cluster}` });
 }
 
-async function read({ fs, owner }: LogDirectory, path: string): Promise<LogSnapshot> {
-  const file = decodeSnapshotFile((await readIfThere(fs, path)) ?? new Uint8Array());
-  if (file.kind === 'corrupt') {
-    const text = `snapshot ${path} is damaged: ${file.reason}. Nothing was changed. Move the directory away, and start the`;
-    throw new GraftError('LOG_CORRUPT', `${text} node with an empty one: it then catches up from the other replicas`);
+async function openFile({ fs }: LogDirectory, path: string): Promise<{ file: SnapshotFile; handle: LogFileHandle }> {
+  const errorFor = (defect: SnapshotDefect): GraftError => unusable(path, defect);
+  const handle = await unlessMissing(fs.open(path, 'r'));
+  if (handle === undefined) throw errorFor({ kind: 'corrupt', reason: 'it has been removed' });
+  try {
+    const size = Number((await handle.stat({ bigint: true })).size);
+    return { file: await SnapshotFile.open({ size, readAt: (range) => handle.readAt(range), errorFor }), handle };
+  } catch (error) {
+    await handle.close().catch(() => undefined);
+    throw error;
   }
-  if (file.kind === 'intact' && file.cluster === owner.cluster) return file.snapshot;
-  const reason = file.kind === 'intact' ? `it belongs to cluster ${file.cluster}, not ${owner.cluster}` : file.reason;
-  throw new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${reason}`);
+}
+
+function unusable(path: string, { kind, reason }: SnapshotDefect): GraftError {
+  if (kind === 'unknown') return new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${reason}`);
+  const text = `snapshot ${path} is damaged: ${reason}. Nothing was changed. Move the directory away, and start the`;
+  return new GraftError('LOG_CORRUPT', `${text} node with an empty one: it then catches up from the other replicas`);
 }

@@ -1,58 +1,202 @@
+import { crc32 } from 'node:zlib';
 import { causeText } from '../../base/errors.js';
-import type { LogPosition, LogSnapshot } from '../../core/replication/log.js';
+import type { LogPosition } from '../../core/replication/log.js';
 import { refuse } from '../../wire/fields.js';
 import { WireReader, WireWriter } from '../../wire/protobuf.js';
 import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../../wire/replica/replica.pb.js';
-import { frameOnlyBatch, readBatches, statedLength } from '../wal/batch-file.js';
+import type { ByteRange } from '../files/file-system.js';
+import {
+  BATCH_BLOCK_BYTES,
+  blocksOf,
+  decodeOnlyHeader,
+  encodeOnlyHeader,
+  HEADER_BYTES,
+  type OnlyBatch,
+} from '../wal/batch-file.js';
+import type { SnapshotPlace } from './log-storage.js';
 
 // The bytes of a snapshot file. A backup has the same format (docs/internals/replication.md, rule 42, backups).
+//
+//   | head: batch header, fields of SnapshotFile, length of the state | state | zeros up to a block boundary |
 
 /** The newest version. A file has the format of the configuration in its state (rule 45, formats). */
 const VERSION = 2;
 /** The protobuf tag of `SnapshotFile.State`. */
 const STATE_TAG = 42;
+/** The tag of a field that readers skip as unknown. */
+const PADDING_TAG = 50;
+/** The tag and the length of the state take this much together with the padding, whatever the length is. */
+const STATE_PREFIX_BYTES = 10;
+const READ_BYTES = 1_048_576;
 
-/** A snapshot whose state is in several pieces, so that a large one need not be copied. */
-export interface SnapshotParts extends LogPosition {
+/** What the head of a file says about its state. */
+export interface SnapshotLabel extends LogPosition {
   readonly cluster: string;
   readonly version: 1 | 2;
-  readonly state: readonly Uint8Array[];
 }
 
-/** Returns the pieces of the file, in order. Yields after each piece that it has added to the checksum. */
-export function encodeSnapshotFile(snapshot: SnapshotParts): Generator<void, readonly Uint8Array[]> {
-  const { cluster, version, term, index, state } = snapshot;
-  const fields = { version, cluster, lastTerm: term, lastIndex: index, state: new Uint8Array() };
-  const writer = writeSnapshotFile(new WireWriter(), fields);
-  writer.tag(STATE_TAG).integer(state.reduce((sum, { length }) => sum + length, 0));
-  return frameOnlyBatch([writer.payload(), ...state]);
-}
+/** The length and the CRC-32 of the pieces of a state so far. */
+export class StateDigest {
+  bytes = 0;
+  checksum = 0;
 
-export type DecodedSnapshotFile =
-  | { readonly kind: 'intact'; readonly cluster: string; readonly snapshot: LogSnapshot }
-  /** The length or the checksum is wrong. */
-  | { readonly kind: 'corrupt'; readonly reason: string }
-  /** The checksum is right, so this is another kind of file, or a newer release has written it. */
-  | { readonly kind: 'unknown'; readonly reason: string };
-
-/** Verifies and decodes a file. The state shares memory with `bytes`. */
-export function decodeSnapshotFile(bytes: Uint8Array): DecodedSnapshotFile {
-  const { batches, corruption } = readBatches(bytes);
-  const payload = batches[0]?.payload;
-  if (payload === undefined || corruption !== undefined) return { kind: 'corrupt', reason: describeCorruption(bytes) };
-  try {
-    const raw = readSnapshotFile(new WireReader(payload));
-    if (raw.version < 1 || raw.version > VERSION) refuse('snapshot', 'Version', raw.version, `at most ${VERSION}`);
-    const { cluster, lastTerm, lastIndex, state } = checkSnapshotFile('snapshot', raw);
-    return { kind: 'intact', cluster, snapshot: { term: lastTerm, index: lastIndex, state } };
-  } catch (cause) {
-    return { kind: 'unknown', reason: causeText(cause) };
+  add(piece: Uint8Array): void {
+    this.bytes += piece.length;
+    this.checksum = continueChecksum(this.checksum, piece);
   }
 }
 
-function describeCorruption(bytes: Uint8Array): string {
-  const stated = statedLength(bytes);
-  if (stated === undefined) return `its ${bytes.length} bytes do not begin with the header of a snapshot`;
-  if (bytes.length < stated) return `it is truncated, and has ${bytes.length} of ${stated} bytes`;
-  return bytes.length > stated ? `it has ${bytes.length} bytes instead of ${stated}` : 'its checksum does not match';
+/** The bytes before and after the state in a file. */
+export interface StateFrame {
+  readonly head: Uint8Array;
+  readonly tail: Uint8Array;
+}
+
+/** The length of the head does not depend on the state or the version. */
+export function frameState(
+  { cluster, version, term, index }: SnapshotLabel,
+  state: Pick<StateDigest, 'bytes' | 'checksum'>,
+): StateFrame {
+  const prefix = new WireWriter().tag(STATE_TAG).integer(state.bytes).payload();
+  const padding = new Uint8Array(STATE_PREFIX_BYTES - prefix.length);
+  const file = { version, cluster, lastTerm: term, lastIndex: index, state: new Uint8Array() };
+  const writer = writeSnapshotFile(new WireWriter(), file);
+  writer.tag(PADDING_TAG).bytes(padding);
+  const fields = Buffer.concat([writer.payload(), prefix]);
+  const length = fields.length + state.bytes;
+  const header = encodeOnlyHeader(length, (seed) => combineChecksums(crc32(fields, seed), state));
+  const tail = new Uint8Array(blocksOf(length) * BATCH_BLOCK_BYTES - HEADER_BYTES - length);
+  return { head: Buffer.concat([header, fields]), tail };
+}
+
+function continueChecksum(checksum: number, piece: Uint8Array): number {
+  // zlib resets the checksum when it is given no buffer.
+  return piece.length === 0 ? checksum : crc32(piece, checksum);
+}
+
+/** The generator polynomial of CRC-32. The highest bit is the coefficient of x^0, as in all polynomials below. */
+const POLYNOMIAL = 0xed_b8_83_20;
+const X_TO_THE_8 = 0x00_80_00_00;
+
+/**
+ * Returns the checksum of two byte strings from that of each, as zlib's `crc32_combine` does, which Node.js does not expose.
+ * The checksum of a file begins with its length, which is known only after the state has been written.
+ */
+function combineChecksums(first: number, second: Pick<StateDigest, 'bytes' | 'checksum'>): number {
+  let shifted = first;
+  let power = X_TO_THE_8;
+  for (let rest = second.bytes; rest > 0; rest = Math.floor(rest / 2)) {
+    if (rest % 2 === 1) shifted = multiply(shifted, power);
+    power = multiply(power, power);
+  }
+  return (shifted ^ second.checksum) >>> 0;
+}
+
+/** Multiplies two polynomials over GF(2), modulo {@link POLYNOMIAL}. */
+function multiply(one: number, other: number): number {
+  let product = 0;
+  let term = other;
+  for (let bit = 31; bit >= 0; bit--) {
+    if ((one >>> bit) & 1) product ^= term;
+    term = term & 1 ? (term >>> 1) ^ POLYNOMIAL : term >>> 1;
+  }
+  return product;
+}
+
+/** Why a file cannot be used. */
+export interface SnapshotDefect {
+  /** `corrupt`: its length or checksum is wrong. `unknown`: it is another kind of file, or a newer release has written it. */
+  readonly kind: 'corrupt' | 'unknown';
+  readonly reason: string;
+}
+
+/** The bytes of a file, and the error for a defect in them. */
+export interface SnapshotSource {
+  readonly size: number;
+  readAt(range: ByteRange): Promise<Uint8Array>;
+  errorFor(defect: SnapshotDefect): Error;
+}
+
+/** A file whose length is right. Its checksum is verified while it is read, so trust nothing in it before that. */
+export class SnapshotFile {
+  readonly cluster: string;
+  readonly place: SnapshotPlace;
+  readonly #source: SnapshotSource;
+  readonly #batch: OnlyBatch;
+
+  private constructor(source: SnapshotSource, batch: OnlyBatch, start: Uint8Array) {
+    const { cluster, ...place } = decodeFields(start.subarray(HEADER_BYTES, HEADER_BYTES + batch.length), batch.length);
+    this.cluster = cluster;
+    this.place = place;
+    this.#source = source;
+    this.#batch = batch;
+  }
+
+  /** Reads the head. Rejects with an error of the source. */
+  static async open(source: SnapshotSource): Promise<SnapshotFile> {
+    const { size } = source;
+    const corrupt = (reason: string): Error => source.errorFor({ kind: 'corrupt', reason });
+    const start = await source.readAt({ position: 0, length: BATCH_BLOCK_BYTES });
+    const batch = decodeOnlyHeader(start);
+    if (batch === undefined) throw corrupt(`its ${size} bytes do not begin with the header of a snapshot`);
+    if (size < batch.fileBytes) throw corrupt(`it is truncated, and has ${size} of ${batch.fileBytes} bytes`);
+    if (size > batch.fileBytes) throw corrupt(`it has ${size} bytes instead of ${batch.fileBytes}`);
+    try {
+      return new SnapshotFile(source, batch, start);
+    } catch (cause) {
+      await verifyPayload(source, batch);
+      throw source.errorFor({ kind: 'unknown', reason: causeText(cause) });
+    }
+  }
+
+  verify(): Promise<void> {
+    return verifyPayload(this.#source, this.#batch);
+  }
+
+  /** {@inheritDoc SnapshotReader.read} */
+  read(): AsyncIterable<Uint8Array> {
+    return readPayload(this.#source, this.#batch, this.#batch.length - this.place.bytes);
+  }
+}
+
+/** Decodes the fields before the state, from the start of a payload of `length` bytes. */
+function decodeFields(start: Uint8Array, length: number): SnapshotPlace & { readonly cluster: string } {
+  const reader = new WireReader(start);
+  let fieldsEnd = 0;
+  let bytes = 0;
+  while (reader.pos < length) {
+    const tag = reader.tag();
+    if (tag === STATE_TAG) {
+      bytes = Number(reader.integer());
+      break;
+    }
+    reader.skipField(tag);
+    fieldsEnd = reader.pos;
+  }
+  const raw = readSnapshotFile(new WireReader(start.subarray(0, fieldsEnd)));
+  if (raw.version < 1 || raw.version > VERSION) refuse('snapshot', 'Version', raw.version, `at most ${VERSION}`);
+  if (reader.pos + bytes !== length) refuse('snapshot', 'the length of State', bytes, `${length - reader.pos}`);
+  const { cluster, lastTerm, lastIndex } = checkSnapshotFile('snapshot', raw);
+  return { cluster, term: lastTerm, index: lastIndex, bytes };
+}
+
+async function verifyPayload(source: SnapshotSource, batch: OnlyBatch): Promise<void> {
+  // All of it is skipped, so one step reads to the end.
+  await readPayload(source, batch, batch.length).next();
+}
+
+/** Yields the payload after its first `skipped` bytes. The last piece is held back unless the checksum is right. */
+async function* readPayload(source: SnapshotSource, batch: OnlyBatch, skipped: number): AsyncGenerator<Uint8Array> {
+  let checksum = batch.headerChecksum;
+  let at = 0;
+  do {
+    const length = Math.min(READ_BYTES, batch.length - at);
+    const piece = await source.readAt({ position: HEADER_BYTES + at, length });
+    checksum = continueChecksum(checksum, piece);
+    if (piece.length < length || (at + length === batch.length && checksum !== batch.checksum)) {
+      throw source.errorFor({ kind: 'corrupt', reason: 'its checksum does not match' });
+    }
+    if (at + length > skipped) yield piece.subarray(Math.max(0, skipped - at));
+    at += length;
+  } while (at < batch.length);
 }

@@ -18,8 +18,9 @@ import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
 export const BATCH_BLOCK_BYTES = 4096;
 
 /** A header has five uint32s: magic number, batch number, payload length, file length in blocks, and checksum. */
-const HEADER_BYTES = 20;
+export const HEADER_BYTES = 20;
 const CHECKSUM_AT = 16;
+const LENGTH_RANGE = 2 ** 32;
 const MAGIC = 0xff_47_4a_01;
 
 export interface BatchPosition {
@@ -86,31 +87,34 @@ function writeHeader(bytes: Buffer, header: Omit<BatchPosition, 'seed'> & { read
   bytes.writeUInt32BE(header.fileBlocks, 12);
 }
 
-/**
- * Frames a payload as a file with a single batch, without copying it. Yields after each piece, since the checksum of a
- * large payload takes long.
- * @returns the pieces of the file.
- */
-export function* frameOnlyBatch(payload: readonly Uint8Array[]): Generator<void, readonly Uint8Array[]> {
-  const length = payload.reduce((sum, piece) => sum + piece.length, 0);
-  const fileBlocks = blocksOf(length);
-  const header = Buffer.alloc(HEADER_BYTES);
-  writeHeader(header, { number: 0, fileBlocks, length });
-  let checksum = crc32(header.subarray(0, CHECKSUM_AT));
-  for (const piece of payload) {
-    // zlib resets the checksum when it is given no buffer.
-    if (piece.length > 0) checksum = crc32(piece, checksum);
-    yield;
-  }
-  header.writeUInt32BE(checksum, CHECKSUM_AT);
-  return [header, ...payload, new Uint8Array(fileBlocks * BATCH_BLOCK_BYTES - HEADER_BYTES - length)];
+/** The header of a file that has a single batch, and no room for more. Such a payload may be longer than 4 GiB. */
+export interface OnlyBatch {
+  readonly length: number;
+  readonly fileBytes: number;
+  readonly checksum: number;
+  /** The checksum of the header, which the payload continues. */
+  readonly headerChecksum: number;
 }
 
-/** Returns the length that a file has according to its first header, which is not verified. */
-export function statedLength(file: Uint8Array): number | undefined {
-  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
-  if (bytes.length < HEADER_BYTES || bytes.readUInt32BE(0) !== MAGIC) return undefined;
-  return bytes.readUInt32BE(12) * BATCH_BLOCK_BYTES;
+/** @param checksumFrom returns the checksum of the payload, continued from the given one. */
+export function encodeOnlyHeader(length: number, checksumFrom: (headerChecksum: number) => number): Uint8Array {
+  const header = Buffer.alloc(HEADER_BYTES);
+  writeHeader(header, { number: 0, fileBlocks: blocksOf(length), length: length % LENGTH_RANGE });
+  header.writeUInt32BE(checksumFrom(crc32(header.subarray(0, CHECKSUM_AT))), CHECKSUM_AT);
+  return header;
+}
+
+/** Reads the header at the start of a file, without verifying it; undefined if there is none. */
+export function decodeOnlyHeader(start: Uint8Array): OnlyBatch | undefined {
+  const bytes = Buffer.from(start.buffer, start.byteOffset, start.length);
+  if (bytes.length < HEADER_BYTES || bytes.readUInt32BE(0) !== MAGIC || bytes.readUInt32BE(4) !== 0) return undefined;
+  const fileBytes = bytes.readUInt32BE(12) * BATCH_BLOCK_BYTES;
+  // The field has the low 32 bits of the length. The length of the file gives the others.
+  const low = bytes.readUInt32BE(8);
+  const length = low + LENGTH_RANGE * Math.floor((fileBytes - HEADER_BYTES - low) / LENGTH_RANGE);
+  if (length < 0) return undefined;
+  const headerChecksum = crc32(bytes.subarray(0, CHECKSUM_AT));
+  return { length, fileBytes, checksum: bytes.readUInt32BE(CHECKSUM_AT), headerChecksum };
 }
 
 /** The initial bytes of a batch file. */

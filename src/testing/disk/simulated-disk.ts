@@ -153,6 +153,7 @@ export class SimulatedDisk {
     return {
       chmod: () => passage('chmod', () => undefined),
       readFile: async () => inode.cached,
+      readAt: async ({ position, length }) => new Uint8Array(inode.cached.subarray(position, position + length)),
       writeFile: (bytes) =>
         passage('write', () => {
           // The caller may reuse its buffer.
@@ -172,6 +173,7 @@ export class SimulatedDisk {
     return {
       chmod: onlySync,
       readFile: onlySync,
+      readAt: onlySync,
       writeFile: onlySync,
       overwrite: onlySync,
       stat: onlySync,

@@ -13,6 +13,15 @@ export interface StorageUnderTest {
   readonly cutPower?: (() => void) | undefined;
 }
 
+/** One test of a storage. */
+export interface StorageCase {
+  readonly title: string;
+  /** True if the case cuts the power. */
+  readonly cutsPower?: boolean;
+  /** Rejects when the claim is false. */
+  readonly run: (subject: StorageUnderTest) => Promise<void>;
+}
+
 /** An open log, with the calls that the cases need. */
 export class LogUser {
   readonly log: StoredLog;

@@ -4,16 +4,8 @@ import { listOf } from '../../core/membership/roster.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { SuiteRunner } from '../driver-suite/suite.js';
 import { seededRng } from '../random.js';
-import { entry, hardState, LogUser, type StorageUnderTest, shown } from './bench.js';
-
-/** One test of a storage. */
-export interface StorageCase {
-  readonly title: string;
-  /** True if the case cuts the power. */
-  readonly cutsPower?: boolean;
-  /** Rejects when the claim is false. */
-  readonly run: (subject: StorageUnderTest) => Promise<void>;
-}
+import { entry, hardState, LogUser, type StorageCase, type StorageUnderTest, shown } from './bench.js';
+import { STREAM_CASES } from './stream-cases.js';
 
 const voter = parseNodeId('b');
 
@@ -268,6 +260,7 @@ export const STORAGE_CASES: readonly StorageCase[] = [
       }
     },
   },
+  ...STREAM_CASES,
 ];
 
 /** Options of {@link describeLogStorage}. */

@@ -161,8 +161,13 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
 
   async #restore(checked: CheckedMachine<Command, Machine>, [header, ...chunks]: readonly Uint8Array[]): Promise<void> {
     const index = Number(new TextDecoder().decode(header));
+    const { inner } = checked;
+    const entry = { timeMs: 0, ...this.#applied.get(index)?.entry, index };
+    const stream = async function* () {
+      yield* chunks;
+    };
     try {
-      await checked.inner.restore(chunks);
+      await (inner.restoreStream === undefined ? inner.restore(chunks) : inner.restoreStream(stream(), entry));
     } catch (cause) {
       this.#fail(
         RESTORES_STATE,

@@ -1,5 +1,12 @@
 import { type ClusterName, isNodeId, type NodeId } from '../../base/names.js';
-import { type ReplicaMember, type ReplicaStatus, type State, WORK_STATES, type WorkState } from '../../base/states.js';
+import {
+  type ReplicaMember,
+  type ReplicaStatus,
+  type State,
+  type TransferProgress,
+  WORK_STATES,
+  type WorkState,
+} from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
 import type { Measured, Spread } from '../../core/tuning/measured.js';
 import {
@@ -124,6 +131,7 @@ const readMember = objectWith<ReplicaMember>({
   isActive: lenient(flag),
   lastHeardMs: lenient(finite),
   entriesBehind: lenient(count),
+  snapshot: lenient(objectWith<TransferProgress>({ bytes: count, totalBytes: count })),
 });
 const readReplica = objectWith<ReplicaStatus>({
   role: lenient(memberOf([...ROLES, 'joining', 'removed'])),

@@ -1,5 +1,4 @@
 // Encodes and decodes replica messages, the payloads of entries, and the state in a snapshot.
-import { GraftError } from '../../base/errors.js';
 import type { FromCluster } from '../../base/messages.js';
 import type { ReplicaMember } from '../../base/states.js';
 import { listOf, MAX_ADDRESS_LENGTH } from '../../core/membership/roster.js';
@@ -253,40 +252,4 @@ export function decodeStateHeader(chunk: Uint8Array): StateHeader {
   const header = wire.checkStateHeader('state', wire.readStateHeader(new WireReader(fields)));
   const voters = header.voters && fromWireList('state', header.voters);
   return { ...header, voters, ...(machineVersion !== undefined && { machineVersion }) };
-}
-
-/** Returns the latest configuration in the entries that a snapshot covers, if there is one. */
-export function votersIn(state: Uint8Array): SeatList | undefined {
-  return decodeStateHeader(splitChunks(state).next().value ?? new Uint8Array()).voters;
-}
-
-const LENGTH_BYTES = 4;
-
-/** Puts its length before each chunk. */
-export function frameChunks(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
-  const lengths = Buffer.alloc(chunks.length * LENGTH_BYTES);
-  return chunks.flatMap((chunk, at) => {
-    const end = lengths.writeUInt32BE(chunk.length, at * LENGTH_BYTES);
-    return [lengths.subarray(end - LENGTH_BYTES, end), chunk];
-  });
-}
-
-/** Concatenates chunks, each prefixed with its length. */
-export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat(frameChunks(chunks));
-}
-
-/**
- * Reverses {@link joinChunks}.
- * @throws GraftError `MALFORMED_MESSAGE` if the input is truncated.
- */
-export function* splitChunks(joined: Uint8Array): Generator<Uint8Array, void, void> {
-  const bytes = Buffer.from(joined.buffer, joined.byteOffset, joined.length);
-  for (let at = 0; at < bytes.length; ) {
-    const start = at + LENGTH_BYTES;
-    const end = start <= bytes.length ? start + bytes.readUInt32BE(at) : Number.POSITIVE_INFINITY;
-    if (end > bytes.length) throw new GraftError('MALFORMED_MESSAGE', `malformed state: it is cut at byte ${at}`);
-    yield new Uint8Array(bytes.subarray(start, end));
-    at = end;
-  }
 }

@@ -857,11 +857,11 @@ export function checkChangeAnswer(what: string, m: RawChangeAnswer) {
 
 export interface MemberReport {
   id: string; role: (typeof ROLES)[number]; address?: string | undefined; isLeader: boolean; isActive: boolean;
-  lastHeardMs?: Measure | undefined; entriesBehind?: Measure | undefined;
+  lastHeardMs?: Measure | undefined; entriesBehind?: Measure | undefined; snapshot?: TransferProgress | undefined;
 }
 export interface RawMemberReport {
   id: string; role: number; address: string; isLeader: boolean; isActive: boolean; lastHeardMs: RawMeasure | undefined;
-  entriesBehind: RawMeasure | undefined;
+  entriesBehind: RawMeasure | undefined; snapshot: RawTransferProgress | undefined;
 }
 export function writeMemberReport(w: WireWriter, m: MemberReport): WireWriter {
   if (m.id) w.tag(10).string(m.id);
@@ -871,11 +871,13 @@ export function writeMemberReport(w: WireWriter, m: MemberReport): WireWriter {
   if (m.isActive) w.tag(40).bool(m.isActive);
   if (m.lastHeardMs) writeMeasure(w.begin(50), m.lastHeardMs).ldelim();
   if (m.entriesBehind) writeMeasure(w.begin(58), m.entriesBehind).ldelim();
+  if (m.snapshot) writeTransferProgress(w.begin(66), m.snapshot).ldelim();
   return w;
 }
 export function readMemberReport(r: WireReader, m?: RawMemberReport): RawMemberReport {
   m ??= {
     id: '', role: 0, address: '', isLeader: false, isActive: false, lastHeardMs: undefined, entriesBehind: undefined,
+    snapshot: undefined,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -886,6 +888,7 @@ export function readMemberReport(r: WireReader, m?: RawMemberReport): RawMemberR
     else if (tag === 40) m.isActive = r.bool();
     else if (tag === 50) m.lastHeardMs = r.nested(readMeasure, m.lastHeardMs);
     else if (tag === 58) m.entriesBehind = r.nested(readMeasure, m.entriesBehind);
+    else if (tag === 66) m.snapshot = r.nested(readTransferProgress, m.snapshot);
     else r.skipField(tag);
   }
   return m;
@@ -896,7 +899,29 @@ export function checkMemberReport(what: string, m: RawMemberReport) {
     address: m.address ? m.address : undefined, isLeader: m.isLeader, isActive: m.isActive,
     lastHeardMs: m.lastHeardMs ? checkMeasure(what, m.lastHeardMs) : undefined,
     entriesBehind: m.entriesBehind ? checkMeasure(what, m.entriesBehind) : undefined,
+    ...(m.snapshot ? { snapshot: checkTransferProgress(what, m.snapshot) } : undefined),
   };
+}
+
+export interface TransferProgress { bytes: number; totalBytes: number }
+export interface RawTransferProgress { bytes: WireInteger; totalBytes: WireInteger }
+export function writeTransferProgress(w: WireWriter, m: TransferProgress): WireWriter {
+  if (m.bytes) w.tag(8).integer(m.bytes);
+  if (m.totalBytes) w.tag(16).integer(m.totalBytes);
+  return w;
+}
+export function readTransferProgress(r: WireReader, m?: RawTransferProgress): RawTransferProgress {
+  m ??= { bytes: 0, totalBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.bytes = r.integer();
+    else if (tag === 16) m.totalBytes = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkTransferProgress(what: string, m: RawTransferProgress) {
+  return { bytes: readInteger(what, 'Bytes', m.bytes), totalBytes: readInteger(what, 'TotalBytes', m.totalBytes) };
 }
 
 export interface Measure { value: number }

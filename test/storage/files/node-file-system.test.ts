@@ -32,6 +32,7 @@ function noting(calls: string[], instead: (file: NodeFile) => Partial<NodeFile> 
       fd: handle.fd,
       chmod: (to) => handle.chmod(to),
       readFile: () => handle.readFile(),
+      read: (...call) => handle.read(...call),
       writeFile: (bytes) => handle.writeFile(bytes),
       write(bytes, from, length, position) {
         calls.push(isSynchronous ? SYNCHRONOUS : 'write');

@@ -1,5 +1,5 @@
 import type { LogRecord, LogSnapshot } from '../../../src/core/replication/log.js';
-import type { LogPorts, StoredLog } from '../../../src/storage/segments/log-storage.js';
+import type { LogPorts, SnapshotWriter, StoredLog } from '../../../src/storage/segments/log-storage.js';
 import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.js';
 
 /** Breaks one promise of a storage. The other calls go to the correct log. */
@@ -37,6 +37,12 @@ const without = (kind: LogRecord['kind']): Break => {
       ),
   });
 };
+
+function withWriter(change: (writer: SnapshotWriter) => SnapshotWriter): Break {
+  return ({ snapshotStreams: streams }) => ({
+    snapshotStreams: { create: (last) => streams.create(last).then(change), open: () => streams.open() },
+  });
+}
 
 /** Ways to break the contract, with the cases that notice them. */
 export const BREAKS: Readonly<Record<string, { readonly change: Break; readonly noticedBy: readonly string[] }>> = {
@@ -89,6 +95,29 @@ export const BREAKS: Readonly<Record<string, { readonly change: Break; readonly 
       },
     }),
     noticedBy: ['a power cut leaves a whole snapshot'],
+  },
+  'commits a snapshot that was aborted': {
+    change: withWriter((writer) => ({ ...writer, abort: writer.commit })),
+    noticedBy: ['two snapshots can be written in turns'],
+  },
+  'reports a commit before it is durable': {
+    change: withWriter((writer) => ({ ...writer, commit: async () => void writer.commit().catch(() => undefined) })),
+    noticedBy: ['a power cut leaves no part of a snapshot'],
+  },
+  'lets a newer snapshot change one that is open': {
+    change: ({ snapshotStreams: streams }) => ({
+      snapshotStreams: {
+        create: (last) => streams.create(last),
+        open: async () => {
+          const reader = await streams.open();
+          const read = async function* () {
+            yield* (await streams.open()).read();
+          };
+          return reader && { ...reader, read };
+        },
+      },
+    }),
+    noticedBy: ['an open snapshot can be read twice'],
   },
   'reports a write before it is durable': {
     change: (log, ports) => ({

@@ -34,6 +34,17 @@ describeLogStorage({
   cutsPower: true,
 });
 
+describeLogStorage({
+  runner: { describe, test },
+  name: 'a storage without snapshotStreams',
+  createStorage: () => {
+    const { storage, cutPower } = simulated();
+    const hideStreams = (log) => Object.defineProperty(log, 'snapshotStreams', { value: undefined });
+    return { storage: { open: (ports) => storage.open(ports).then(hideStreams) }, cutPower };
+  },
+  cutsPower: true,
+});
+
 test.each(Object.entries(BREAKS))('a storage that %s fails the cases for it', async (name, { noticedBy }) => {
   const failed: string[] = [];
   for (const { title, run } of STORAGE_CASES) {

@@ -43,6 +43,7 @@ export function fullWhile(flag: string, real = nodeFileSystem(process.platform))
     return {
       chmod: (to) => file.chmod(to),
       readFile: () => file.readFile(),
+      readAt: (range) => file.readAt(range),
       writeFile: (bytes) => writing((target) => target.writeFile(bytes)),
       async overwrite(bytes, position) {
         if (leftOfStart === 0) return await writing((target) => target.overwrite(bytes, position));

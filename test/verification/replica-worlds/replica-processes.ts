@@ -19,6 +19,8 @@ export class ReplicaProcesses extends StoryWorld {
   mostLeaders = 0;
   /** Changes each election message on its way, as a driver or a release that lacks a field does. */
   rewrite = (message) => message;
+  /** Carries each message of the log from one process to another. */
+  route = (_from, _to, _payload: Uint8Array, deliver: () => void): unknown => this.clock.setTimer(1, deliver);
   readonly #cuts = new Set<string>();
 
   constructor() {
@@ -79,7 +81,9 @@ export class ReplicaProcesses extends StoryWorld {
       for (const other of this.processes) {
         if (other === self || (to !== undefined && other.id !== to)) continue;
         if (this.#cuts.has(`${traffic} ${self.number} ${other.number}`)) continue;
-        this.clock.setTimer(1, () => other.receivers[traffic]?.(...delivered));
+        const deliver = () => other.receivers[traffic]?.(...delivered);
+        if (traffic === 'log') this.route(self, other, delivered[1], deliver);
+        else this.clock.setTimer(1, deliver);
       }
     };
     const send = (to, message) => carry('election', to, decodeFrame(encodeFrame(this.rewrite(message))));

@@ -8,6 +8,7 @@ import { Reads } from '../../../src/replica/reads.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, seededRng } from '../../../src/testing/index.js';
+import { streamOf } from '../../support/snapshot-files.js';
 import { ReplicaProcesses } from './replica-processes.js';
 import { Tally } from './simulated-replicas.js';
 
@@ -44,9 +45,12 @@ function lone() {
   };
   /** The storage, with some properties of its open log replaced. */
   const storageWith = (changes) => ({
+    format: 2,
     async open(ports) {
       const log = await storage.open(ports);
-      for (const [name, value] of Object.entries(changes(log, ports))) Object.defineProperty(log, name, { value });
+      // By default it is a storage as written for release 03c27d7.
+      const changed = { snapshotStreams: undefined, ...changes(log, ports) };
+      for (const [name, value] of Object.entries(changed)) Object.defineProperty(log, name, { value });
       return log;
     },
   });
@@ -79,8 +83,10 @@ describe('an async restore()', () => {
 
   test('mutant: if it is not, it overwrites an acknowledged command', async () => {
     const { restore } = ReplicatedState.prototype;
-    vi.spyOn(ReplicatedState.prototype, 'restore').mockImplementation(function (state) {
-      restore.call(this, state);
+    vi.spyOn(ReplicatedState.prototype, 'restore').mockImplementation(async function (chunks) {
+      const all = [];
+      for await (const chunk of chunks) all.push(chunk);
+      void restore.call(this, streamOf(all));
     });
     expect(await commandsAfterRestart()).toBe(2);
   });
@@ -93,6 +99,62 @@ describe('an async restore()', () => {
     const machine = tallyWith({ restore: () => new Promise(() => undefined) });
     await expect(start({ machine, signal: abort.signal })).rejects.toBe(OWN);
     expect(await world.settled((await start()).read(count))).toBe(3);
+  });
+});
+
+describe('a restoreStream()', () => {
+  const CHUNK = new Uint8Array(400_000);
+  const large = (methods = {}) => tallyWith({ snapshot: () => Array(8).fill(CHUNK), restore: fail, ...methods });
+
+  /** Starts from a snapshot of several pieces. `onPiece` is called before each is read from the disk. */
+  async function startWith(restoreStream, onPiece = () => undefined) {
+    const { start, fill, storageWith } = lone();
+    await fill({ machine: large() });
+    const storage = storageWith(({ snapshotStreams }) => {
+      const watched = (reader) => ({
+        ...reader,
+        async *read() {
+          for await (const piece of reader.read()) {
+            onPiece();
+            yield piece;
+          }
+        },
+      });
+      return { snapshotStreams: { open: () => snapshotStreams.open().then(watched) } };
+    });
+    return await start({ machine: large({ restoreStream }), storage });
+  }
+
+  test('is used in place of restore(), and gets each chunk as soon as it has been read', async () => {
+    let pieces = 0;
+    const seen = [];
+    await startWith(
+      async (chunks) => {
+        for await (const chunk of chunks) seen.push([chunk.length, pieces]);
+      },
+      () => pieces++,
+    );
+    // The first piece was also read when the log was opened.
+    expect(seen).toEqual([2, 2, 3, 3, 3, 4, 4, 5].map((read) => [CHUNK.length, read]));
+  });
+
+  test('that swallows a read error does not leave the replica with a part of the state', async () => {
+    let pieces = 0;
+    const swallow = async (chunks) => {
+      try {
+        for await (const _chunk of chunks);
+      } catch {}
+    };
+    const started = startWith(swallow, () => ++pieces === 3 && fail());
+    await expect(started).rejects.toMatchObject({ code: 'LOG_READ_FAILED', cause: OWN });
+  });
+
+  test.each([
+    ['rejects', async () => fail(), 'a mistake of the user'],
+    ['returns no promise', () => undefined, 'must be async'],
+  ])('that %s fails the start', async (_how, restoreStream, text) => {
+    const error = { code: 'STATE_MACHINE_FAILED', message: expect.stringContaining(text) };
+    await expect(startWith(restoreStream)).rejects.toMatchObject(error);
   });
 });
 
@@ -277,7 +339,30 @@ describe('a LogStorage', () => {
     return { read: async (range) => (await read(range)).map((entry) => ({ ...entry, ...change(entry) })) };
   };
 
+  const readerWith = (change) => (log) => {
+    const streams = log.snapshotStreams;
+    return {
+      snapshotStreams: { open: async () => streams.open().then((reader) => ({ ...reader, ...change(reader) })) },
+    };
+  };
+
+  test('without snapshotStreams is given whole snapshots, and starts from one', async () => {
+    const { world, start, fill, storageWith } = lone();
+    const states = [];
+    const storage = storageWith((log) => {
+      const save = log.saveSnapshot.bind(log);
+      return { saveSnapshot: (snapshot) => save(snapshot).then(() => states.push(snapshot.state.at(-1))) };
+    });
+    await fill({ storage });
+    expect(states).toEqual(['2'.charCodeAt(0)]);
+    expect(await world.settled((await start({ storage })).read(count))).toBe(3);
+  });
+
   test.each([
+    ['snapshotStreams.open() of the LogStorage failed', () => ({ snapshotStreams: { open: fail } })],
+    ['SnapshotReader.read() of the LogStorage failed', readerWith(() => ({ read: fail }))],
+    ['gave "2" as the index of the snapshot', readerWith(() => ({ index: '2' }))],
+    ['that it has announced', readerWith(({ bytes }) => ({ bytes: bytes + 1 }))],
     ['read() of the LogStorage failed', () => ({ read: fail })],
     ['readSnapshot() of the LogStorage failed', () => ({ readSnapshot: fail })],
     ['gave null as the result of readSnapshot()', () => ({ readSnapshot: async () => null })],

@@ -35,6 +35,7 @@ const MESSAGES: readonly ReplicaMessage[] = [
         isActive: true,
         lastHeardMs: 0,
         entriesBehind: undefined,
+        snapshot: { bytes: 0, totalBytes: 2 ** 33 },
       },
     ],
   },

@@ -1,12 +1,26 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { decodeStateHeader, encodeStateHeader, joinChunks, splitChunks } from '../../../src/wire/replica/codec.js';
+import { decodeStateHeader, encodeStateHeader } from '../../../src/wire/replica/codec.js';
+import { ChunkSplitter } from '../../../src/wire/replica/state-chunks.js';
+import { joinChunks } from '../../support/snapshot-files.js';
 
-test('chunks come apart as they were joined', () => {
+/** Cuts `joined` into pieces of `pieceBytes`, and finds the chunks in them. */
+function splitChunks(joined: Uint8Array, pieceBytes = 3): readonly Uint8Array[] {
+  const splitter = new ChunkSplitter();
+  const chunks: Uint8Array[] = [];
+  for (let at = 0; at < joined.length; at += pieceBytes) {
+    splitter.push(joined.subarray(at, at + pieceBytes));
+    for (let chunk = splitter.next(); chunk !== undefined; chunk = splitter.next()) chunks.push(chunk);
+  }
+  splitter.end();
+  return chunks;
+}
+
+test('chunks come apart as they were joined, wherever the pieces are cut', () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), (chunks) => {
-      expect([...splitChunks(joinChunks(chunks))]).toEqual(chunks);
+    fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), fc.integer({ min: 1, max: 200 }), (chunks, pieceBytes) => {
+      expect(splitChunks(joinChunks(chunks), pieceBytes)).toEqual(chunks);
     }),
   );
 });
@@ -14,7 +28,7 @@ test('chunks come apart as they were joined', () => {
 test('chunks that were cut are malformed', () => {
   const joined = joinChunks([Uint8Array.of(1, 2, 3), Uint8Array.of(4)]);
   for (const length of [1, 6, 8, 11]) {
-    expect(() => [...splitChunks(joined.subarray(0, length))]).toThrow(/malformed state: it is cut/);
+    expect(() => splitChunks(joined.subarray(0, length))).toThrow(/malformed state: it is cut/);
   }
 });
 

@@ -8,7 +8,6 @@ import {
   restoreSnapshot,
 } from '../../../../src/replica/index.js';
 import { MapMachine } from '../../../../src/replica/map/map-machine.js';
-import { decodeSnapshotFile } from '../../../../src/storage/segments/snapshot-format.js';
 import { never } from '../../../../src/testing/disk/write-faults.js';
 import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
@@ -20,7 +19,7 @@ import {
 } from '../../../../src/testing/replicas/machine.js';
 import type { ReplicaFault } from '../../../../src/testing/replicas/plan.js';
 import type { ReplicaObservers } from '../../../../src/testing/replicas/world.js';
-import { splitChunks } from '../../../../src/wire/replica/codec.js';
+import { decodeSnapshotFile, splitChunks } from '../../../support/snapshot-files.js';
 import { ListWatch } from './list-watch.js';
 import { MapWorld, type StringMap } from './map-world.js';
 import { describeMemberFault, type MemberPlan, type Operation } from './member-plan.js';

@@ -1,0 +1,128 @@
+import type { Term } from '../base/messages.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { SnapshotPart } from '../core/replication/messages.js';
+import { TRANSFER_PATIENCE_MS } from '../core/replication/snapshot-transfer.js';
+import type { Timer } from '../runtime/clock.js';
+import type { SnapshotWriter } from '../storage/segments/log-storage.js';
+import { votersIn } from '../wire/replica/state-chunks.js';
+import { toGraftError } from './replica-log.js';
+import { BACKOFF_MS, restoreFrom, type SnapshotDeps } from './snapshots.js';
+
+/** An unfinished snapshot takes disk space, so it is discarded once its leader has surely given up. */
+const EXPIRY_MS = 2 * TRANSFER_PATIENCE_MS;
+
+/** A snapshot of which some parts have arrived. */
+interface IncomingSnapshot {
+  /** The sender's term. Another leader's snapshot of the same entry can have different bytes. */
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly length: number;
+  /** Undefined until the first data has arrived. */
+  writer: SnapshotWriter | undefined;
+  received: number;
+}
+
+/** Writes a snapshot from the leader to the storage as it arrives, and installs it. */
+export class SnapshotReceiver {
+  readonly #deps: SnapshotDeps;
+  #incoming: IncomingSnapshot | undefined;
+  #isBusy = false;
+  /** The last part that has arrived while another was being written or installed. */
+  #waiting: SnapshotPart | undefined;
+  #expiry: Timer | undefined;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  constructor(deps: SnapshotDeps) {
+    this.#deps = deps;
+  }
+
+  async onPart(part: SnapshotPart): Promise<void> {
+    this.#waiting = part;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    for (let next = this.#takeWaiting(); next !== undefined; next = this.#takeWaiting()) {
+      await this.#accept(next).catch((cause) => this.#onFailure(cause));
+    }
+    this.#isBusy = false;
+  }
+
+  /** The log discards an unfinished snapshot when it closes. */
+  close(): void {
+    this.#isClosed = true;
+    this.#expiry?.cancel();
+  }
+
+  #takeWaiting(): SnapshotPart | undefined {
+    const part = this.#waiting;
+    this.#waiting = undefined;
+    return this.#isClosed ? undefined : part;
+  }
+
+  async #accept(part: SnapshotPart): Promise<void> {
+    const { clock, group, log } = this.#deps;
+    const { term, last, length, offset, data } = part;
+    if (term !== group.elector.term || group.elector.state === 'LEADER') return;
+    // The term has to be durable first (rule 16, one owner). Otherwise this replica could restart in an older term, and
+    // append the entries of an earlier leader to the snapshot. The leader sends the part again.
+    if (log.durableTerm < term) return;
+    if (last.index <= (group.replicator?.commitIndex ?? 0)) return this.#respond(part, length);
+    if (clock.nowMs() < this.#notBeforeMs) return;
+    const incoming = this.#incomingFor(part);
+    this.#expiry?.cancel();
+    if (offset === incoming.received && data.length > 0 && offset + data.length <= length) {
+      incoming.writer ??= await log.snapshots.create(last);
+      await incoming.writer.write(data);
+      incoming.received += data.length;
+    }
+    if (this.#isClosed) return;
+    if (incoming.writer !== undefined && incoming.received === length) {
+      this.#incoming = undefined;
+      await this.#install(incoming.writer, incoming.index);
+    } else this.#expiry = clock.setTimer(EXPIRY_MS, () => this.#discard());
+    this.#respond(part, incoming.received);
+  }
+
+  #incomingFor({ term, last: { index }, length }: SnapshotPart): IncomingSnapshot {
+    const known = this.#incoming;
+    if (known?.term === term && known.index === index && known.length === length) return known;
+    this.#discard();
+    this.#incoming = { term, index, length, writer: undefined, received: 0 };
+    return this.#incoming;
+  }
+
+  /** The order matters: make the snapshot durable, restore the state, then replace the log. */
+  async #install(writer: SnapshotWriter, index: LogIndex): Promise<void> {
+    const { log, loop } = this.#deps;
+    await writer.commit();
+    const snapshot = await log.snapshots.open();
+    // A later one is this replica's own: it has got the entries from another leader meanwhile.
+    if (snapshot?.index !== index) return await snapshot?.close();
+    const voters = await votersIn(snapshot.read()).catch(async (error: unknown) => {
+      await snapshot.close();
+      throw error;
+    });
+    await restoreFrom(this.#deps, snapshot);
+    loop.post({ kind: 'installed', last: { term: snapshot.term, index }, voters });
+  }
+
+  #onFailure(cause: unknown): void {
+    this.#discard();
+    const error = toGraftError(cause, 'a snapshot from the leader could not be installed');
+    // The log has been closed, or reopened after a failure that is reported already.
+    if (error.code === 'NODE_CLOSED') return;
+    // The disk may stay full for long. Without a response, the leader only sends probes.
+    this.#notBeforeMs = this.#deps.clock.nowMs() + BACKOFF_MS;
+    this.#deps.reporter.report(error);
+  }
+
+  #discard(): void {
+    void this.#incoming?.writer?.abort();
+    this.#incoming = undefined;
+  }
+
+  #respond({ leader, term, last }: SnapshotPart, offset: number): void {
+    const voter = this.#deps.group.elector.settings.id;
+    this.#deps.channel.send(leader, { kind: 'snapshotProgress', term, voter, lastIndex: last.index, offset });
+  }
+}

@@ -1,0 +1,71 @@
+import type { Clock } from '../runtime/clock.js';
+import { ByteQueue, ChunkSplitter, lengthPrefixOf } from '../wire/replica/state-chunks.js';
+
+// Converts between the chunks of a state machine and the pieces that disk and network carry. Encoding and restoring a large
+// state takes seconds, so the event loop gets turns in between (docs/internals/replication.md, rule 28, snapshots).
+
+type TurnClock = Pick<Clock, 'nowMs' | 'afterPendingInput'>;
+
+/** How long chunks are processed before the event loop gets a turn. */
+const TURN_MS = 5;
+/** Bounds the list of pieces that one step copies. A state machine may yield millions of tiny chunks. */
+const MAX_GATHERED_CHUNKS = 4_096;
+
+class Turns {
+  readonly #clock: TurnClock;
+  #endsAtMs: number;
+
+  constructor(clock: TurnClock) {
+    this.#clock = clock;
+    this.#endsAtMs = clock.nowMs() + TURN_MS;
+  }
+
+  get isOver(): boolean {
+    return this.#clock.nowMs() >= this.#endsAtMs;
+  }
+
+  async next(): Promise<void> {
+    await new Promise<void>((resolve) => this.#clock.afterPendingInput(resolve));
+    this.#endsAtMs = this.#clock.nowMs() + TURN_MS;
+  }
+}
+
+/** Frames chunks, which are encoded lazily, and yields them in pieces of up to `pieceBytes`. */
+export async function* encodeState(
+  clock: TurnClock,
+  chunks: Iterable<Uint8Array>,
+  pieceBytes: number,
+): AsyncGenerator<Uint8Array> {
+  const turns = new Turns(clock);
+  const queue = new ByteQueue();
+  let gathered = 0;
+  for (const chunk of chunks) {
+    queue.push(lengthPrefixOf(chunk));
+    queue.push(chunk);
+    gathered += 1;
+    while (queue.length >= pieceBytes || gathered >= MAX_GATHERED_CHUNKS) {
+      gathered = 0;
+      yield queue.take(pieceBytes);
+      if (turns.isOver) await turns.next();
+    }
+    if (turns.isOver) await turns.next();
+  }
+  if (queue.length > 0) yield queue.take(pieceBytes);
+}
+
+/**
+ * Reverses {@link encodeState}. The time that the consumer spends on a chunk counts toward the turn.
+ * @throws GraftError `MALFORMED_MESSAGE` if the last chunk is incomplete.
+ */
+export async function* decodeState(clock: TurnClock, pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const turns = new Turns(clock);
+  const splitter = new ChunkSplitter();
+  for await (const piece of pieces) {
+    splitter.push(piece);
+    for (let chunk = splitter.next(); chunk !== undefined; chunk = splitter.next()) {
+      yield chunk;
+      if (turns.isOver) await turns.next();
+    }
+  }
+  splitter.end();
+}

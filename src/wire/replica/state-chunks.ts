@@ -1,0 +1,94 @@
+// The state in a snapshot is a sequence of chunks, each after its length. The first is a `StateHeader`, and the others come
+// from the state machine. On disk and on the network, that sequence is cut into pieces at any byte.
+import { GraftError } from '../../base/errors.js';
+import type { SeatList } from '../../core/membership/seats.js';
+import { decodeStateHeader } from './codec.js';
+
+const LENGTH_BYTES = 4;
+
+/** Returns the bytes that precede a chunk. */
+export function lengthPrefixOf(chunk: Uint8Array): Uint8Array {
+  const bytes = Buffer.allocUnsafe(LENGTH_BYTES);
+  bytes.writeUInt32BE(chunk.length);
+  return bytes;
+}
+
+/** Bytes that are added and taken in pieces of different lengths. What is added must not change afterwards. */
+export class ByteQueue {
+  readonly #pieces: Uint8Array[] = [];
+  #length = 0;
+
+  get length(): number {
+    return this.#length;
+  }
+
+  push(piece: Uint8Array): void {
+    if (piece.length > 0) this.#pieces.push(piece);
+    this.#length += piece.length;
+  }
+
+  /** Removes the first `maxBytes`, or all if there are fewer, and returns them in a buffer of their own. */
+  take(maxBytes: number): Uint8Array {
+    const bytes = new Uint8Array(Math.min(maxBytes, this.#length));
+    let [filled, used] = [0, 0];
+    for (const piece of this.#pieces) {
+      const room = bytes.length - filled;
+      if (piece.length > room) {
+        bytes.set(piece.subarray(0, room), filled);
+        this.#pieces[used] = piece.subarray(room);
+        break;
+      }
+      bytes.set(piece, filled);
+      filled += piece.length;
+      used += 1;
+    }
+    this.#pieces.splice(0, used);
+    this.#length -= bytes.length;
+    return bytes;
+  }
+}
+
+/** Finds the chunks in the pieces of a state. */
+export class ChunkSplitter {
+  readonly #queue = new ByteQueue();
+  /** The length of the next chunk, once its prefix has been read. */
+  #length: number | undefined;
+  #total = 0;
+
+  push(piece: Uint8Array): void {
+    this.#queue.push(piece);
+    this.#total += piece.length;
+  }
+
+  /** Returns the next chunk in a buffer of its own; undefined until all of it has been pushed. */
+  next(): Uint8Array | undefined {
+    const queue = this.#queue;
+    if (this.#length === undefined && queue.length < LENGTH_BYTES) return undefined;
+    this.#length ??= queue.take(LENGTH_BYTES).reduce((value, byte) => value * 256 + byte, 0);
+    if (queue.length < this.#length) return undefined;
+    const chunk = queue.take(this.#length);
+    this.#length = undefined;
+    return chunk;
+  }
+
+  /** @throws GraftError `MALFORMED_MESSAGE` if the last chunk is incomplete. */
+  end(): void {
+    if (this.#length === undefined && this.#queue.length === 0) return;
+    throw new GraftError('MALFORMED_MESSAGE', `malformed state: it is cut at byte ${this.#total}`);
+  }
+}
+
+/**
+ * Returns the latest configuration in the entries that a snapshot covers, if there is one. Reads only the first chunk.
+ * @throws GraftError `MALFORMED_MESSAGE`.
+ */
+export async function votersIn(pieces: AsyncIterable<Uint8Array>): Promise<SeatList | undefined> {
+  const splitter = new ChunkSplitter();
+  for await (const piece of pieces) {
+    splitter.push(piece);
+    const header = splitter.next();
+    if (header !== undefined) return decodeStateHeader(header).voters;
+  }
+  splitter.end();
+  return undefined;
+}
