@@ -60,8 +60,11 @@ export function parseUrl(name: string, address: unknown, protocol: PeerProtocol)
   const isBare = url !== undefined && `${url.username}${url.password}${url.search}${url.hash}` === '';
   if (isBare && (url.protocol === plain || url.protocol === secure)) {
     if (protocol === HTTP) return url;
-    // `URL` normalizes only the schemes of the web, and addresses are compared as text.
-    if (Number(url.port) > 0 && url.pathname.length <= 1) return new URL(`${url.protocol}//${url.host.toLowerCase()}`);
+    // `URL` checks and normalizes the host only for the schemes of the web, and addresses are compared as text.
+    const web = `http://${url.hostname}`;
+    if (URL.canParse(web) && Number(url.port) > 0 && url.pathname.length <= 1) {
+      return new URL(`${url.protocol}//${new URL(web).hostname}:${url.port}`);
+    }
   }
   const form =
     protocol === HTTP

@@ -18,6 +18,8 @@ const secret = 'the-secret-of-the-cluster';
 test.each<[object, RegExp]>([
   [{}, /^peers is undefined.*'grpcs:\/\/a:7400'/],
   [{ address: 'grpc://localhost' }, /^address is .*with a port/],
+  [{ address: 'grpc://a%20b:1', secret }, /^address is /],
+  [{ address: 'grpc://0:1', secret }, /at which the other nodes reach it/],
   [{ address: 'grpc://localhost:1/path' }, /without user, path and query/],
   [{ address: 'grpc://user:password@localhost:1' }, /^(?!.*password)address is/],
   [{ address: 'http://localhost:1' }, /or use HttpRpcDriver on all nodes/],
