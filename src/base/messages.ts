@@ -174,3 +174,19 @@ export type Refusal = VoteRefusal;
 
 /** Numbers a process's disk writes, from 1. `0` means that there is no write to wait for. */
 export type WriteNumber = number;
+
+/** The node that a message claims to be from. Only Go graft's votes have none. */
+export function senderOf(message: Message): NodeId | undefined {
+  switch (message.kind) {
+    case 'voteRequest':
+    case 'preVoteRequest':
+      return message.candidate;
+    case 'voteResponse':
+    case 'presence':
+    case 'heartbeatResponse':
+      return message.voter;
+    case 'heartbeat':
+    case 'timeoutNow':
+      return message.leader;
+  }
+}

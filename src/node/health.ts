@@ -1,5 +1,5 @@
 import { GraftError } from '../base/errors.js';
-import type { Message } from '../base/messages.js';
+import { type Message, senderOf } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { Timings } from '../base/timings.js';
 import type { Elector } from '../core/election/elector.js';
@@ -303,22 +303,5 @@ export class LeaderWatch {
     return `; this node does not campaign, since its work under lead() ${
       work === 'failed' ? 'has failed' : 'was aborted and has not returned'
     }`;
-  }
-}
-
-function senderOf(message: Message): NodeId | undefined {
-  switch (message.kind) {
-    case 'voteRequest':
-    case 'preVoteRequest':
-      return message.candidate;
-    case 'voteResponse':
-    case 'presence':
-    case 'heartbeatResponse':
-      return message.voter;
-    case 'heartbeat':
-    case 'timeoutNow':
-      return message.leader;
-    default:
-      return message satisfies never;
   }
 }

@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { causeText, GraftError } from '../../base/errors.js';
+import { senderOf } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { systemClock } from '../../runtime/clock.js';
 import { onAbort, TimeLimit, within } from '../../runtime/timeouts.js';
 import { decodeFrame } from '../../wire/election/codec.js';
 import { type RawPacket, readReceipt, writePacket } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';
-import { forgedId, headersTo, identityCheck, type RemoteEnd, senderOf } from '../peers/authentication.js';
+import { forgedId, headersTo, identityCheck, type RemoteEnd } from '../peers/authentication.js';
 import { authorization } from '../peers/credentials.js';
 import { type JoinReply, JoinTargets } from '../peers/join-targets.js';
 import type { LocalNode } from '../peers/local-node.js';

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { causeText, GraftError } from '../../base/errors.js';
-import type { Message, MessageKind } from '../../base/messages.js';
+import { type Message, type MessageKind, senderOf } from '../../base/messages.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
 import { MAX_ADMIN_REQUEST_BYTES } from '../control/admin.js';
@@ -11,7 +11,6 @@ import {
   NOT_AUTHENTICATED,
   noteSender,
   type RejectionCounts,
-  senderOf,
   TO_HEADER,
 } from '../peers/authentication.js';
 import type { LocalNode, ServedNode } from '../peers/local-node.js';

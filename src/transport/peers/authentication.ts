@@ -1,7 +1,6 @@
 // Who may talk to a node: the headers by which a request names both ends, and the checks of credentials and names.
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import type { Message } from '../../base/messages.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import type { DriverContext } from '../rpc-driver.js';
 import { isLoopback } from './addresses.js';
@@ -162,22 +161,6 @@ function checkWithoutCredentials({ remoteAddress, headers }: RemoteEnd): Authent
 export function noteSender({ headers }: RemoteEnd, own: NodeId, table: PeerTable): void {
   const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address } = headers;
   if (isNodeId(from) && from !== own) table.onRequestFrom(from, typeof address === 'string' ? address : undefined);
-}
-
-/** The node that a message claims to be from. Only Go graft's votes have none. */
-export function senderOf(message: Message): NodeId | undefined {
-  switch (message.kind) {
-    case 'voteRequest':
-    case 'preVoteRequest':
-      return message.candidate;
-    case 'voteResponse':
-    case 'presence':
-    case 'heartbeatResponse':
-      return message.voter;
-    case 'heartbeat':
-    case 'timeoutNow':
-      return message.leader;
-  }
 }
 
 /** The headers of a node's requests to `to`, or without an id to whichever node is at an address. */

@@ -1,13 +1,13 @@
 import { connect, type NatsConnection } from 'nats';
 import { GraftError, type GraftErrorCode } from '../../../src/base/errors.js';
 import type { Message, MessageKind } from '../../../src/base/messages.js';
+import { senderOf } from '../../../src/base/messages.js';
 import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { Node } from '../../../src/node/node.js';
 import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { encodeQuestion } from '../../../src/transport/control/protocol.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { ClusterSubjects, type ControlSubject, type MessageSubject } from '../../../src/transport/nats/subjects.js';
-import { senderOf } from '../../../src/transport/peers/authentication.js';
 import { decodeMessage } from '../../../src/wire/election/codec.js';
 import { isMachineDelay } from '../../support/machine-delays.js';
 import { payloads } from './corpus.js';
