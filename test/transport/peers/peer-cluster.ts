@@ -1,6 +1,11 @@
 import { vi } from 'vitest';
-import { type GrpcDriverOptions, GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
-import { type HttpDriverOptions, HttpRpcDriver } from '../../../src/transport/http/index.js';
+import {
+  type GrpcDriverOptions,
+  GrpcInquirer,
+  type GrpcInquirerOptions,
+  GrpcRpcDriver,
+} from '../../../src/transport/grpc/index.js';
+import { type HttpDriverOptions, HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { ReservedPorts } from '../http/reserved-ports.js';
 import { heartbeat, type Recorder, recorder } from '../nats/recorder.js';
@@ -14,6 +19,7 @@ export interface Transport<Driver = HttpRpcDriver | GrpcRpcDriver, Options = Sha
   readonly scheme: string;
   readonly prefix: string;
   readonly Driver: new (options: Options) => Driver;
+  readonly Inquirer: new (options: GrpcInquirerOptions) => GrpcInquirer | HttpInquirer;
   /** How a report names the status of these rejections. */
   readonly statuses: Readonly<Record<'wrongSecret' | 'forgedId', string>>;
   /** Options with which no message is dropped on a busy machine, and with which a silent peer is given up soon. */
@@ -22,13 +28,13 @@ export interface Transport<Driver = HttpRpcDriver | GrpcRpcDriver, Options = Sha
 }
 
 export const OVER_HTTP: Transport<HttpRpcDriver, HttpDriverOptions> = {
-  ...{ name: 'HTTP', scheme: 'http', prefix: '/cluster', Driver: HttpRpcDriver },
+  ...{ name: 'HTTP', scheme: 'http', prefix: '/cluster', Driver: HttpRpcDriver, Inquirer: HttpInquirer },
   statuses: { wrongSecret: '401', forgedId: '403' },
   ...{ patient: { requestTimeoutMs: 5_000 }, hasty: { requestTimeoutMs: 50 } },
 };
 
 export const OVER_GRPC: Transport<GrpcRpcDriver, GrpcDriverOptions> = {
-  ...{ name: 'gRPC', scheme: 'grpc', prefix: '', Driver: GrpcRpcDriver },
+  ...{ name: 'gRPC', scheme: 'grpc', prefix: '', Driver: GrpcRpcDriver, Inquirer: GrpcInquirer },
   statuses: { wrongSecret: 'UNAUTHENTICATED', forgedId: 'PERMISSION_DENIED' },
   ...{ patient: { connectTimeoutMs: 60_000 }, hasty: { connectTimeoutMs: 600 } },
 };

@@ -2,8 +2,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ClusterClient } from '../../../src/client/index.js';
 import { Replica, type StateMachine } from '../../../src/replica/index.js';
+import { scratchDirectory } from '../../storage/scratch.js';
 import { Authority } from '../http/certificates.js';
 import { PeerCluster, TRANSPORTS } from './peer-cluster.js';
 
@@ -64,4 +67,52 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     expect(found).toEqual([12, true]);
     expect(reasons).not.toContain('leaseExpired');
   });
+
+  test('replicas join by address, one moves, and a client hands over, takes a backup and removes the founder', async () => {
+    await using addresses = await PeerCluster.of(transport, ['a', 'b', 'c', 'moved']);
+    const folder = await scratchDirectory();
+    const { a: first = '', moved } = addresses.peers;
+    const secret = 'sixteen-characters-or-more';
+    const start = async (id: string, place: string, options: object = { join: first }) => {
+      await addresses.vacate(place);
+      const rpc = new transport.Driver({
+        address: addresses.peers[place],
+        secret,
+        allowAdmin: true,
+        allowStepDown: true,
+      });
+      return await Replica.start<string, number, Texts>({
+        ...{ cluster: { name: 'texts' }, id, rpc, directory: join(folder, id), machine: new Texts() },
+        ...{ timings: 'relaxed', timeoutMs: 60_000, handler: { asyncError: () => undefined }, ...options },
+      });
+    };
+    const client = new ClusterClient({
+      cluster: 'texts',
+      inquirer: new transport.Inquirer({ endpoints: [first], secret }),
+    });
+    onTestFinished(() => client.close());
+    const eventually = (check: () => Promise<unknown>) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
+    const members = async () => (await client.status()).members ?? [];
+
+    await using a = await start('a', 'a', { cluster: { name: 'texts', voters: ['a'] } });
+    await a.propose('x'.repeat(700_000));
+    await using b = await start('b', 'b');
+    await using c = await start('c', 'c');
+    await eventually(async () =>
+      expect((await members()).map(({ role }) => role)).toEqual(['voter', 'voter', 'voter']),
+    );
+    await b.close();
+    await using elsewhere = await start('b', 'moved');
+    expect(await elsewhere.propose('from elsewhere')).toBe(2);
+    await eventually(async () =>
+      expect(await members()).toContainEqual(expect.objectContaining({ id: 'b', address: moved })),
+    );
+
+    await eventually(
+      async () => c.election.isLeader() || expect(await client.stepDown({ to: 'c' })).toMatchObject({ to: 'c' }),
+    );
+    expect((await buffer(await client.snapshot({ limitMs: 60_000 }))).length).toBeGreaterThan(700_000);
+    await client.members.remove('a');
+    await eventually(async () => expect((await members()).map(({ id }) => id)).toEqual(['b', 'c']));
+  }, 180_000);
 });
