@@ -41,17 +41,17 @@ test('a replica joins, moves, takes over, gives a backup and outlives the founde
   const founder = await start('kv-a', `--voters kv-a --address ${at(first)} --serve ${servedA}`);
   const joining = `--join ${at(first)} --serve ${servedB}`;
   const joiner = await start('kv-b', `${joining} --address ${at(second)}`);
-  await graft(['members', 'list'], new RegExp(`kv-b +voter .*${at(second)}`));
+  await graft(['members'], new RegExp(`kv-b +voter .*${at(second)}`));
   expect(await joiner.end('SIGTERM')).toBe(0);
   await start('kv-b', `${joining} --address ${at(moved)} --listen ${at(moved)}`);
-  await graft(['members', 'list'], new RegExp(`kv-b +voter .*${at(moved)}`));
+  await graft(['members'], new RegExp(`kv-b +voter .*${at(moved)}`));
 
   const put = () => fetch(`http://127.0.0.1:${servedB}/kv/colour`, { method: 'PUT', body: 'blue' });
   await vi.waitFor(async () => expect((await put()).ok).toBe(true), LIMIT);
   await graft(['step-down'], /kv-/);
   await graft(['snapshot', 'save', join(folder, 'backup')], /backup/);
   expect((await graftHere(['snapshot', 'verify', join(folder, 'backup')])).code).toBe(0);
-  await graft(['members', 'remove', 'kv-a'], /kv-a/);
+  await graft(['members', 'remove', 'kv-a'], /kv-b +voter/);
   expect(await founder.end()).toBe(0);
   await graft(['status'], /kv-b leads/);
 }, 180_000);
