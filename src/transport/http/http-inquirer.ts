@@ -4,6 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import type { AskFailure } from '../control/inquirer.js';
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
+import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.js';
 import { type ControlConnection, type ControlReply, PeerInquirer } from '../peers/peer-inquirer.js';
 import { JSON_TYPE } from './protocol.js';
 
@@ -67,7 +68,10 @@ function exchange(
     const fail = (cause: unknown): void => resolve({ cause, mayBeTaken: isSent });
     const outgoing = request(url, options, (response) => {
       const { statusCode: status = 0 } = response;
-      readLimited(response, maxBytes).then((payload) => resolve({ payload, failure: failureIn(status) }), fail);
+      readLimited(response, maxBytes).then(
+        (payload) => resolve({ payload, failure: failureIn(status, payload) }),
+        fail,
+      );
     });
     // `finish` comes only after the connection is made and the certificate is accepted.
     outgoing.on('finish', () => {
@@ -77,11 +81,16 @@ function exchange(
   });
 }
 
-function failureIn(status: number): Omit<AskFailure, 'of'> | undefined {
+function failureIn(status: number, payload: Uint8Array): Omit<AskFailure, 'of'> | undefined {
   if (status >= 200 && status <= 299) return undefined;
-  const reason = status === 401 ? 'the node rejects the credentials: status 401' : `status ${status}`;
   // A gateway that responds with 5xx may have forwarded the request, and timed out waiting.
-  return { reason, mayBeTaken: status >= 500 };
+  return { reason: statusText(status, payload), mayBeTaken: status >= 500 };
+}
+
+function statusText(status: number, payload: Uint8Array): string {
+  if (status === 401) return 'the node rejects the credentials: status 401';
+  const isHttp2Only = Buffer.from(payload).includes(MISSING_ALPN);
+  return isHttp2Only ? withGrpcAdvice(`status ${status}, ${MISSING_ALPN}`) : `status ${status}`;
 }
 
 /** Truncates a body that is too long, which makes it invalid. */

@@ -55,7 +55,7 @@ export class PeerHealth {
     this.#failingSinceMs = undefined;
     if (this.#reported === status) return;
     this.#reported = status;
-    const text = `${destinationText(this.#destination)} rejects the messages of this node: status ${status}, ${reason}`;
+    const text = `${destinationText(this.#destination)} rejects the messages of this node: status ${status}, ${withGrpcAdvice(reason)}`;
     this.#observer.report(new GraftError('DRIVER_FAILED', text));
   }
 
@@ -65,7 +65,7 @@ export class PeerHealth {
     const { id } = this.#destination;
     if (id !== undefined && !this.#observer.isExpected(id)) return;
     this.#reported = 'outage';
-    const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${causeText(cause)}`;
+    const text = `${destinationText(this.#destination)} has not answered for ${OUTAGE_MS} ms: ${withGrpcAdvice(causeText(cause))}`;
     this.#observer.report(new GraftError('DRIVER_DISCONNECTED', text, { cause }));
   }
 }
@@ -89,5 +89,14 @@ export function isRefusedConnection(cause: unknown): boolean {
 export function reasonOf(cause: unknown): string {
   if (!isError(cause)) return causeText(cause);
   if ('errors' in cause && Array.isArray(cause.errors) && cause.errors.length > 0) return reasonOf(cause.errors[0]);
-  return 'reason' in cause && typeof cause.reason === 'string' ? cause.reason : cause.message;
+  return withGrpcAdvice('reason' in cause && typeof cause.reason === 'string' ? cause.reason : cause.message);
+}
+
+/** The body with which an HTTP/2 server of Node.js rejects a TLS client that names no protocol. */
+export const MISSING_ALPN = 'Missing ALPN Protocol';
+
+/** A gRPC server answers an HTTP/1.1 client with HTTP/2, or with TLS refuses it for not offering HTTP/2. */
+export function withGrpcAdvice(reason: string): string {
+  if (!['Expected HTTP/', 'no application protocol', MISSING_ALPN].some((sign) => reason.includes(sign))) return reason;
+  return `${reason.trim()}. If the node there has a GrpcRpcDriver, its address is grpc: or grpcs:`;
 }
