@@ -1,5 +1,5 @@
 import { AssertionError } from 'node:assert';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
@@ -146,6 +146,8 @@ export class Bench {
   /** Waits long enough for a wrong message to arrive. */
   async quiet(): Promise<void> {
     await sleep(this.limits.quietMs);
+    // After a pause of the process, the timer fires before the messages that have arrived meanwhile are handled.
+    await nextTurn();
   }
 
   /** Closes all drivers and the network. A driver that fails to close is ignored, since other tests check that. */
