@@ -15,6 +15,8 @@ export interface LinkConditions {
   readonly repeatProbability: number;
   /** True if a message with a short delay may overtake an earlier one. Default false. */
   readonly reorder: boolean;
+  /** The bandwidth, above 0. Messages queue for it, and their delay begins afterwards. Default: unlimited. */
+  readonly bytesPerSecond?: number | undefined;
 }
 
 const PERFECT: LinkConditions = { delayMs: 0, dropProbability: 0, repeatProbability: 0, reorder: false };
@@ -54,7 +56,11 @@ export function drawDelay(delayMs: LinkConditions['delayMs'], rng: Rng): number 
   return typeof delayMs === 'number' ? delayMs : delayMs[0] + (delayMs[1] - delayMs[0]) * rng.next();
 }
 
-function check({ delayMs = 0, dropProbability = 0, repeatProbability = 0 }: Partial<LinkConditions>): void {
+function check(conditions: Partial<LinkConditions>): void {
+  const { delayMs = 0, dropProbability = 0, repeatProbability = 0, bytesPerSecond = 1 } = conditions;
+  if (!(bytesPerSecond > 0)) {
+    throw new GraftError('INVALID_OPTION', `bytesPerSecond is ${bytesPerSecond}: give a number above 0`);
+  }
   const [min, max] = typeof delayMs === 'number' ? [delayMs, delayMs] : delayMs;
   if (!(min >= 0 && max >= min && Number.isFinite(max))) {
     throw new GraftError('INVALID_OPTION', `delayMs is ${delayMs}: give milliseconds from 0, or [least, greatest]`);

@@ -68,6 +68,7 @@ const GROUP: OptionGroup = {
     dropProbability: true,
     repeatProbability: true,
     reorder: true,
+    bytesPerSecond: true,
     clock: true,
     rng: true,
     maxInFlight: true,
@@ -94,6 +95,8 @@ export class MemoryNetwork {
   readonly #conditions = new ConditionTable();
   readonly #clusters = new Map<ClusterName, Map<NodeId, Set<Process>>>();
   readonly #intruderLinks = new Map<NodeId, Link>();
+  /** The directions whose bandwidth is in use. */
+  readonly #busyUntilMs = new Map<string, number>();
   readonly #taps = new Set<(event: FrameEvent) => void>();
   /** The arrivals that wait while the network is frozen, in order. Undefined while it is not. */
   #held: (() => void)[] | undefined;
@@ -264,7 +267,7 @@ export class MemoryNetwork {
   #dispatch(
     links: Map<NodeId, Link>,
     frame: Frame,
-    { delayMs, reorder }: Pick<LinkConditions, 'delayMs' | 'reorder'>,
+    { delayMs, reorder, bytesPerSecond }: Pick<LinkConditions, 'delayMs' | 'reorder' | 'bytesPerSecond'>,
   ): void {
     if (this.#inFlight >= this.#maxInFlight) {
       this.#drop(frame, 'overflow');
@@ -272,9 +275,19 @@ export class MemoryNetwork {
     }
     this.#inFlight += 1;
     const nowMs = this.#clock.nowMs();
-    const dueMs = nowMs + drawDelay(delayMs, this.#rng);
+    const sentMs = bytesPerSecond === undefined ? nowMs : this.#occupy(frame, bytesPerSecond, nowMs);
+    const dueMs = sentMs + drawDelay(delayMs, this.#rng);
     if (reorder) this.#arriveIn(dueMs - nowMs, () => this.#arrive(frame));
     else this.#queue(links, frame, { nowMs, dueMs });
+  }
+
+  /** Returns when the last byte of a frame has left, after those of all earlier frames in its direction. */
+  #occupy({ from, to, bytes }: Frame, bytesPerSecond: number, nowMs: number): number {
+    for (const [direction, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(direction);
+    const direction = `${from} ${to}`;
+    const sentMs = (this.#busyUntilMs.get(direction) ?? nowMs) + (1_000 * bytes.length) / bytesPerSecond;
+    this.#busyUntilMs.set(direction, sentMs);
+    return sentMs;
   }
 
   /**

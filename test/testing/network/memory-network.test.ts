@@ -161,6 +161,20 @@ describe('chance', () => {
     expect(network.counts).toEqual({ sent: 1, delivered: 2, dropped: 0 });
   });
 
+  test('frames queue for the bandwidth of their direction, and an idle link saves none up', async () => {
+    const { clock, network, join } = setUp({ bytesPerSecond: 1_000, delayMs: 5 });
+    const [a, b] = [join('a'), join('b')];
+    const arrivals: string[] = [];
+    network.tap(({ kind, to, atMs }) => void (kind === 'delivered' && arrivals.push(`${to} ${atMs}`)));
+    a.send(id('b'), new Uint8Array(100));
+    a.send(id('b'), new Uint8Array(10));
+    b.send(id('a'), new Uint8Array(20));
+    await clock.advance(1_000);
+    a.send(id('b'), new Uint8Array(100));
+    await clock.advance(1_000);
+    expect(arrivals).toEqual(['a 25', 'b 105', 'b 115', 'b 1105']);
+  });
+
   test('delays are within their range, and links keep their order; twin: with reordering they do not', async () => {
     const inOrder = setUp({ delayMs: [5, 50] });
     const outOfOrder = setUp({ delayMs: [5, 50], reorder: true });
@@ -216,6 +230,7 @@ describe('chance', () => {
   test.each([
     [{ dropProbability: 1.1 }, 'dropProbability is 1.1'],
     [{ repeatProbability: Number.NaN }, 'repeatProbability is NaN'],
+    [{ bytesPerSecond: 0 }, 'bytesPerSecond is 0'],
     [{ delayMs: -1 }, 'delayMs is -1'],
     [{ delayMs: [20, 10] as const }, 'delayMs is 20,10'],
   ])('conditions out of range are refused with their value: %o', (conditions, message) => {

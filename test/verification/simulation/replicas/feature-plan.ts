@@ -9,6 +9,12 @@ export interface FeaturePlan {
   readonly limits: { readonly maxBytes?: number; readonly historyBytes?: number };
 }
 
+/** The bandwidth from each machine to one of them. It stays limited after the healing. */
+export interface SlowLink {
+  readonly to: string;
+  readonly bytesPerSecond: number;
+}
+
 /** The clients of the other worlds use only the calls of release 03c27d7. */
 function hasFeatures(seed: number): boolean {
   return seed % 3 === 1;
@@ -21,12 +27,22 @@ export function withFeatures(plan: MemberPlan): MemberPlan {
   const features: FeaturePlan = {
     fromMs: plan.story === 'upgrade' ? random.upTo(6_000) : 0,
     limits: {
-      ...(random.chance(0.25) && { maxBytes: Math.floor(random.between(600, 1_800)) }),
+      // Writes through release 03c27d7 carry no limit.
+      ...(random.chance(0.25) && plan.story !== 'upgrade' && { maxBytes: Math.floor(random.between(600, 1_800)) }),
       ...(random.chance(0.3) && { historyBytes: Math.floor(random.between(1_000, 4_000)) }),
     },
   };
   const schedule = [...plan.schedule, ...drawClockFaults(plan, random)].sort((one, other) => one.atMs - other.atMs);
-  return { ...plan, features, schedule };
+  // Many of these operations make two calls, and watchers make more.
+  return { ...plan, features, schedule, clientsPerReplica: 1 };
+}
+
+/** Gives some worlds a machine behind a slow link. Release 03c27d7 would flood it with retransmissions. */
+export function withSlowLink(plan: MemberPlan): MemberPlan {
+  if (plan.seed % 7 !== 3 || plan.story === 'upgrade') return plan;
+  const random = new PlanRandom(derivedRng(plan.seed, 'slow link'));
+  const slowLink = { to: random.pick(plan.machines).id, bytesPerSecond: Math.floor(random.between(6_000, 20_000)) };
+  return { ...plan, slowLink };
 }
 
 /** Clocks jump only forward: a lease needs a wall clock that is not set back during a suspension. */

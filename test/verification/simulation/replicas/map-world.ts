@@ -9,8 +9,8 @@ import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
 import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/wire/replica/codec.js';
 import { FeatureClients, type FeatureWorld } from './feature-clients.js';
-import type { FeaturePlan } from './feature-plan.js';
 import { LogWatch } from './log-watch.js';
+import type { MemberPlan } from './member-plan.js';
 import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
 
 export const KEYS = ['x', 'y'] as const;
@@ -30,7 +30,7 @@ export type StringMap = ReplicatedMap<string>;
  * writes and messages, which finds most bugs long before a client would.
  */
 export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
-  declare readonly plan: ReplicaPlan & { readonly features?: FeaturePlan };
+  declare readonly plan: ReplicaPlan & Pick<MemberPlan, 'features' | 'slowLink'>;
   protected readonly features = this.plan.features && new FeatureClients(this);
   protected readonly logs = new LogWatch((invariant, text) => this.violate(invariant, text));
   /** The keys that all clients share. */
@@ -48,6 +48,10 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
   constructor(plan: ReplicaPlan, observers?: ReplicaObservers) {
     super(plan, observers);
     this.logs.onAppended = (entry) => this.features?.onAppended(entry);
+    const { slowLink } = this.plan;
+    for (const { id: from } of slowLink === undefined ? [] : plan.machines) {
+      this.network.setLinkConditions({ from, to: slowLink.to }, { bytesPerSecond: slowLink.bytesPerSecond });
+    }
     this.network.tap(({ kind, bytes, cluster }) => {
       // Election frames carry the cluster's name. Log messages travel on a channel.
       if (cluster === REPLICA_CLUSTER_NAME || kind === 'dropped') return;
@@ -188,6 +192,7 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
       if (message.isSeated) this.learners.delete(message.voter);
     } else if (message.kind === 'snapshotProgress' && message.offset > 0) {
       this.note('a follower installs a snapshot of the leader');
+      if (message.voter === this.plan.slowLink?.to) this.note('a snapshot crosses a slow link');
     }
   }
 

@@ -8,7 +8,7 @@ import {
   type ReplicaFault,
   type ReplicaPlan,
 } from '../../../../src/testing/replicas/plan.js';
-import type { FeaturePlan } from './feature-plan.js';
+import type { FeaturePlan, SlowLink } from './feature-plan.js';
 
 /** What happens to the members of a world, besides faults. */
 export type Story =
@@ -61,6 +61,7 @@ export interface MemberPlan extends Omit<ReplicaPlan, 'schedule'> {
   readonly story: Story;
   readonly founders: readonly string[];
   readonly features?: FeaturePlan;
+  readonly slowLink?: SlowLink;
   readonly schedule: readonly ((ReplicaFault | Operation) & { readonly atMs: number })[];
 }
 

@@ -1,6 +1,6 @@
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { replicaScenario } from '../../../../src/testing/replicas/world.js';
-import { describeFeatures, withFeatures } from './feature-plan.js';
+import { describeFeatures, withFeatures, withSlowLink } from './feature-plan.js';
 import { MapWorld } from './map-world.js';
 import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
 import { MemberWorld, PREVIOUS_RELEASE_PATH } from './member-world.js';
@@ -58,6 +58,7 @@ const RARE_COVERAGE = [
   noted('a survivor of the old cluster stops', 'rule 43'),
   noted('a member is rolled back', 'rule 45'),
   noted('a request fails with UPGRADE_NEEDED', 'rule 45'),
+  noted('a snapshot crosses a slow link', 'rule 28'),
   noted('a transaction fails'),
   noted('a renew succeeds'),
   noted('a renew fails'),
@@ -77,7 +78,8 @@ const RARE_COVERAGE = [
 function describePlan(plan: MemberPlan): string {
   const release = PREVIOUS_RELEASE_PATH ? 'release 03c27d7' : 'a stand-in for release 03c27d7';
   const features = plan.features === undefined ? '' : `; ${describeFeatures(plan.features)}`;
-  return describeMemberPlan(plan) + features + (plan.story === 'upgrade' ? `; with ${release}` : '');
+  const link = plan.slowLink ? `; ${plan.slowLink.bytesPerSecond} bytes/s to ${plan.slowLink.to}` : '';
+  return describeMemberPlan(plan) + features + link + (plan.story === 'upgrade' ? `; with ${release}` : '');
 }
 
 /** Replicas of a map. The seed decides the story: see `storyOf`. */
@@ -86,7 +88,7 @@ export const MAP_SCENARIO = {
     (plan: MemberPlan, observers) => new (plan.story === 'fixed' ? MapWorld : MemberWorld)(plan, observers),
     [...COMMON_COVERAGE, ...RARE_COVERAGE],
   ),
-  drawPlan: (seed: number) => withFeatures(drawMemberPlan(seed)),
+  drawPlan: (seed: number) => withSlowLink(withFeatures(drawMemberPlan(seed))),
   describePlan,
   describeFault: describeMemberFault,
 };
