@@ -54,6 +54,7 @@ const expensive = [
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
   'test/docs/{cli,client,dashboard,pools,replica}.test.ts',
+  'test/transport/grpc/{mistakes,streams}.test.ts',
   'test/transport/http/peer-gone.test.ts',
   'test/transport/peers/{election,peer-gone}.test.ts',
   'test/transport/nats/{delivery,exit,transient-failures}.test.ts',
