@@ -1,5 +1,5 @@
 import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
-import { changeText } from '../text/cluster-text.js';
+import { changeText, percentOf } from '../text/cluster-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 
 const MAX_CHANGES = 40;
@@ -116,7 +116,8 @@ function viewOf(node: NodeReport, members: ClusterStatus['members']): NodeView {
 function replicaViewOf({ id, replica }: NodeReport, members: ClusterStatus['members']): NodeView['replica'] {
   if (replica === undefined) return null;
   const { members: _own, ...rest } = replica;
-  return { ...rest, entriesBehind: members?.find((member) => member.id === id)?.entriesBehind };
+  const { entriesBehind, snapshot } = members?.find((member) => member.id === id) ?? {};
+  return { ...rest, entriesBehind, ...(snapshot && { snapshotPercent: percentOf(snapshot) }) };
 }
 
 /** A cluster that changes its leader more often has bigger problems than a truncated history. */

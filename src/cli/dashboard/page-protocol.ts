@@ -32,6 +32,8 @@ export interface LogStateView {
   readonly role?: 'voter' | 'staging' | 'learner' | 'joining' | 'removed' | undefined;
   /** The committed entries that it lacks, if the leader knows. */
   readonly entriesBehind?: number | undefined;
+  /** How much it has of the snapshot that the leader is sending to it, in percent. */
+  readonly snapshotPercent?: number | undefined;
 }
 
 /** A period with one leader, without a leader, or in which the cluster was unreachable. */

@@ -1,4 +1,4 @@
-import type { ReplicaMember } from '../../base/states.js';
+import type { ReplicaMember, TransferProgress } from '../../base/states.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { brief, elapsed } from './time-text.js';
@@ -71,8 +71,11 @@ function replicaCells({ id, replica }: NodeReport, { members }: ClusterStatus, t
 
 function behindText({ entriesBehind, snapshot }: Partial<Pick<ReplicaMember, 'entriesBehind' | 'snapshot'>>): string {
   if (snapshot === undefined) return String(entriesBehind ?? '');
-  const percent = Math.floor((100 * snapshot.bytes) / Math.max(1, snapshot.totalBytes));
-  return `${entriesBehind ?? ''} (snapshot ${percent}%)`.trimStart();
+  return `${entriesBehind ?? ''} (snapshot ${percentOf(snapshot)}%)`.trimStart();
+}
+
+export function percentOf({ bytes, totalBytes }: TransferProgress): number {
+  return Math.floor((100 * bytes) / Math.max(1, totalBytes));
 }
 
 /** Renders the members of a cluster of replicas for the terminal. */

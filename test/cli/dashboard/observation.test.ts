@@ -185,3 +185,12 @@ test('a snapshot has the state of the log of a replica; twin: null for any other
   observation.take(statusOf(1_000, leading('a', 1, { replica }), following('b', 'a', 1)));
   expect(observation.snapshot(1_000, 5).nodes.map((node) => node.replica)).toEqual([replica, null]);
 });
+
+test('a replica that catches up has its lag, and its share of the snapshot that the leader sends', () => {
+  const observation = new Observation(0);
+  const replica = { counts: true, lastIndex: 9, commitIndex: 8, appliedIndex: 7 };
+  const members = [{ id: 'b', role: 'staging', entriesBehind: 8, snapshot: { bytes: 3, totalBytes: 8 } }];
+  const status = statusOf(1_000, leading('a', 1, { replica }), following('b', 'a', 1, { replica }));
+  observation.take({ ...status, members });
+  expect(observation.snapshot(1_000, 5).nodes[1]?.replica).toMatchObject({ entriesBehind: 8, snapshotPercent: 37 });
+});

@@ -88,7 +88,8 @@ class NodeRow {
     this.#set('Counts', replica === null ? '' : replica.counts ? 'yes' : 'no');
     this.#set('Committed', String(replica?.commitIndex ?? ''));
     this.#set('Applied', String(replica?.appliedIndex ?? ''));
-    this.#set('Behind', String(replica?.entriesBehind ?? ''));
+    const snapshot = replica?.snapshotPercent === undefined ? '' : ` (snapshot ${replica.snapshotPercent}%)`;
+    this.#set('Behind', `${replica?.entriesBehind ?? ''}${snapshot}`.trimStart());
   }
 
   #set(column: Column, text: string): void {
