@@ -9,7 +9,7 @@ import type { Admission, MembershipOptions } from './admission.js';
 import type { OwnLog } from './candidate.js';
 import { ClusterFilter, senderNamedIn } from './cluster-filter.js';
 import { describeMembers, type LeaderView } from './leader-view.js';
-import type { Leadership } from './leadership.js';
+import type { RaftLeadership } from './leadership.js';
 import { MajorityWatch } from './majority-watch.js';
 import type { MemberChanges } from './member-changes.js';
 import type { RaftGroupOptions, RaftState } from './raft-state.js';
@@ -23,7 +23,7 @@ export interface MembershipParts {
 
 interface MembershipDeps {
   readonly state: RaftState;
-  readonly leadership: Leadership;
+  readonly leadership: RaftLeadership;
   readonly succession: Succession;
 }
 
@@ -33,7 +33,7 @@ interface MembershipDeps {
  */
 export class ClusterMembership {
   readonly #state: RaftState;
-  readonly #leadership: Leadership;
+  readonly #leadership: RaftLeadership;
   readonly #succession: Succession;
   readonly #parts: MembershipParts;
   /** Undefined if driver or storage lack format 2 (rule 45, formats). */

@@ -27,7 +27,7 @@ const HEARTBEATS_TO_KNOW_SUCCESSORS = 3;
  * Decides whether a replica may lead, and delays a leadership transfer until the successor has caught up
  * (docs/internals/replication.md, rules 18, 22 and 25).
  */
-export class Leadership {
+export class RaftLeadership {
   readonly #state: RaftState;
   readonly #succession: Succession;
   /** The last `canLead` that the elector was given. */

@@ -10,7 +10,7 @@ import { Admission } from './admission.js';
 import { decodeCandidate, mayVoteFor } from './candidate.js';
 import { isPlainGraft } from './cluster-filter.js';
 import { ClusterMembership, type MembershipParts } from './cluster-membership.js';
-import { Leadership } from './leadership.js';
+import { RaftLeadership } from './leadership.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
 import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-state.js';
@@ -19,7 +19,7 @@ import { Succession } from './succession.js';
 /** Factories for the parts of a {@link RaftGroup}. Tests replace them with mutants. */
 export interface RaftParts extends RaftStateParts, MembershipParts {
   readonly state: (options: RaftGroupOptions, parts: RaftStateParts) => RaftState;
-  readonly leadership: (state: RaftState, succession: Succession) => Leadership;
+  readonly leadership: (state: RaftState, succession: Succession) => RaftLeadership;
   readonly succession: (waitMs: number) => Succession;
 }
 
@@ -30,7 +30,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
   admission: (options, incarnation) => new Admission(options, incarnation),
   changes: (term) => new MemberChanges(term),
   state: (options, parts) => new RaftState(options, parts),
-  leadership: (state, succession) => new Leadership(state, succession),
+  leadership: (state, succession) => new RaftLeadership(state, succession),
   succession: (waitMs) => new Succession(waitMs),
 });
 
@@ -43,7 +43,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      │            ├── Elector          terms, votes, heartbeats and the lease
  *      │            ├── Replicator       the log, commits and the sequence of writes; recreated when the log is reopened
  *      │            └── Configuration    the members and their storage ids, which both of them read
- *      ├──────── Leadership           whether this replica may lead, and transfers that wait for the successor
+ *      ├──────── RaftLeadership       whether this replica may lead, and transfers that wait for the successor
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
  *                   ├── Admission        asks the leader whether this replica is a member
@@ -57,7 +57,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
 export class RaftGroup {
   readonly elector: Elector;
   readonly #state: RaftState;
-  readonly #leadership: Leadership;
+  readonly #leadership: RaftLeadership;
   readonly #succession: Succession;
   readonly #membership: ClusterMembership;
 

@@ -2,7 +2,7 @@ import type { Message } from '../../../../src/base/messages.js';
 import type { Sending } from '../../../../src/core/election/effects.js';
 import { decodeCandidate } from '../../../../src/core/raft/candidate.js';
 import { FormatUpgrade } from '../../../../src/core/raft/format-upgrade.js';
-import { Leadership } from '../../../../src/core/raft/leadership.js';
+import { RaftLeadership } from '../../../../src/core/raft/leadership.js';
 import { MemberChanges } from '../../../../src/core/raft/member-changes.js';
 import { RAFT_PARTS, RaftGroup } from '../../../../src/core/raft/raft-group.js';
 import { type RaftGroupOptions, RaftState } from '../../../../src/core/raft/raft-state.js';
@@ -39,7 +39,7 @@ export class VotesBeforeTheWrite extends RaftGroup {
   }
 }
 
-class TakesAllAsCaughtUp extends Leadership {
+class TakesAllAsCaughtUp extends RaftLeadership {
   protected override isCaughtUp(): boolean {
     return true;
   }

@@ -1,9 +1,9 @@
-import { Leadership } from '../../../../src/core/raft/leadership.js';
+import { RaftLeadership } from '../../../../src/core/raft/leadership.js';
 import { Eligibility } from '../../../../src/node/eligibility.js';
 import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
 
 // This mutant needs changes in two classes. The module is loaded only by a simulation that runs it.
-Object.assign(Leadership.prototype, { noteRejectedCandidate: () => undefined });
+Object.assign(RaftLeadership.prototype, { noteRejectedCandidate: () => undefined });
 
 /**
  * Without rule 25 (transfer): a replica whose work has failed never campaigns, though the others lack its entries. It must not
