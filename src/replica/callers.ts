@@ -46,7 +46,8 @@ export class Callers<Result> {
   /** Stops listening to the signals, and returns the calls in order. Settling an aborted one has no effect. */
   finish(): readonly Caller<Result>[] {
     if (this.#listening !== undefined) for (const stopListening of this.#listening.values()) stopListening();
-    return this.#callers;
+    // A finished request can linger in V8's old generation, and would drag every caller's promise there with it.
+    return this.#callers.splice(0);
   }
 
   /** Settles all calls as `result` does. */
