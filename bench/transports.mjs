@@ -99,13 +99,13 @@ function rowsOf(what, byTransport) {
 const PEER_TRANSPORTS = ['http', 'grpc'];
 const FULL = {
   handovers: 30,
-  crashes: 7,
+  crashes: 5,
   restarts: 4,
   downMs: 1_500,
   warmUps: 5,
   loads: 12,
   loadMs: 700,
-  snapshots: 2,
+  snapshots: 1,
 };
 const TINY = { handovers: 1, crashes: 1, restarts: 1, downMs: 50, warmUps: 0, loads: 1, loadMs: 100, snapshots: 1 };
 
