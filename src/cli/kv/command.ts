@@ -51,7 +51,7 @@ const SIZE_FLAGS = {
   'history-size': {
     value: 'SIZE',
     help: 'memory for the recent changes from which /changes resumes',
-    default: '1/8 of --max-size, at most 32MiB',
+    default: '1/8 of --max-size, 1MiB to 32MiB',
   },
 } as const satisfies Flags;
 
