@@ -9,7 +9,7 @@ import {
   checkKeyLength,
   MAX_TRANSACTION_BYTES,
   MAX_VALUE_BYTES,
-  parseTransaction,
+  parseTransactionBody,
   parseTtl,
 } from './kv-transaction.js';
 
@@ -113,7 +113,7 @@ async function readTransactionRequest(
   const { match, noneMatch } = readPreconditions(request);
   if ((match ?? noneMatch) !== undefined) throw badRequest('a transaction has no ETag: give conditions in the body');
   const body = await readText(request, 'transaction', { maxBytes: MAX_TRANSACTION_BYTES, timeoutMs });
-  return { kind: 'transaction', command: parseTransaction(body) };
+  return { kind: 'transaction', command: parseTransactionBody(body) };
 }
 
 function isRead({ method }: IncomingMessage): boolean {
@@ -133,14 +133,12 @@ function checkMethod({ method = '' }: IncomingMessage, allowed: readonly string[
 /** The parameters of a query, with their values as they were sent. */
 type Query = ReadonlyMap<string, string>;
 
-const NO_QUERY: Query = new Map();
-
 /**
  * Rejects unknown parameters. A client that sends `?version=3` expects a precondition, and must not overwrite a newer
  * value.
  */
 function readQuery(search: string, known: readonly string[]): Query {
-  if (search === '') return NO_QUERY;
+  if (search === '') return new Map();
   const decoded = new URLSearchParams(search);
   const query = new Map<string, string>();
   // With the values encoded a second time, the parser returns them as they were sent.

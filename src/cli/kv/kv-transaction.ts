@@ -28,7 +28,7 @@ export function parseTtl(ttl: unknown, name = 'ttl'): number {
  * Rejects unknown fields: a misspelt condition must not make a transaction unconditional.
  * @throws KvError `BAD_REQUEST` or `COMMAND_TOO_LARGE`.
  */
-export function parseTransaction(body: string): TransactionCommand<string> {
+export function parseTransactionBody(body: string): TransactionCommand<string> {
   const fields = readFields(parseJson(body), 'the body', ['conditions', 'writes']);
   const conditions = readList(
     fields.has('conditions') ? fields.get('conditions') : [],
