@@ -51,7 +51,15 @@ async function atSize(cluster, keys, { tiny, progress }) {
   };
 
   progress(`writing ${keys} keys`);
-  await cluster.found('a', keys);
+  await cluster.start('a');
+  // Any start blocks while it loads the HTTP client. That is part of installing and of restarting, whatever the size.
+  const { blockMs } = await cluster.call('a', 'measure');
+  rows.push({
+    figure: `before ${keys.toLocaleString('en-US')} keys, an empty start: longest block`,
+    value: blockMs,
+    unit: 'ms',
+  });
+  await cluster.fill('a', keys);
   // The memory that the bulk load has left behind would count in every scenario.
   if (!tiny) await cluster.restart('a');
   if (!tiny) await cluster.start('b');
@@ -111,7 +119,8 @@ function untilCurrent(port, responses) {
 /** The bytes include heartbeats, the light writes and HTTP. */
 async function overSlowLink(cluster, { tiny, progress }) {
   progress('a slow link');
-  await cluster.found('a', tiny ? 100 : 25_000);
+  await cluster.start('a');
+  await cluster.fill('a', tiny ? 100 : 25_000);
   const link = new SlowLink();
   cluster.slow = { link, bytesPerSecond: LINK_BYTES_PER_SECOND };
   const snapshotBytes = cluster.snapshotBytes('a');

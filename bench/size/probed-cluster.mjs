@@ -48,9 +48,8 @@ export class ProbedCluster extends GraftCluster {
     });
   }
 
-  /** Founds the cluster with `count` keys, and compacts its log, so that a new member needs the snapshot. */
-  async found(id, count) {
-    await this.start(id);
+  /** Writes `count` keys, and compacts the log, so that a new member needs the snapshot. */
+  async fill(id, count) {
     await this.call(id, 'fill', count);
     // The entries since the last snapshot but one are kept.
     for (let round = 0; round < 2; round++) await this.call(id, 'takeSnapshot');
