@@ -56,6 +56,7 @@ const BUGS: readonly MapBug[] = [
     rule: '49',
     replaces: STORE,
     by: 'HidesByItsOwnClock',
+    likelySeed: 244,
     breaks: ['linearizable'],
     fits: hasClockAhead,
   },
@@ -87,6 +88,7 @@ const BUGS: readonly MapBug[] = [
     rule: '50',
     replaces: HISTORY,
     by: 'SkipsLostChanges',
+    likelySeed: 34,
     breaks: ['watchers miss nothing'],
   },
   {
