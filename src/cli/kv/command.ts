@@ -11,6 +11,7 @@ import { type Flags, type FlagValues, parseListenAddress } from '../flags/flags.
 import { createDriver, NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../flags/node-flags.js';
 import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
+import { limitHeapGrowth } from './heap-growth.js';
 import { KvAccess, KvServer } from './kv-server.js';
 
 const REPLICA_FLAGS = {
@@ -133,6 +134,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   await using replica = store.replica;
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
+  limitHeapGrowth(store.machine);
   server.serve(store);
   logger.info(`graft kv ${replica.id}: serves ${server.url}/kv`);
   logSizeLimit(store, logger);
