@@ -14,6 +14,8 @@ const PART_TARGET_MS = 250;
 const FIRST_RESPONSE_MS = 1_000;
 /** A follower is silent while it installs the snapshot. Starting over would send it a newer one, perhaps for ever. */
 export const TRANSFER_PATIENCE_MS = 60_000;
+/** After the last part, the patience grows with the snapshot, which the follower verifies and restores. */
+const INSTALL_BYTES_PER_MS = 5_000;
 /** A link is fast if a timeout lasts this many round trips. A late response then means a loss, and the part is sent again at once. */
 const FAST_ROUND_TRIPS = 8;
 
@@ -83,11 +85,13 @@ export class SnapshotTransfer {
 
   onTimeout(nowMs: number): TransferStep {
     const part = this.#part;
-    const patienceMs = part === undefined ? FIRST_RESPONSE_MS : TRANSFER_PATIENCE_MS;
+    // The response to the last part waits for the installation.
+    const isLast = part !== undefined && part.offset + part.bytes >= this.#length;
+    const installMs = isLast ? this.#length / INSTALL_BYTES_PER_MS : 0;
+    const patienceMs = part === undefined ? FIRST_RESPONSE_MS : TRANSFER_PATIENCE_MS + installMs;
     if (nowMs - this.#heardAtMs >= patienceMs) return { kind: 'giveUp' };
     const isFast = FAST_ROUND_TRIPS * this.#link.roundTripMs <= this.timeoutMs;
-    // The response to the last part waits for the installation.
-    const isOverdue = part !== undefined && isFast && part.offset + part.bytes < this.#length;
+    const isOverdue = part !== undefined && isFast && !isLast;
     if (isOverdue && this.#trustsTimeouts && this.#copies === 0) {
       this.#copies += 1;
       return this.#send(part.offset, part.sentAtMs, nowMs);
