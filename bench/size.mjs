@@ -67,7 +67,8 @@ async function atSize(cluster, keys, { tiny, progress }) {
   const leader = await cluster.leader();
   const { port } = cluster.members.get(leader);
   await scenario('taking a snapshot', () => cluster.call(leader, 'takeSnapshot'));
-  await scenario('restarting', () => cluster.restart(leader === 'c' ? 'b' : 'c'));
+  const follower = [...cluster.members.keys()].findLast((id) => id !== leader);
+  await scenario('restarting', () => cluster.restart(follower));
   await scenario(`a prefix of ${KEYS_PER_PREFIX} keys`, () => queryPrefixes(cluster.store, port, keys));
   const responses = [];
   try {
