@@ -258,7 +258,7 @@ export class ReplicaLog {
       } catch (error) {
         if (error instanceof GraftError && error.code === 'LOG_CORRUPT') return listener.logCorrupt(error);
         // The failure was reported when it began.
-        await this.#backOff();
+        if (!this.#isClosed) await this.#backOff();
       }
     }
   }

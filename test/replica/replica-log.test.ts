@@ -114,3 +114,22 @@ test('a log that closes discards an unfinished snapshot, and ends the reading of
   await expect(writer.commit()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
   await expect(reader.read()[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
 });
+
+test('a log that closes during a failing attempt to reopen it does not wait for a backoff', async () => {
+  let isFull = false;
+  const storage = newStorage({
+    passage: async (_step, land) => {
+      if (isFull) throw new Error('no space left');
+      land();
+    },
+  });
+  const { log } = await openLog(storage);
+  let failToOpen: ((error: Error) => void) | undefined;
+  vi.spyOn(storage, 'open').mockImplementation(() => new Promise((_resolve, reject) => (failToOpen = reject)));
+  isFull = true;
+  log.write(1, [{ kind: 'hardState', term: 1, votedFor: undefined }]);
+  await vi.waitUntil(() => failToOpen !== undefined, { timeout: 30_000, interval: 1 });
+  const closed = log.close().then(() => 'closed');
+  failToOpen?.(new Error('no space left'));
+  expect(await Promise.race([closed, new Promise((resolve) => setImmediate(resolve, 'waiting'))])).toBe('closed');
+});
