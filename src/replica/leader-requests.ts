@@ -138,6 +138,8 @@ export class LeaderRequests<Request, Response> {
   }
 
   #deliver(pending: PendingRequest<Request, Response>, nowMs: number): void {
+    // Retries iterate over a copy, and an earlier delivery may have run user code that has abandoned this request.
+    if (!this.#pending.has(pending.serial)) return;
     const delivery = this.#kind.deliver(pending.request, pending.deliveries > 0);
     if (delivery === 'sent') {
       pending.deliveries += 1;

@@ -216,6 +216,8 @@ export class Proposals<Result> {
     if (!isRetry) batch.commands = batch.callers.dropAborted(batch.commands);
     const from = this.#deps.group.elector.settings.id;
     const { commands } = batch;
+    // An empty batch is decoded as one empty command, which could stop every replica.
+    if (commands.length === 0) return new GraftError('INTERNAL', 'a proposal without commands was not sent');
     return this.#deliver({ kind: 'proposal', from, batch: { origin, serial, appliedIndex, timeMs: 0, commands } });
   }
 
