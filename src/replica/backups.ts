@@ -8,7 +8,7 @@ import { frameState, StateDigest, type StateFrame } from '../storage/segments/sn
 import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/replica/codec.js';
 import { ByteQueue } from '../wire/replica/state-chunks.js';
 import type { Reads } from './reads.js';
-import { captureSnapshot, type SnapshotDeps } from './snapshots.js';
+import { type CapturedSnapshot, captureSnapshot, type SnapshotDeps } from './snapshots.js';
 import { encodeState } from './state-stream.js';
 
 /** The options of `Replica.snapshot`. */
@@ -61,7 +61,9 @@ export class Backups {
     this.#running += 1;
     try {
       if (options.stale !== true) await this.catchUp(options.signal);
-      return await this.#encode(options);
+      const captured = await this.#deps.queue.betweenEntries(() => captureSnapshot(this.#deps));
+      if (captured === undefined) throw this.#noState();
+      return await this.#encode(captured, options).finally(() => captured.chunks.close());
     } finally {
       this.#running -= 1;
     }
@@ -75,10 +77,8 @@ export class Backups {
     await queue.until(index, { timeoutMs: Math.max(0, endsAtMs - clock.nowMs()), signal });
   }
 
-  async #encode({ stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
-    const { clock, cluster, group, queue } = this.#deps;
-    const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
-    if (captured === undefined) throw this.#noState();
+  async #encode(captured: CapturedSnapshot, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
+    const { clock, cluster, group } = this.#deps;
     const { term, index } = captured;
     const founding = group.replicator?.configuration.saved;
     const unappliedEntries = stale === true ? Math.max(0, (group.replicator?.position.index ?? 0) - index) : 0;

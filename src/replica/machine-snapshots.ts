@@ -8,11 +8,17 @@ type Snapshotting = Pick<StateMachine<unknown, unknown>, 'snapshot' | 'restore' 
 
 const SNAPSHOT_ADVICE = 'No snapshot was written, and the log grows until one is';
 
+/** The chunks of a captured state. A state machine may hold a cursor or a lock until its iterator is closed. */
+export interface Capture extends Iterable<Uint8Array> {
+  /** Closes the iterator that was begun for the first iteration, unless an iteration has taken it over. Never throws. */
+  close(): void;
+}
+
 /**
  * Captures the current state. The chunks after the first are encoded lazily, and again in each further iteration.
  * @throws GraftError `STATE_MACHINE_FAILED`, now or during iteration.
  */
-export function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
+export function captureChunks(machine: Snapshotting): Capture {
   const returned: unknown = inSnapshot(() => machine.snapshot());
   if (!isIterable(returned) || ArrayBuffer.isView(returned)) {
     throw unusable(
@@ -23,15 +29,38 @@ export function captureChunks(machine: Snapshotting): Iterable<Uint8Array> {
   const source = Array.isArray(returned) ? inSnapshot(() => [...returned]) : returned;
   // A generator starts running with this call. Any later, it would capture a later state.
   const begun = [beginChunks(source)];
-  return { [Symbol.iterator]: () => begun.pop() ?? beginChunks(source) };
+  return {
+    [Symbol.iterator]: () => begun.pop() ?? beginChunks(source),
+    close: () => void begun.pop()?.return(),
+  };
 }
 
-function beginChunks(source: Iterable<unknown>): Iterator<Uint8Array> {
-  const chunks = inSnapshot(() => source[Symbol.iterator]());
-  const first = nextChunk(chunks);
-  return (function* () {
-    for (let chunk = first; chunk !== undefined; chunk = nextChunk(chunks)) yield chunk;
-  })();
+function beginChunks(source: Iterable<unknown>): Generator<Uint8Array, void> {
+  const chunks = readChunks(inSnapshot(() => source[Symbol.iterator]()));
+  chunks.next();
+  return chunks;
+}
+
+/** Its first step reads ahead and yields no data. Only a generator that has started runs `finally` when it is closed. */
+function* readChunks(chunks: Iterator<unknown>): Generator<Uint8Array, void> {
+  let isDone = false;
+  try {
+    let chunk = nextChunk(chunks);
+    isDone = chunk === undefined;
+    yield new Uint8Array();
+    for (; chunk !== undefined; chunk = nextChunk(chunks)) yield chunk;
+    isDone = true;
+  } finally {
+    if (!isDone) closeQuietly(chunks);
+  }
+}
+
+function closeQuietly(chunks: Iterator<unknown>): void {
+  try {
+    chunks.return?.();
+  } catch {
+    // The snapshot is abandoned already, and this error would hide the reason.
+  }
 }
 
 /**

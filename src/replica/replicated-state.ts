@@ -7,7 +7,7 @@ import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
 import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersionIn } from '../wire/replica/codec.js';
 import { Checksums } from './checksums.js';
-import { captureChunks, restoreChunks } from './machine-snapshots.js';
+import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
 import { describeRefused, isThenable } from './state-machine.js';
 
@@ -110,10 +110,10 @@ export class ReplicatedState<Command, Result> {
   }
 
   /**
-   * Captures the current state, which must be between two entries. The chunks are encoded lazily.
+   * Captures the current state, which must be between two entries. The chunks are encoded lazily. The caller closes it.
    * @throws GraftError `STATE_MACHINE_FAILED`, now or during iteration.
    */
-  capture(): Iterable<Uint8Array> {
+  capture(): Capture {
     const header = {
       timeMs: this.#timeMs,
       commandIndex: this.#commandIndex,
@@ -128,6 +128,7 @@ export class ReplicatedState<Command, Result> {
         yield encodeStateHeader(header);
         yield* chunks;
       },
+      close: () => chunks.close(),
     };
   }
 

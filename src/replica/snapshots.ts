@@ -7,6 +7,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { writeSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { ApplyQueue } from './apply-queue.js';
+import type { Capture } from './machine-snapshots.js';
 import type { ReplicaChannel } from './replica-channel.js';
 import { type ReplicaLog, toGraftError } from './replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';
@@ -84,8 +85,13 @@ export class SnapshotTaker {
     const { clock, log, loop, queue } = this.#deps;
     const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
     const previous = log.snapshot?.index ?? 0;
-    if (captured === undefined || captured.index <= previous) return;
-    await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+    if (captured === undefined) return;
+    try {
+      if (captured.index <= previous) return;
+      await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+    } finally {
+      captured.chunks.close();
+    }
     const upTo = Math.min(previous, this.#retainedAfter(captured.index));
     if (upTo > 0) {
       loop.post({ kind: 'compact', upTo });
@@ -103,14 +109,17 @@ export class SnapshotTaker {
   }
 }
 
+/** A state after the entry at this position. Whoever has captured it closes the chunks. */
+export interface CapturedSnapshot extends LogPosition {
+  readonly chunks: Capture;
+}
+
 /** Captures the state, which must be between two entries. Undefined if there is none, or its term is unknown. */
 export function captureSnapshot({
   group,
   queue,
   state,
-}: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>):
-  | (LogPosition & { readonly chunks: Iterable<Uint8Array> })
-  | undefined {
+}: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>): CapturedSnapshot | undefined {
   const index = queue.applied;
   // Right after a snapshot from the leader was installed, the log does not have that entry yet.
   const term = group.replicator?.termOf(index);

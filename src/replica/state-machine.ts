@@ -53,7 +53,7 @@ export interface StateMachine<Command, Result> {
   /**
    * Captures the current state. The chunks are read later, while further commands are being applied, and must not reflect
    * those: copy what can change, and encode the copy in the chunks. It must not be async: a promise or an async generator
-   * is rejected.
+   * is rejected. If a snapshot is abandoned, its iterator is closed, so a generator can release resources in `finally`.
    */
   snapshot(): Iterable<Uint8Array>;
 

@@ -75,7 +75,8 @@ test('mutant: if a snapshot lacks the last index, the replicas count differently
   const { capture } = ReplicatedState.prototype;
   vi.spyOn(ReplicatedState.prototype, 'capture').mockImplementation(function (...args) {
     const [header, ...chunks] = capture.apply(this, args);
-    return [encodeStateHeader({ ...decodeStateHeader(header), commandIndex: 0 }), ...chunks].values();
+    const withoutIndex = encodeStateHeader({ ...decodeStateHeader(header), commandIndex: 0 });
+    return Object.assign([withoutIndex, ...chunks], { close: () => undefined });
   });
   expect(await indexesAfterSnapshot()).toEqual([12, 3]);
 });
