@@ -1,9 +1,11 @@
+import { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { SnapshotPart } from '../core/replication/messages.js';
 import { TRANSFER_PATIENCE_MS } from '../core/replication/snapshot-transfer.js';
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotWriter } from '../storage/segments/log-storage.js';
+import { StateDigest } from '../storage/segments/snapshot-format.js';
 import { votersIn } from '../wire/replica/state-chunks.js';
 import { toGraftError } from './replica-log.js';
 import { BACKOFF_MS, restoreFrom, type SnapshotDeps } from './snapshots.js';
@@ -19,7 +21,7 @@ interface IncomingSnapshot {
   readonly length: number;
   /** Undefined until the first data has arrived. */
   writer: SnapshotWriter | undefined;
-  received: number;
+  readonly received: StateDigest;
 }
 
 /** Writes a snapshot from the leader to the storage as it arrives, and installs it. */
@@ -70,24 +72,25 @@ export class SnapshotReceiver {
     if (clock.nowMs() < this.#notBeforeMs) return;
     const incoming = this.#incomingFor(part);
     this.#expiry?.cancel();
-    if (offset === incoming.received && data.length > 0 && offset + data.length <= length) {
+    if (offset === incoming.received.bytes && data.length > 0 && offset + data.length <= length) {
       incoming.writer ??= await log.snapshots.create(last);
       await incoming.writer.write(data);
-      incoming.received += data.length;
+      incoming.received.add(data);
     }
     if (this.#isClosed) return;
-    if (incoming.writer !== undefined && incoming.received === length) {
+    if (incoming.writer !== undefined && incoming.received.bytes === length) {
+      verifyChecksum(part, incoming.received);
       this.#incoming = undefined;
       await this.#install(incoming.writer, incoming.index);
     } else this.#expiry = clock.setTimer(EXPIRY_MS, () => this.#discard());
-    this.#respond(part, incoming.received);
+    this.#respond(part, incoming.received.bytes);
   }
 
   #incomingFor({ term, last: { index }, length }: SnapshotPart): IncomingSnapshot {
     const known = this.#incoming;
     if (known?.term === term && known.index === index && known.length === length) return known;
     this.#discard();
-    this.#incoming = { term, index, length, writer: undefined, received: 0 };
+    this.#incoming = { term, index, length, writer: undefined, received: new StateDigest() };
     return this.#incoming;
   }
 
@@ -125,4 +128,14 @@ export class SnapshotReceiver {
     const voter = this.#deps.group.elector.settings.id;
     this.#deps.channel.send(leader, { kind: 'snapshotProgress', term, voter, lastIndex: last.index, offset });
   }
+}
+
+/**
+ * The leader's storage verifies a snapshot only when it has read all of it. A transfer that was resumed can have parts from
+ * an earlier reading, which failed that check or never reached it.
+ */
+function verifyChecksum({ leader, last, checksum }: SnapshotPart, received: StateDigest): void {
+  if (checksum === undefined || checksum === received.checksum) return;
+  const text = `the snapshot of entry ${last.index} from ${leader} does not match its checksum, and was discarded`;
+  throw new GraftError('MALFORMED_MESSAGE', `${text}. It is sent again. If this recurs, check the disk of ${leader}`);
 }

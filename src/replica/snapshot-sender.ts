@@ -6,6 +6,7 @@ import type { SnapshotProgress } from '../core/replication/messages.js';
 import { SnapshotTransfer, type TransferStep } from '../core/replication/snapshot-transfer.js';
 import type { Timer } from '../runtime/clock.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
+import { StateDigest } from '../storage/segments/snapshot-format.js';
 import { toGraftError } from './replica-log.js';
 import type { CatchingUp, SnapshotDeps } from './snapshots.js';
 
@@ -107,12 +108,14 @@ export class SnapshotSender implements CatchingUp {
 
   #send(outgoing: OutgoingSnapshot, offset: number, data: Uint8Array): void {
     const { channel, clock, group } = this.#deps;
-    const { to, term, snapshot, transfer } = outgoing;
+    const { to, term, snapshot, parts, transfer } = outgoing;
     const onTimeout = (): void => void this.#perform(outgoing, transfer.onTimeout(clock.nowMs()));
     outgoing.timer = clock.setTimer(transfer.timeoutMs, onTimeout);
     const last = { term: snapshot.term, index: snapshot.index };
     const leader = group.elector.settings.id;
-    channel.send(to, { kind: 'snapshotPart', term, leader, last, length: snapshot.bytes, offset, data });
+    const length = snapshot.bytes;
+    const checksum = data.length > 0 && offset + data.length === length ? parts.checksum : undefined;
+    channel.send(to, { kind: 'snapshotPart', term, leader, last, length, offset, data, checksum });
   }
 
   #finish(to: NodeId, index: LogIndex | undefined): void {
@@ -144,9 +147,15 @@ class PartReader {
   /** The bytes from the offset `#start` on that have been read. */
   #held: Uint8Array = new Uint8Array();
   #start = 0;
+  #digest = new StateDigest();
 
   constructor(snapshot: SnapshotReader) {
     this.#snapshot = snapshot;
+  }
+
+  /** The CRC-32 of this pass over the state. Once the last part has been read, it is that of verified bytes. */
+  get checksum(): number {
+    return this.#digest.checksum;
   }
 
   async read(offset: number, bytes: number): Promise<Uint8Array> {
@@ -154,10 +163,12 @@ class PartReader {
       this.#pieces = this.#snapshot.read()[Symbol.asyncIterator]();
       this.#held = new Uint8Array();
       this.#start = 0;
+      this.#digest = new StateDigest();
     }
     while (this.#start + this.#held.length < offset + bytes) {
       const piece = await this.#pieces.next();
       if (piece.done === true) break;
+      this.#digest.add(piece.value);
       const kept = this.#held.subarray(offset - this.#start);
       this.#start += this.#held.length - kept.length;
       this.#held = kept.length === 0 ? piece.value : Buffer.concat([kept, piece.value]);

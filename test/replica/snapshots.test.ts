@@ -1,6 +1,7 @@
 // Rule 28, snapshots, and rule 16, one owner.
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
+import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
 import { ReplicaLog } from '../../src/replica/replica-log.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
@@ -82,7 +83,12 @@ test.each([
   };
   const slowClock = { nowMs: () => spentMs, afterPendingInput };
   const taker = new SnapshotTaker(
-    { ...depsOf(B, clock), log, state: { capture }, clock: slowClock },
+    {
+      ...depsOf(B, clock),
+      log,
+      state: { capture: () => Object.assign(capture(), { close: nothing }) },
+      clock: slowClock,
+    },
     1_000,
     NOBODY_BEHIND,
   );
@@ -141,7 +147,53 @@ test.each([
     ...{ diskBytes, snapshot: { index: 5, bytes: 10 }, dropPrefix: async (index: number) => dropped.push(index) },
     snapshots: snapshotStreamsOf({ saveSnapshot: async () => undefined }),
   };
-  const deps = { ...depsOf(A, new SimulatedClock()), log, state: { capture: () => [HEADER] } };
+  const deps = {
+    ...depsOf(A, new SimulatedClock()),
+    log,
+    state: { capture: () => Object.assign([HEADER], { close: nothing }) },
+  };
   await new SnapshotTaker(deps, 1_000, { neededAfter: () => 3 }).take();
   expect(dropped).toEqual([upTo]);
+});
+
+/** Sends a snapshot whose first reading has a wrong byte, which the leader's storage detects only at the end. */
+async function transferAfterBadRead(onTheWire: (part: SnapshotPart) => SnapshotPart) {
+  const clock = new SimulatedClock();
+  const state = joinChunks([HEADER, new Uint8Array(100_000)]);
+  let readings = 0;
+  async function* read(): AsyncGenerator<Uint8Array> {
+    const isBad = ++readings === 1;
+    yield Uint8Array.from(state.subarray(0, 90_000)).fill(isBad ? 1 : 0, 1_000, 1_001);
+    if (isBad) throw new Error('its checksum does not match');
+    yield state.subarray(90_000);
+  }
+  const saved: LogSnapshot[] = [];
+  const reported: string[] = [];
+  const stored = { saveSnapshot: async (snapshot) => void saved.push(snapshot), readSnapshot: async () => saved[0] };
+  const receiver = new SnapshotReceiver({
+    ...depsOf(B, clock),
+    channel: { send: (_to: unknown, progress: SnapshotProgress) => sender.onProgress(progress) },
+    log: { durableTerm: 2, snapshots: snapshotStreamsOf(stored) },
+    reporter: { report: ({ code }) => reported.push(code) },
+  });
+  const sender = new SnapshotSender({
+    ...depsOf(A, clock),
+    channel: { send: (_to: unknown, part) => void receiver.onPart(onTheWire(part)), maxDataBytes: 20_000 },
+    log: { snapshots: { open: async () => ({ term: 1, index: 9, bytes: state.length, read, close: nothing }) } },
+    loop: {
+      post: ({ kind, index }) => kind === 'snapshotSent' && (index ?? clock.setTimer(100, () => void sender.begin(B))),
+    },
+  });
+  await sender.begin(B);
+  await clock.advance(30_000);
+  return { areIntact: saved.map((snapshot) => Buffer.compare(snapshot.state, state) === 0), reported };
+}
+
+test('a resumed transfer does not install bytes that the leader has misread, and starts over', async () => {
+  expect(await transferAfterBadRead((part) => part)).toEqual({ areIntact: [true], reported: ['MALFORMED_MESSAGE'] });
+});
+
+test('mutant: without the checksum in the last part, the follower installs them', async () => {
+  const result = await transferAfterBadRead((part) => ({ ...part, checksum: undefined }));
+  expect(result).toEqual({ areIntact: [false], reported: [] });
 });

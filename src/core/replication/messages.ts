@@ -168,6 +168,8 @@ export interface SnapshotPart {
   readonly length: number;
   readonly offset: number;
   readonly data: Uint8Array;
+  /** In the last part, the CRC-32 of the whole snapshot. Release 03c27d7 sends none. */
+  readonly checksum?: number | undefined;
 }
 
 /** Requests the next chunk of a snapshot. */

@@ -1185,10 +1185,11 @@ export function checkChecksum(what: string, m: RawChecksum) {
 
 export interface SnapshotPart {
   term: number; leader: string; lastTerm: number; lastIndex: number; length: number; offset: number; data: Uint8Array;
+  checksum?: number | undefined;
 }
 export interface RawSnapshotPart {
   term: WireInteger; leader: string; lastTerm: WireInteger; lastIndex: WireInteger; length: WireInteger;
-  offset: WireInteger; data: Uint8Array | undefined;
+  offset: WireInteger; data: Uint8Array | undefined; checksum: number;
 }
 export function writeSnapshotPart(w: WireWriter, m: SnapshotPart): WireWriter {
   if (m.term) w.tag(8).integer(m.term);
@@ -1198,10 +1199,11 @@ export function writeSnapshotPart(w: WireWriter, m: SnapshotPart): WireWriter {
   if (m.length) w.tag(40).integer(m.length);
   if (m.offset) w.tag(48).integer(m.offset);
   if (m.data?.length) w.tag(58).bytes(m.data);
+  if (m.checksum) w.tag(64).uint32(m.checksum);
   return w;
 }
 export function readSnapshotPart(r: WireReader, m?: RawSnapshotPart): RawSnapshotPart {
-  m ??= { term: 0, leader: '', lastTerm: 0, lastIndex: 0, length: 0, offset: 0, data: undefined };
+  m ??= { term: 0, leader: '', lastTerm: 0, lastIndex: 0, length: 0, offset: 0, data: undefined, checksum: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.term = r.integer();
@@ -1211,6 +1213,7 @@ export function readSnapshotPart(r: WireReader, m?: RawSnapshotPart): RawSnapsho
     else if (tag === 40) m.length = r.integer();
     else if (tag === 48) m.offset = r.integer();
     else if (tag === 58) m.data = r.bytes();
+    else if (tag === 64) m.checksum = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -1220,7 +1223,7 @@ export function checkSnapshotPart(what: string, m: RawSnapshotPart) {
     kind: 'snapshotPart' as const, term: readPositive(what, 'Term', m.term), leader: readId(what, 'Leader', m.leader),
     lastTerm: readPositive(what, 'LastTerm', m.lastTerm), lastIndex: readInteger(what, 'LastIndex', m.lastIndex),
     length: readInteger(what, 'Length', m.length), offset: readInteger(what, 'Offset', m.offset),
-    data: m.data ?? new Uint8Array(),
+    data: m.data ?? new Uint8Array(), ...(m.checksum ? { checksum: m.checksum } : undefined),
   };
 }
 

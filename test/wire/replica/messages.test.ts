@@ -95,6 +95,7 @@ const messages: Messages = {
     length: number,
     offset: number,
     data: bytes,
+    checksum: fc.option(fc.integer({ min: 1, max: 2 ** 32 - 1 }), { nil: undefined }),
   }),
   snapshotProgress: fc.record({
     kind: fc.constant('snapshotProgress'),
