@@ -7,7 +7,7 @@ import type { WatchOptions } from './map-options.js';
 import type { MapStore } from './map-store.js';
 
 /** What `ReplicatedMap.watch` returns. */
-export interface MapWatcher<Value> extends AsyncIterableIterator<MapChanges<Value>, undefined> {
+export interface MapWatcher<Value> extends AsyncIterableIterator<MapChanges<Value>> {
   /**
    * All matching changes up to this version have been returned. It also moves with the changes of other keys, so it is
    * the best value of `after` for resuming. Without `after`, it is undefined until this process has caught up.
