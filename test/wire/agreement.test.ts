@@ -179,6 +179,9 @@ describe.each(SUBJECTS)('$name', (subject) => {
     );
   });
 
+  // For a message without fields, protobufjs leaves out its check for the illegal field number 0, so it is no reference.
+  if (type.fieldsArray.length === 0) return;
+
   const changes = fc.array(
     fc.record({ at: fc.nat({ max: 600 }), gone: fc.nat({ max: 3 }), put: fc.uint8Array({ maxLength: 4 }) }),
     { maxLength: 3 },
