@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished, vi } from 'vitest';
 import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
-import { loneStore, type StoreOptions } from './lone-store.js';
+import { loneStore, type StoreOptions } from '../../support/lone-store.js';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 

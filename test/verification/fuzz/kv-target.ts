@@ -1,7 +1,7 @@
 import { deepStrictEqual, match } from 'node:assert/strict';
 import { KV_LIMITS, KvAccess, KvServer } from '../../../src/cli/kv/kv-server.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
-import { loneStore } from '../../cli/kv/lone-store.js';
+import { loneStore } from '../../support/lone-store.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
 import type { Source } from './source.js';

@@ -1,5 +1,5 @@
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
-import { MapStore } from '../../../src/replica/map/map-store.js';
+import { MapMachine } from '../../src/replica/map/map-machine.js';
+import { MapStore } from '../../src/replica/map/map-store.js';
 
 export interface StoreOptions {
   readonly maxBytes?: number;
