@@ -136,7 +136,7 @@ function codeOf(result: unknown): number {
 }
 
 /** Adds 32 bits to a checksum. Different checksums stay different when the same bits are added. */
-export function mixChecksum(checksum: number, bits: number): number {
+function mixChecksum(checksum: number, bits: number): number {
   const product = Math.imul(checksum ^ bits, 0x9e37_79b1);
   return ((product ^ (product >>> 15)) + 0x7f4a_7c15) >>> 0;
 }
