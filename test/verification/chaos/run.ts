@@ -65,6 +65,8 @@ export async function run(options: RunOptions): Promise<RunRecord> {
   if (cast.isReplicated) {
     await stage.replicas.confirm(signal);
     await untilMapIsUsed(stage, signal);
+    // Reading the histories blocks this process, and with it the proxies. That is one more fault, which can end a lease.
+    await sleep(quietMs, undefined, { signal });
   }
   await untilLed(stage, LAST_LEADER_LIMIT_MS, signal);
   const endedUs = nowUs();
