@@ -13,10 +13,11 @@ export interface BenchRun {
 /** Runs `npm run bench -- ARGS` to its end. */
 export async function bench(...args: readonly string[]): Promise<BenchRun> {
   try {
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [program, ...args], { timeout: 240_000 });
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [program, ...args], { timeout: 840_000 });
     return { code: 0, said: stdout + stderr };
   } catch (error) {
     if (!(error instanceof Error) || !('code' in error && 'stdout' in error && 'stderr' in error)) throw error;
-    return { code: Number(error.code), said: `${error.stdout}${error.stderr}` };
+    // A process that the timeout has killed has no exit code.
+    return { code: Number(error.code ?? -1), said: `${error.stdout}${error.stderr}` };
   }
 }

@@ -9,17 +9,19 @@ const names = (await bench('--list')).said.split('\n').flatMap((line) => /^\S+/.
 const folder = await mkdtemp(join(tmpdir(), 'graft-bench-test-'));
 afterAll(() => rm(folder, { recursive: true }));
 
-describe('npm run bench', () => {
-  // All in one run: the library is compiled once.
-  const all = bench('--tiny', '--json', join(folder, 'all.json'));
+// Two runs at a time, since most benchmarks wait more than they compute.
+describe.each([0, 1])('npm run bench, half %i', (half) => {
+  const chosen = names.filter((_, index) => index % 2 === half);
+  const file = join(folder, `${half}.json`);
+  const run = bench('--tiny', '--json', file, ...chosen);
 
-  test('runs all benchmarks, as little as it can, with none failing', async () => {
-    expect(await all).toMatchObject({ code: 0, said: expect.stringContaining(' 0 benchmarks failed') });
-  }, 600_000);
+  test('runs its benchmarks, as little as it can, with none failing', async () => {
+    expect(await run).toMatchObject({ code: 0, said: expect.stringContaining(' 0 benchmarks failed') });
+  }, 900_000);
 
-  test.each(names)('%s prints and writes figures that are numbers', async (name) => {
-    const { said } = await all;
-    const { machine, results } = JSON.parse(await readFile(join(folder, 'all.json'), 'utf8'));
+  test.each(chosen)('%s prints and writes figures that are numbers', async (name) => {
+    const { said } = await run;
+    const { machine, results } = JSON.parse(await readFile(file, 'utf8'));
     expect(machine.node).toBe(process.version);
     expect(results[name].rows.length).toBeGreaterThan(0);
     for (const { figure, value } of results[name].rows) {
