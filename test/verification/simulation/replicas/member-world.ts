@@ -263,6 +263,9 @@ export class MemberWorld extends MapWorld {
     if (setup.isOld === isOld || (isOld && this.#mayHaveChanged)) return;
     if (isOld) this.note('a member is rolled back');
     setup.isOld = isOld;
+    // Founders that are all upgraded before they have agreed found the cluster in format 2 (replica seed 4863).
+    const isFounded = this.#lists.current.length > 0;
+    if (!isFounded && this.plan.founders.every((id) => !this.#setupOf(id).isOld)) this.#mayHaveChanged = true;
     machine.crash('kill');
     machine.start();
   }
