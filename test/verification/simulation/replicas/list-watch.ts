@@ -80,7 +80,9 @@ export class ListWatch implements ListListener {
       broken('a change keeps the cluster working', `${what}, whose majority is long gone`);
     }
     if (before.roster === undefined) note('a cluster moves to format 2');
-    const old = after.roster.members.find(({ id }) => isOld(id));
+    // An id that is added to a cluster of format 2 has no directory yet that could be locked out (replica seed 11528).
+    const isOnlyInvited = (storageId: number): boolean => before.roster !== undefined && storageId === 0;
+    const old = after.roster.members.find(({ id, storageId }) => isOld(id) && !isOnlyInvited(storageId));
     if (old !== undefined) broken('format 2 waits for all', `${what}, and ${old.id} runs the previous release`);
     this.#checkMembers(change, what);
   }
