@@ -70,7 +70,7 @@ export interface StateMachine<Command, Result> {
   restore(chunks: Iterable<Uint8Array>): void;
 
   /**
-   * Is called in place of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
+   * Called instead of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
    * and the event loop runs between them. The snapshot's checksum is verified before the call.
    * @param entry the index and time of the last command in the snapshot, and the version in effect.
    */

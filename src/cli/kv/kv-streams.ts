@@ -220,7 +220,7 @@ class KvStream {
   }
 }
 
-/** What a reader without `since` gets in place of `VERSION_TOO_OLD`. */
+/** What a reader without `since` gets instead of `VERSION_TOO_OLD`. */
 const MISSED = { error: 'CHANGES_MISSED', message: 'too many changes were left unread: reconnect and start over' };
 
 function* entryLines(view: MapView<string>, { prefixes, after, limit }: KvStreamRequest): Generator<string, undefined> {

@@ -39,7 +39,7 @@ interface Gap<Value> {
 export interface CursorOptions {
   readonly after: number;
   readonly prefixes: readonly string[];
-  /** Whether the reader takes the differences from a snapshot in place of the changes that it has skipped. */
+  /** Whether the reader takes the differences from a snapshot instead of the changes that it has skipped. */
   readonly acceptsGaps?: boolean | undefined;
 }
 

@@ -47,7 +47,7 @@ export interface TransactionCommand<Value> extends Limited {
   readonly writes: readonly MapWrite<Value>[];
 }
 
-/** A period in which the log's time stands still at `atMs`, and how many ticks have been counted in it. */
+/** A period in which the log's time is stalled at `atMs`, and how many ticks have been counted in it. */
 export interface Stall {
   readonly atMs: number;
   readonly ticks: number;

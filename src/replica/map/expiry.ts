@@ -11,7 +11,7 @@ export interface ExpiryClockState {
 }
 
 /**
- * The log's time, plus the ticks that leaders have counted while it stood still. It stands still after a leader whose
+ * The log's time, plus the ticks that leaders have counted while it was stalled. It stalls after a leader whose
  * clock was ahead, until the other clocks catch up. Without ticks, a wrong date would suspend all expiry for years.
  */
 export class ExpiryClock {
@@ -23,7 +23,7 @@ export class ExpiryClock {
     this.#state = state;
   }
 
-  /** Undefined if the log's time has never stood still. */
+  /** Undefined if the log's time has never stalled. */
   get state(): ExpiryClockState | undefined {
     return this.#state;
   }

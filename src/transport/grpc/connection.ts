@@ -26,7 +26,7 @@ export interface GrpcCall {
   readonly onProgress?: () => void;
 }
 
-/** One connection, for one call at a time. It never uses a proxy, and looks its host name up anew. */
+/** One connection, for one call at a time. It never uses a proxy, and does its own DNS lookup. */
 export class GrpcConnection implements RemoteEnd {
   readonly headers = {};
   readonly socket: Socket;
