@@ -384,7 +384,7 @@ export class MemberRules {
       if (stance.kind === 'full') this.#reportFull(`election ${stance.election}`);
     }
     for (const elections of [...this.#expiries.campaigning()]) this.#countGrants(elections, at);
-    if (this.#groups.size > 0) this.#onShares(answer, at.nowMs);
+    if (this.#groups.size > 0) this.#onShares(link, answer, at.nowMs);
   }
 
   /** Ends every leadership and candidacy, and tells the voters whether this member accepts shards. */
@@ -492,9 +492,10 @@ export class MemberRules {
     return shard?.own.wants(shard.key) === true;
   }
 
-  #onShares(answer: Answer, nowMs: number): void {
+  #onShares(link: VoterLink, answer: Answer, nowMs: number): void {
     const { voter, frame, epoch, shares = [], neededNames, readsNames } = answer;
-    this.#shares.receive(answer);
+    this.#shares.keepOnly(this.voters.all);
+    this.#shares.receive(link, answer);
     for (const { group, isRefused } of shares) if (isRefused) this.#reportFull(`shard group ${group}`);
     if (neededNames !== undefined) this.#schedule.expectEpochs(nowMs);
     if (frame >= this.#namedGroupsIn && epoch !== 0 && readsNames !== true) {

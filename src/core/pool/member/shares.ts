@@ -1,15 +1,15 @@
-import type { NodeId } from '../../../base/names.js';
 import type { Surplus } from '../balance/group-ledger.js';
 import type { OwnGroups } from '../balance/own-groups.js';
 import type { ElectionName } from '../ids.js';
 import type { Answer, Frame, GroupShare } from '../messages.js';
 import { shardKeyOf } from '../shards.js';
+import type { VoterLink } from './voter-links.js';
 
 /** What a member and the voters tell each other about its shard groups (rule P12, fair share). */
 export class Shares {
   readonly #groups: OwnGroups;
   /** From each voter's latest response. */
-  readonly #advice = new Map<NodeId, readonly GroupShare[]>();
+  readonly #advice = new Map<VoterLink, readonly GroupShare[]>();
   /** The groups whose names some voter may not know. */
   readonly #neededNames = new Set<ElectionName>();
 
@@ -33,10 +33,18 @@ export class Shares {
   }
 
   /** A response replaces everything that this voter has advised. */
-  receive({ voter, shares, neededNames }: Answer): void {
+  receive(voter: VoterLink, { shares, neededNames }: Answer): void {
     if (shares === undefined) this.#advice.delete(voter);
     else this.#advice.set(voter, shares);
     if (neededNames !== undefined && this.#groups.get(neededNames) !== undefined) this.#neededNames.add(neededNames);
+  }
+
+  /**
+   * Forgets the advice of voters that have been removed or replaced. They never take it back, so a quorum of them would
+   * make this member hand shards over forever.
+   */
+  keepOnly(voters: readonly VoterLink[]): void {
+    for (const voter of this.#advice.keys()) if (!voters.includes(voter)) this.#advice.delete(voter);
   }
 
   /** Forgets advice that was given for another list, and sends the new one without waiting to be asked. */

@@ -1,5 +1,6 @@
 // Rule P12: each member of a shard group gets a fair share of it, and no more elections change their leader than have to.
 import { describe, expect, test } from 'vitest';
+import { parseNodeId } from '../../../../src/base/names.js';
 import { parseElectionName } from '../../../../src/core/pool/ids.js';
 import { Stage } from '../stage.js';
 
@@ -50,4 +51,25 @@ describe('a fair share of 100 shards', () => {
     expect(sum(after)).toBe(SHARDS);
     expect(shardWins(stage)).toHaveLength(lost);
   });
+});
+
+test('the advice of removed voters does not count, though a quorum of them last said to hand shards over', () => {
+  const stage = join(new Stage({ settings: { add: true } }).startVoters(), 'm1').run(1_500);
+  for (const [member, lost, added] of [
+    ['m2', 'v1', 'v4'],
+    ['m3', 'v2', 'v5'],
+  ]) {
+    // The voter dies just as m1 starts to hand shards over to the new member.
+    const [before] = spread(stage, 'm1');
+    join(stage, member);
+    while (spread(stage, 'm1')[0] === before && stage.nowMs < 60_000) stage.run(1);
+    stage.kill(lost).run(3_000);
+    stage.change({ kind: 'remove', voter: parseNodeId(lost) }).run(3_000);
+    stage.addMachine(added).startVoters(added).run(3_000);
+  }
+  stage.kill('m2').kill('m3').run(3_000);
+  stage.wins.length = 0;
+  stage.run(1_000);
+  expect(shardWins(stage)).toHaveLength(0);
+  expect(spread(stage, 'm1')).toEqual([SHARDS]);
 });

@@ -78,6 +78,10 @@ test('a world ends when all is well for a while: seed 25292, where the only memb
   expect((await runPoolWorld(25292)).verdict).toBe('passed');
 });
 
+test('shards come to rest: seed 19808, where two voters were removed while they advised a handover', async () => {
+  expect(await runPoolWorld(19_808)).toMatchObject({ verdict: 'passed' });
+});
+
 test('plans have one to five voters and members, new and kept journals, and every kind of fault within 300 seeds', () => {
   const plans = Array.from({ length: 300 }, (_, seed) => drawPoolPlan(seed));
   const sizes = (machines: 'voters' | 'members') => [...new Set(plans.map((plan) => plan[machines].length))].sort();
