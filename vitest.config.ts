@@ -1,6 +1,7 @@
 import { dirname, join, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { compiledLibrary } from './scripts/compiled-library.mjs';
+import { commitId } from './test/support/commit.js';
 
 /** `quick`, `named` or `all`, from scripts/test.mjs. Undefined when vitest is started directly, as in watch mode. */
 const mode = process.env['GRAFT_TESTS'];
@@ -112,6 +113,13 @@ const common = {
   setupFiles: ['test/support/end-on-sigterm.ts'],
 };
 
+/** For the projects that have property tests. */
+const seeded = {
+  ...common,
+  env: { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' },
+  setupFiles: [...common.setupFiles, 'test/support/property-seed.ts'],
+};
+
 // With `isolate: false` files share the modules that are loaded: to load them anew costs more than most files do.
 export default defineConfig({
   test: {
@@ -119,7 +127,7 @@ export default defineConfig({
       {
         plugins,
         test: {
-          ...common,
+          ...seeded,
           name: 'at any speed',
           include: ['test/**/*.test.ts'],
           exclude: [...excluded, ...overRealServers, ...onRealTime],
@@ -134,7 +142,7 @@ export default defineConfig({
       {
         plugins,
         test: {
-          ...common,
+          ...seeded,
           name: 'over real servers',
           include: overRealServers,
           exclude: excluded,

@@ -1,9 +1,10 @@
 import { describeItems, describeRun } from '../../../../src/testing/engine/report.js';
 import { digestOf, shrinkRun } from '../../../../src/testing/engine/runner.js';
+import { commitId } from '../../../support/commit.js';
 import { type Command, EXIT, parseCommand, UsageError } from './arguments.js';
 import { type BugHomes, bugTable } from './bug-table.js';
 import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.js';
-import { ciSeeds, commitId } from './seeds.js';
+import { ciSeeds } from './seeds.js';
 import { sweep } from './sweep.js';
 import { neverHappened, progressLine, summary, type Tally } from './tally.js';
 

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { MANY_WORLDS } from './tally.js';
 
 /** The seeds that `--ci` runs: always the same ones, and `OF_COMMIT` more that the commit decides. */
@@ -9,15 +8,4 @@ const OF_COMMIT = 1_000;
 export function ciSeeds(commit: string | undefined): readonly { readonly from: number; readonly count: number }[] {
   const start = commit === undefined ? Number.NaN : Number.parseInt(commit.slice(0, 8), 16);
   return Number.isNaN(start) ? [FIXED] : [FIXED, { from: start, count: OF_COMMIT }];
-}
-
-/** The commit of the build, from the environment (GRAFT_COMMIT) or from git; `undefined` if neither knows it. */
-export function commitId(): string | undefined {
-  const { GRAFT_COMMIT: given } = process.env;
-  if (given !== undefined && given !== '') return given;
-  try {
-    return execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
-  } catch {
-    return undefined;
-  }
 }
