@@ -70,14 +70,25 @@ async function leader(): Promise<string> {
   }, 30_000);
 }
 
+/** Waits until all three nodes name the same leader, and that has a successor. */
+async function agreedLeader(): Promise<string> {
+  return await vi.waitFor(async () => {
+    const found = await leader();
+    for (const id of IDS) {
+      const { body } = await curl(`${urlOf(id)}/status`);
+      expect(body).toMatchObject({ id, leader: found, ...(id === found && { heir: expect.any(String) }) });
+    }
+    return found;
+  }, 30_000);
+}
+
+const untilPrinted = (id: string, text: string) =>
+  expect.poll(() => terminals.get(id)?.output.join(''), { timeout: 30_000 }).toContain(`${id}: ${text}`);
+
 test('three terminals elect; curl shows the status, steps the leader down, and another takes over; so does Ctrl-C, and kill -9', async () => {
   for (const id of IDS) open(id);
-  const first = await leader();
-  expect((await curl(`${urlOf(first)}/id`)).body).toEqual({ id: first, cluster: 'example' });
-  await vi.waitFor(async () => {
-    for (const id of IDS) expect((await curl(`${urlOf(id)}/status`)).body).toMatchObject({ id, leader: first });
-  }, 10_000);
-  expect(terminals.get(first)?.output.join('')).toContain(`${first}: at work in term `);
+  const first = await agreedLeader();
+  await untilPrinted(first, 'at work in term ');
 
   const follower = IDS.find((id) => id !== first) ?? '';
   expect((await curl('-X', 'POST', `${urlOf(follower)}/stepdown`)).status).toBe(409);
@@ -87,19 +98,16 @@ test('three terminals elect; curl shows the status, steps the leader down, and a
   });
   const second = await leader();
   expect(second).not.toBe(first);
-  expect(terminals.get(first)?.output.join('')).toContain(`${first}: work has ended`);
+  await untilPrinted(first, 'work has ended');
+  expect((await curl(`${urlOf(first)}/id`)).body).toEqual({ id: first, cluster: 'example' });
 
   const ended = terminals.get(second)?.process;
   ended?.kill('SIGINT');
   expect(await once(ended as ChildProcess, 'exit')).toEqual([0, null]);
-  const third = await leader();
-  expect(third).not.toBe(second);
+  expect(await leader()).not.toBe(second);
 
   open(second);
-  await vi.waitFor(
-    async () => expect((await curl(`${urlOf(second)}/status`)).body).toMatchObject({ leader: third }),
-    30_000,
-  );
+  const third = await agreedLeader();
   const killed = terminals.get(third)?.process as ChildProcess;
   killed.kill('SIGKILL');
   await once(killed, 'exit');
