@@ -31,10 +31,10 @@ const capabilities = {
   peerChannels: true,
   administration: true,
 } as const;
-/**
- * Generous, since a busy machine drops messages that have waited for 160 ms, and the suite sends them again and again.
- */
+/** Long enough for a busy machine. */
 const limits = { timeoutMs: 30_000 } as const;
+/** The order holds while no request is overdue. After that, the next message may overtake it on a second connection. */
+const requestTimeoutMs = 2_000;
 
 /** A driver whose addresses depend on the cluster, which is known only at `init`. */
 class AddressedDriver implements RpcDriver {
@@ -125,6 +125,7 @@ async function mountedNetwork(): Promise<SuiteNetwork> {
         const driver = new HttpRpcDriver({
           peers,
           listen: 'mounted',
+          requestTimeoutMs,
           undici: undiciTo((_, path) => handlers.has(path.split('/').slice(0, 3).join('/'))),
         });
         handlers.set(`/${cluster}/${id}`, driver.handler);
@@ -165,6 +166,7 @@ async function ownServers(
         return new HttpRpcDriver({
           peers: ids((_, index) => `${scheme}://127.0.0.1:${book.all[index]}`),
           undici: undiciTo((origin) => book.isTaken(Number(new URL(origin).port))),
+          requestTimeoutMs,
           ...options(),
         });
       }),

@@ -1,5 +1,4 @@
 // Harmful bytes, each on a connection of its own. Each is answered or cut off, and a peer is served afterwards.
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { inspect } from 'node:util';
 import { request } from 'undici';
@@ -21,7 +20,8 @@ async function talk(port: number, said: string, answers = Number.POSITIVE_INFINI
     if (heard.split('HTTP/1.1 ').length > answers) socket.destroy();
   });
   socket.write(said);
-  await once(socket, 'close');
+  // A server that leaves bytes unread resets the connection, and `once` would reject then.
+  await new Promise((resolve) => socket.once('close', resolve));
   return heard;
 }
 

@@ -11,6 +11,8 @@ const b = parseNodeId('b');
 
 interface Ill {
   readonly how: string;
+  /** The time in which it takes one message. Default: it takes none. */
+  readonly takesMs?: number;
   readonly begin: (port: number) => Promise<AsyncDisposable>;
 }
 
@@ -47,6 +49,7 @@ const ILLS: readonly Ill[] = [
   { how: 'flaps: it accepts and hangs up', begin: taken((socket) => socket.destroy()) },
   {
     how: 'is slow: it answers after a second',
+    takesMs: 1_000,
     begin: served((_, response) => setTimeout(() => response.end(), 1_000)),
   },
   {
@@ -66,7 +69,8 @@ const ILLS: readonly Ill[] = [
 
 test.each(ILLS)(
   'while one peer $how, 100 heartbeats reach the other in order, and memory stays bounded',
-  async ({ begin }) => {
+  async ({ begin, takesMs = Number.POSITIVE_INFINITY }) => {
+    const startedMs = performance.now();
     await using cluster = await HttpCluster.of(['a', 'b', 'ill']);
     await using _ = await begin(await cluster.vacate('ill'));
     // A busy machine may take its time to answer.
@@ -79,7 +83,7 @@ test.each(ILLS)(
     }
     expect(heartbeatRounds(to.node.received)).toEqual(Array.from({ length: 100 }, (_, index) => index + 1));
     const { taken: got, queued } = from.driver.counts.peers['ill'] ?? {};
-    expect(got).toBe(0);
+    expect(got).toBeLessThanOrEqual((performance.now() - startedMs) / takesMs);
     expect(queued).toBeLessThanOrEqual(32);
   },
 );
@@ -122,13 +126,22 @@ test('a peer that is slow for a moment keeps its connection, and the next messag
   await using _ = await served((request, response) => {
     connections.add(request.socket);
     if (request.method === 'POST') posts += 1;
-    if (posts === 1) answers.push(() => response.writeHead(202).end());
+    if (request.method === 'POST' && posts === 1) answers.push(() => response.writeHead(202).end());
     else response.writeHead(202).end();
   })(await cluster.vacate('b'));
   const { driver } = await cluster.join('a', { requestTimeoutMs: 200 });
-  driver.broadcast(heartbeat(1));
-  await vi.waitUntil(() => answers.length === 1, 10_000);
-  driver.broadcast(heartbeat(2));
+  /** Sends a heartbeat again only if it has gone stale in the queue, as it may on a busy machine. */
+  const post = async (round: number) => {
+    let droppedBefore: number | undefined;
+    await vi.waitUntil(() => {
+      const dropped = driver.counts.peers['b']?.dropped ?? 0;
+      if (dropped !== droppedBefore) driver.broadcast(heartbeat(round));
+      droppedBefore = dropped;
+      return posts === round;
+    }, 10_000);
+  };
+  await post(1);
+  await post(2);
   await vi.waitUntil(() => driver.counts.peers['b']?.taken === 1, 10_000);
   for (const answer of answers) answer();
   await vi.waitUntil(() => driver.counts.peers['b']?.taken === 2, 10_000);

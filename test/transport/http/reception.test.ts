@@ -1,6 +1,5 @@
 // Refused requests: each has its status, and is counted.
 
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { request } from 'undici';
 import { expect, test, vi } from 'vitest';
@@ -23,7 +22,8 @@ async function talk(port: number, said: string): Promise<string> {
   });
   socket.on('error', () => undefined);
   socket.write(said);
-  await once(socket, 'close');
+  // A server that leaves bytes unread resets the connection, and `once` would reject then.
+  await new Promise((resolve) => socket.once('close', resolve));
   return heard;
 }
 
@@ -146,11 +146,13 @@ test('a slow sender is cut off after bodyTimeoutMs, and a sender that hangs up e
   const said =
     'POST /cluster/appendentries HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/json\r\ncontent-length: 50\r\n\r\n{';
   expect(await talk(port, said)).toMatch(/^HTTP\/1\.1 408 /);
-  const hasty = connect(port, '127.0.0.1');
+  expect(driver.counts.rejected).toEqual({ slowBody: 1 });
+  const patient = await cluster.join('a', { bodyTimeoutMs: 30_000 });
+  const hasty = connect(patient.port, '127.0.0.1').on('error', () => undefined);
   hasty.write(said);
   hasty.end();
-  await vi.waitUntil(() => driver.counts.rejected.cutBody === 1, 10_000);
-  expect(driver.counts.rejected).toEqual({ slowBody: 1, cutBody: 1 });
+  await vi.waitUntil(() => patient.driver.counts.rejected.cutBody === 1, 10_000);
+  expect(patient.driver.counts.rejected).toEqual({ cutBody: 1 });
 });
 
 test('nine slow requests of one sender: the ninth is refused, and another sender is served meanwhile', async () => {

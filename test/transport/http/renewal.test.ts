@@ -6,8 +6,9 @@ import { connect } from 'node:tls';
 import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { heartbeat } from '../nats/recorder.js';
+import { reaches } from '../peers/peer-cluster.js';
 import { Authority, type Identity } from './certificates.js';
-import { HttpCluster } from './http-cluster.js';
+import { HttpCluster, PATIENT } from './http-cluster.js';
 
 const [OLD, NEW] = ['the-old-secret-of-all-nodes', 'the-new-secret-of-all-nodes'];
 const LIMIT = { timeout: 30_000, interval: 50 };
@@ -31,15 +32,14 @@ describe('a secret in a file', () => {
     await writeFile(secretFile(), NEW);
     await vi.waitUntil(async () => (await statusFor(a.url, NEW)) === 200, LIMIT);
     expect(await statusFor(a.url, OLD)).toBe(401);
-    a.driver.broadcast(heartbeat(1));
-    await vi.waitUntil(() => b.node.received.length === 1, LIMIT);
+    await reaches(a, b);
   });
 
   test('with several lines: each is accepted and the first is sent, so that nodes can change it one after the other', async () => {
     await writeFile(secretFile(), `${NEW}\r\n\n${OLD}\n`);
     await using cluster = await HttpCluster.of(['a', 'b', 'c']);
-    const a = await cluster.join('a', { secretFile: secretFile() });
     const [b, c] = [await cluster.join('b', { secret: NEW }), await cluster.join('c', { secret: OLD })];
+    const a = await cluster.join('a', { secretFile: secretFile(), ...PATIENT });
     expect([await statusFor(a.url, OLD), await statusFor(a.url, NEW)]).toEqual([200, 200]);
     a.driver.broadcast(heartbeat(1));
     await vi.waitUntil(() => b.node.received.length === 1 && a.driver.counts.peers['c']?.failed === 1, LIMIT);
@@ -103,8 +103,9 @@ describe('certificates in files', () => {
 
   test('are read once with an `undici` option that has only a Pool', async () => {
     await using cluster = await HttpCluster.of(['a', 'b'], 'https');
-    const a = await cluster.join('a', { tls: await put('only-pool', await former.issue(['a'])), undici: { Pool } });
     const b = await cluster.join('b', { tls: await former.issue(['b']) });
+    const tls = await put('only-pool', await former.issue(['a']));
+    const a = await cluster.join('a', { tls, undici: { Pool }, connectTimeoutMs: 30_000, ...PATIENT });
     a.driver.broadcast(heartbeat(1));
     await vi.waitUntil(() => b.node.received.length === 1, LIMIT);
     expect(b.node.received).toEqual([heartbeat(1)]);
@@ -119,8 +120,7 @@ describe('certificates in files', () => {
     await vi.waitUntil(() => isSignedBy(a.port, operator), LIMIT);
     // A node that has joined since then knows only the new authority.
     const b = await cluster.join('b', { tls: await next.issue(['b']) });
-    a.driver.broadcast(heartbeat(1));
-    await vi.waitUntil(() => b.node.received.length === 1, LIMIT);
+    await reaches(a, b);
     // On a busy machine, the absence of b until then may have been reported.
     expect(a.node.errors.map(({ code }) => code)).not.toContain('DRIVER_FAILED');
   });

@@ -9,7 +9,7 @@ import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import type { NodeControls } from '../../../src/transport/rpc-driver.js';
 import { heartbeat } from '../nats/recorder.js';
 import { Authority, type Identity } from './certificates.js';
-import { HttpCluster } from './http-cluster.js';
+import { HttpCluster, PATIENT } from './http-cluster.js';
 
 const SECRET = 'correct-horse-battery-staple';
 const HEARTBEAT = { method: 'POST', body: JSON.stringify({ term: 7, leader_id: 'a' }) } as const;
@@ -71,7 +71,8 @@ describe('A shared secret', () => {
 
   test('accepts nodes and operators that know it', async () => {
     await using cluster = await HttpCluster.of(['a', 'b']);
-    const [a, b] = [await cluster.join('a', { secret: SECRET }), await cluster.join('b', { secret: SECRET })];
+    const b = await cluster.join('b', { secret: SECRET });
+    const a = await cluster.join('a', { secret: SECRET, ...PATIENT });
     a.driver.broadcast(heartbeat(1));
     await vi.waitUntil(() => b.node.received.length === 1, 10_000);
     expect((await request(`${b.url}/id`, { headers: { authorization: `Bearer ${SECRET}` } })).statusCode).toBe(200);
@@ -110,7 +111,7 @@ describe('Mutual TLS', () => {
         from.driver.broadcast(heartbeat(++round));
         return to.node.received.length > 0;
       },
-      { timeout: 10_000, interval: 50 },
+      { timeout: 30_000, interval: 50 },
     );
   });
 
@@ -141,10 +142,10 @@ describe('Mutual TLS', () => {
 
   test('a node that answers at the address of another receives nothing', async () => {
     await using cluster = await HttpCluster.of(['a', 'b'], 'https');
-    const from = await cluster.join('a', { tls: a });
     const impostor = await cluster.join('b', { tls: await ours.issue(['c']) });
+    const from = await cluster.join('a', { tls: a, ...PATIENT });
     from.driver.broadcast(heartbeat(1));
-    await vi.waitUntil(() => from.driver.counts.peers['b']?.failed, 10_000);
+    await vi.waitUntil(() => from.driver.counts.peers['b']?.failed, 30_000);
     expect(impostor.node.received).toEqual([]);
   });
 
@@ -199,7 +200,8 @@ describe('Mutual TLS', () => {
     const expired = await ours.issue(['a'], { days: -1 }).catch(() => undefined);
     // Some versions of openssl cannot issue such a certificate. Then there is nothing to refuse.
     if (expired !== undefined) await expect(ask(`${url}/id`, expired)).rejects.toThrow();
-    expect(driver.counts.rejected.badHandshake ?? 0).toBe(expired === undefined ? 0 : 1);
+    const counted = () => driver.counts.rejected.badHandshake ?? 0;
+    await expect.poll(counted, { timeout: 10_000 }).toBe(expired === undefined ? 0 : 1);
   });
 });
 

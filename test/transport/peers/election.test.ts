@@ -65,7 +65,10 @@ test.each<[string, Transport, object]>([
   ['gRPC', OVER_GRPC, {}],
 ])('three nodes that speak %s elect one, and it hands over on stepDown', async (_, transport, options) => {
   const { nodes } = await startThree(transport, options);
-  const first = await leaderOf(nodes);
+  const first = await vi.waitUntil(() => nodes.find((node) => node.isLeader() && node.status().heir !== undefined), {
+    timeout: 30_000,
+    interval: 5,
+  });
   const term = first.term;
   await first.stepDown();
   const second = await leaderOf(nodes);

@@ -14,7 +14,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
   async function replica(cluster: PeerCluster<RpcDriver, SharedOptions>, id: string, options: SharedOptions) {
     await cluster.vacate(id);
     const address = cluster.peers[id] ?? '';
-    const driver = new transport.Driver({ address, ...options });
+    const driver = new transport.Driver({ address, connectTimeoutMs: 60_000, ...transport.patient, ...options });
     const senders: string[] = [];
     const channel = driver.openPeerChannel((from) => senders.push(from));
     const node = recorder({ id });
@@ -30,8 +30,11 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     await using c = await replica(cluster, 'c', { secret: 'the-secret-of-another-one' });
     for (const { channel } of [a, b, c]) channel.sendToAddress?.(a.address, HELLO);
     await until(() => a.senders.length > 0 && c.node.errors.length > 0);
-    a.channel.send(b.node.id, HELLO);
-    await until(() => b.senders.includes('a'));
+    // Repeated, since over gRPC a message waits only a second or two for its receiver to listen.
+    await until(() => {
+      a.channel.send(b.node.id, HELLO);
+      return b.senders.includes('a');
+    });
     expect(a.senders).toEqual(['b']);
     expect(c.node.errors[0]?.message).toMatch(new RegExp(`^the join address .* status ${statuses.wrongSecret}`));
   });
