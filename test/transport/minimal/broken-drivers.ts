@@ -312,7 +312,7 @@ export class ForgetsItsLastWords extends Wrapped {
 
 export class HearsAfterClose extends Wrapped {
   override async close(): Promise<void> {
-    setTimeout(() => void super.close(), 20);
+    // It stays subscribed until the network ends.
   }
 }
 
