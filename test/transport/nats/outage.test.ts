@@ -183,7 +183,10 @@ describe.each(CLIENTS)('NatsRpcDriver in an outage, over $name', ({ connect, aut
     const [keeping, losing] = [new NatsRpcDriver(connection), new NatsRpcDriver(await open(server, login))];
     await Promise.all([keeping.init(kept), losing.init(lost)]);
     await server.reload(config('other'));
-    await vi.waitUntil(() => lost.errors.some(({ code }) => code === 'DRIVER_CLOSED'), 10_000);
+    await vi.waitUntil(
+      () => lost.errors.some(({ code }) => code === 'DRIVER_CLOSED') && kept.errors.length >= 2,
+      10_000,
+    );
     await server.reload(config('node', 'other'));
     await vi.waitUntil(() => {
       keeping.broadcast(heartbeat(1));

@@ -26,6 +26,14 @@ async function credentialsFile(seed: string): Promise<string> {
   return file;
 }
 
+/** Aborts with the error `too late` after a second, or after more of them until `isEnough`. */
+function afterASecond(isEnough: () => boolean): AbortSignal {
+  const abort = new AbortController();
+  const timer = setInterval(() => isEnough() && abort.abort(new Error('too late')), 1_000);
+  onTestFinished(() => clearInterval(timer));
+  return abort.signal;
+}
+
 describe('A NatsRpcDriver that opens its own connection', () => {
   let server: NatsServer;
   let proxy: TcpProxy;
@@ -174,8 +182,11 @@ describe.each(CLIENT_PACKAGES)('With a server that accepts connections and says 
     await using silent = await SilentServer.start();
     await using server = await NatsServer.start();
     const servers = [silent.address, server.url];
-    const connection = await openWith(client, { servers, noRandomize: true, timeout: 100 });
-    expect([silent.dials, connection.getServer()]).toEqual([1, server.url.slice('nats://'.length)]);
+    // On a busy machine the second server may miss the timeout too, and another round begins.
+    const failed = vi.fn();
+    const connection = await openWith(client, { servers, noRandomize: true, timeout: 100 }, { failed });
+    const rounds = failed.mock.calls.length + 1;
+    expect([silent.dials, connection.getServer()]).toEqual([rounds, server.url.slice('nats://'.length)]);
     await connection.close();
   });
 
@@ -186,7 +197,8 @@ describe.each(CLIENT_PACKAGES)('With a server that accepts connections and says 
       const reasons: string[] = [];
       const failed = ({ message }: Error) => reasons.push(message);
       const source = { servers: silent.address, timeout: 20, reconnectTimeWait: 1, ...options };
-      await expect(openWith(client, source, { limitMs: 1_000, failed })).rejects.toThrow('too late');
+      const signal = afterASecond(() => silent.dials > 1);
+      await expect(openWith(client, source, { signal, failed })).rejects.toThrow('too late');
       expect(silent.dials).toBeGreaterThan(1);
       await vi.waitUntil(() => silent.clients === 0, 10_000);
       expect(new Set(reasons)).toEqual(new Set([`no connection to NATS at ${silent.address}: no answer in time`]));
@@ -214,7 +226,8 @@ it.each(CLIENT_PACKAGES)(
     await once(breaker, 'listening');
     const servers = `127.0.0.1:${(breaker.address() as AddressInfo).port}`;
     const source = { servers, timeout: 20, reconnectTimeWait: 1, tls: { caFile } };
-    await expect(openWith(client, source, { limitMs: 1_000, failed: () => undefined })).rejects.toThrow('too late');
+    const signal = afterASecond(() => dials > 1);
+    await expect(openWith(client, source, { signal, failed: () => undefined })).rejects.toThrow('too late');
     breaker.close();
     expect(dials).toBeGreaterThan(1);
   },

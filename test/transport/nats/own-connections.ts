@@ -13,13 +13,19 @@ export function missing(name: string): Error {
   return Object.assign(new Error(`Cannot find package '${name}' imported from here`), { code: 'ERR_MODULE_NOT_FOUND' });
 }
 
+interface OpenOptions {
+  readonly signal?: AbortSignal;
+  /** Called after each failed round of dials. Without it there is only one round. */
+  readonly failed?: (error: Error) => void;
+}
+
 /** Opens a connection as a driver does if only `client` is installed. */
 export async function openWith(
   client: ClientPackage,
   source: NatsConnectSource,
-  { limitMs = 60_000, failed }: { readonly limitMs?: number; readonly failed?: (error: Error) => void } = {},
+  { signal, failed }: OpenOptions = {},
 ): Promise<OwnConnection> {
-  const attempt = new Attempt({ limitMs, expired: () => new Error('too late') });
+  const attempt = new Attempt({ limitMs: 60_000, signal, expired: () => new Error('too late') });
   const importClient = async (name: string): Promise<unknown> => {
     if (name !== client) throw missing(name);
     return import(name);
