@@ -1,7 +1,7 @@
 // Questions that come from another NATS account, by a service import: the server writes a reply subject of its own.
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../support/nats-server.js';
-import { AskedCluster, VOTERS } from './inquirers.js';
+import { AskedCluster, PATIENT, VOTERS } from './inquirers.js';
 
 const config = (latency = '') => `
   accounts {
@@ -34,7 +34,7 @@ describe('From another account, by a service import', () => {
     for (const id of VOTERS) await cluster.start(id, { allowStepDown: true });
     await vi.waitUntil(() => cluster.leader?.status().heir !== undefined, 20_000);
     const client = cluster.client({ user: { user: 'ops', pass: 'p' } });
-    const { nodes, missing } = await client.status();
+    const { nodes, missing } = await client.status(PATIENT);
     expect([nodes.map(({ id }) => id), missing]).toEqual([VOTERS, []]);
     const from = cluster.leader?.id;
     expect(await client.stepDown()).toMatchObject({ from });

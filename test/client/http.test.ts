@@ -6,7 +6,7 @@ import { ClusterClient } from '../../src/client/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
 import { HttpInquirer, HttpRpcDriver, type HttpTlsOptions } from '../../src/transport/http/index.js';
 import { Authority } from '../transport/http/certificates.js';
-import { ReservedPorts } from '../transport/http/reserved-ports.js';
+import { ReservedPorts, vacantPort } from '../transport/http/reserved-ports.js';
 
 const secret = 'known to the nodes of this cluster'.replaceAll(' ', '-');
 
@@ -78,8 +78,8 @@ test('a cluster over HTTP tells who leads and who is missing, and hands over, to
   const from = leader()?.id;
   const to = from === 'a' ? 'b' : 'a';
 
-  const client = new ClusterClient({ cluster: 'web', inquirer: new HttpInquirer({ peers, secret }) });
-  const status = await client.status({ limitMs: 3_000 });
+  await using client = new ClusterClient({ cluster: 'web', inquirer: new HttpInquirer({ peers, secret }) });
+  const status = await client.status({ limitMs: 30_000 });
   expect(status).toMatchObject({ leader: from, missing: ['c'], missingCount: 1 });
   expect(status.nodes.map(({ id, roundTripMs }) => [id, roundTripMs > 0])).toEqual([
     ['a', true],
@@ -103,7 +103,7 @@ describe('status does not wait for a node that cannot respond', () => {
 
   test('a voter whose address refuses connections is missing as soon as the others have answered', async () => {
     await using server = await answering();
-    const inquirer = new HttpInquirer({ peers: { a: server.url, b: 'http://127.0.0.1:1' } });
+    const inquirer = new HttpInquirer({ peers: { a: server.url, b: `http://127.0.0.1:${await vacantPort()}` } });
     await using client = new ClusterClient({ cluster: 'web', voters: ['a', 'b'], inquirer });
     expect(await client.status(UNENDING)).toMatchObject({ leader: 'a', missing: ['b'] });
   });
@@ -139,9 +139,9 @@ test('a cluster with mutual TLS tells who shows a certificate of its authority, 
   await using client = asking({ ...shown, names });
   expect(await client.status({ limitMs: 10_000 })).toMatchObject({ leader: 'a', missing: [] });
   await using misled = asking(shown);
-  await expect(misled.status({ limitMs: 3_000 })).rejects.toThrow('its certificate is for "a.example", not for a');
+  await expect(misled.status({ limitMs: 30_000 })).rejects.toThrow('its certificate is for "a.example", not for a');
   await using stranger = asking();
-  await expect(stranger.status({ limitMs: 3_000 })).rejects.toThrow(/certificate.*; no certificate was shown$/);
+  await expect(stranger.status({ limitMs: 30_000 })).rejects.toThrow(/certificate.*; no certificate was shown$/);
 });
 
 test.each<[string, (socket: Socket) => void, string]>([
@@ -156,7 +156,7 @@ test.each<[string, (socket: Socket) => void, string]>([
   });
   const inquirer = new HttpInquirer({ peers: { a: server.url } });
   await using client = new ClusterClient({ cluster: 'web', voters: ['a'], inquirer });
-  expect((await client.status()).leader).toBe('a');
+  expect((await client.status(UNENDING)).leader).toBe('a');
   await expect(client.stepDown(UNENDING)).rejects.toMatchObject({ code });
 });
 
@@ -178,12 +178,13 @@ test('a leader that is gone when it is to be asked to step down was certainly no
 test('many peers are asked without a warning of a leak', async () => {
   const warned = vi.fn();
   process.on('warning', warned);
-  const addresses = Array.from({ length: 14 }, (_, index) => [`n${index}`, 'http://127.0.0.1:1']);
+  const vacant = `http://127.0.0.1:${await vacantPort()}`;
+  const addresses = Array.from({ length: 14 }, (_, index) => [`n${index}`, vacant]);
   await using client = new ClusterClient({
     cluster: 'web',
     inquirer: new HttpInquirer({ peers: Object.fromEntries(addresses) }),
   });
-  await expect(client.status()).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
+  await expect(client.status(UNENDING)).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
   await new Promise((resolve) => setImmediate(resolve));
   process.off('warning', warned);
   expect(warned).not.toHaveBeenCalled();

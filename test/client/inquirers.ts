@@ -7,6 +7,9 @@ export const VOTERS = ['a', 'b', 'c'];
 /** Under these a busy machine changes no leader by itself. */
 export const STEADY = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 1_500, heartbeatIntervalMs: 150 };
 
+/** For a status that ends as soon as all voters have answered. The default of a second is short for a busy machine. */
+export const PATIENT = { limitMs: 30_000 };
+
 /** Nodes over a real server, in this process, each with a connection of its own; and clients that ask them. */
 export class AskedCluster implements AsyncDisposable {
   readonly nodes = new Map<string, Node>();

@@ -9,7 +9,8 @@ import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { VERSION } from '../../src/version.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
 import { NatsServer } from '../support/nats-server.js';
-import { AskedCluster, VOTERS } from './inquirers.js';
+import { vacantPort } from '../transport/http/reserved-ports.js';
+import { AskedCluster, PATIENT, VOTERS } from './inquirers.js';
 
 let server: NatsServer;
 beforeAll(async () => {
@@ -19,15 +20,25 @@ afterAll(() => server.stop());
 
 const untilOneLeads = (cluster: AskedCluster) => vi.waitUntil(() => cluster.leader !== undefined, 20_000);
 
+/** Polls until `count` nodes are in one status. A status waits only 25 ms for those that answer after the last voter. */
+async function statusOf(cluster: AskedCluster, count: number): Promise<ClusterStatus> {
+  const client = cluster.client();
+  return await vi.waitFor(async () => {
+    const status = await client.status(PATIENT);
+    expect(status.nodes).toHaveLength(count);
+    return status;
+  }, 20_000);
+}
+
 describe('ClusterClient.status', () => {
   test('of three voters and an observer names them all, who leads, and what each knows', async () => {
     await using cluster = new AskedCluster(server.url);
     for (const id of VOTERS) await cluster.start(id);
     await cluster.start('web', { observer: true });
     await untilOneLeads(cluster);
-    await vi.waitUntil(() => cluster.nodes.get('web')?.leader !== undefined, 20_000);
+    await vi.waitUntil(() => [...cluster.nodes.values()].every(({ leader }) => leader !== undefined), 20_000);
 
-    const status = await cluster.client().status();
+    const status = await statusOf(cluster, 4);
 
     const leader = cluster.leader?.id;
     expect(status).toMatchObject({
@@ -80,7 +91,7 @@ describe('ClusterClient.status', () => {
     await using _second = await Node.start({
       ...{ cluster: { name: 'jobs', voters: [...VOTERS, 'd'] }, id: shared, rpc: rpc(), ...common },
     });
-    const { troubles } = await cluster.client().status();
+    const { troubles } = await statusOf(cluster, 4);
     const here = `${process.pid} on ${hostname()}`;
     expect(troubles).toEqual([
       `two processes have the id ${shared} (${here}, ${here}): neither votes nor leads until one is gone; another service ` +
@@ -93,7 +104,7 @@ describe('ClusterClient.status', () => {
     await using cluster = new AskedCluster(server.url);
     await cluster.start('a', { cluster: { name: 'jobs', size: 1 }, interop: true });
     await untilOneLeads(cluster);
-    const { nodes } = await cluster.client().status();
+    const { nodes } = await cluster.client().status(PATIENT);
     expect(nodes).toMatchObject([{ id: 'a', interop: true, isLeader: true, leaseLeftMs: Number.POSITIVE_INFINITY }]);
   });
 
@@ -104,7 +115,7 @@ describe('ClusterClient.status', () => {
     const inquirer = new NatsInquirer(connection);
     const { ClusterClient } = await import('../../src/client/index.js');
     const client = new ClusterClient({ cluster: 'jobs', inquirer });
-    expect((await client.status()).nodes).toHaveLength(1);
+    expect((await client.status(PATIENT)).nodes).toHaveLength(1);
     await client.close();
     expect(connection.isClosed()).toBe(false);
     await connection.close();
@@ -117,7 +128,7 @@ describe('ClusterClient.status', () => {
     await using cluster = new AskedCluster(guarded.url);
     await cluster.start('a', { cluster: { name: 'jobs', voters: ['a'] } });
     const client = cluster.client({ user: { user: 'ops', pass: 'p' } });
-    expect((await client.status()).nodes).toHaveLength(1);
+    expect((await client.status(PATIENT)).nodes).toHaveLength(1);
     await guarded.reload(config('n'));
     // The clients themselves give up for good after the second refusal, half a second later.
     await setTimeout(1_500);
@@ -127,7 +138,7 @@ describe('ClusterClient.status', () => {
   });
 
   test('says what cannot be reached: no server there, and a permission that is missing', async () => {
-    await using cluster = new AskedCluster('nats://127.0.0.1:1');
+    await using cluster = new AskedCluster(`nats://127.0.0.1:${await vacantPort()}`);
     await expect(cluster.client().status()).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
 
     const permissions = '{ publish: "graft.bills.status", subscribe: "graft.*.*.answer" }';
@@ -135,9 +146,9 @@ describe('ClusterClient.status', () => {
     await using guarded = await NatsServer.start({ config });
     await using other = new AskedCluster(guarded.url);
     const client = other.client({ user: { user: 'u', pass: 'p' } });
-    await expect(client.status({ limitMs: 500 })).rejects.toThrow(
-      'does not let this user publish to graft.jobs.status',
-    );
+    // The refusal of a busy server may come after the limit, and then shows in the next status.
+    const refusal = 'does not let this user publish to graft.jobs.status';
+    await vi.waitFor(() => expect(client.status({ limitMs: 500 })).rejects.toThrow(refusal), 20_000);
   });
 });
 
@@ -269,17 +280,22 @@ describe('ClusterClient.watch', () => {
     for (const id of VOTERS) await cluster.start(id);
     await untilOneLeads(cluster);
     const abort = new AbortController();
-    const leaders: (string | undefined)[] = [];
+    const named: string[] = [];
+    let closing: Promise<void> | undefined;
     let before: ClusterStatus | undefined;
     for await (const now of cluster
       .client({ voters: VOTERS })
       .watch({ intervalMs: 20, limitMs: 200, signal: abort.signal })) {
-      for (const change of changesBetween(before, now)) if (change.kind === 'leader') leaders.push(change.to);
+      for (const change of changesBetween(before, now)) {
+        if (change.kind === 'leader' && change.to !== undefined) named.push(change.to);
+      }
       before = now;
-      if (leaders.length === 1) void cluster.leader?.close();
-      if (leaders.length > 1 && leaders.at(-1) !== undefined) abort.abort();
+      // A slow round may miss the leader, and the next one names it again.
+      const [first] = named;
+      if (first !== undefined) closing ??= cluster.nodes.get(first)?.close();
+      if (named.at(-1) !== first) abort.abort();
     }
-    const named = leaders.filter((id) => id !== undefined);
+    await closing;
     expect(new Set(named).size).toBe(2);
   });
 });
