@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type NatsConnection } from 'nats';
 import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from '../../scripts/ensure-nats-server.mjs';
-import { freePort } from '../../scripts/free-port.mjs';
+import { ReservedPorts } from '../transport/http/reserved-ports.js';
 import { NatsServer } from './nats-server.js';
 
 const READY_LIMIT_MS = 60_000;
@@ -37,11 +37,13 @@ export class JetstreamCluster implements AsyncDisposable {
    */
   static async start(count: number, config = '', clocks: readonly number[] = []): Promise<JetstreamCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'graft-jetstream-'));
-    const ports = await Promise.all(Array.from({ length: count }, freePort));
+    await using reserved = await ReservedPorts.reserve(count);
+    const ports = reserved.all;
     // Of older servers, a cluster may not keep a pool's votes.
     const found = count > 1 ? (await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS })).path : undefined;
     const program = clocks.length > 0 ? process.env['GRAFT_NATS_SERVER_CLOCK'] : found;
     const routes = ports.map((port) => `nats://127.0.0.1:${port}`).join(', ');
+    await Promise.all(ports.map((port) => reserved.take(port)));
     const servers = await Promise.all(
       ports.map((port, index) => {
         const name = `n${index + 1}`;
@@ -71,7 +73,9 @@ export class JetstreamCluster implements AsyncDisposable {
   /** Asks JetStream. @returns its answer, which may be an error. */
   async ask(subject: string, body: object = {}): Promise<Readonly<Record<string, unknown>>> {
     this.#connection ??= await connect({ servers: this.urls, maxReconnectAttempts: -1 });
-    const answer = await this.#connection.request(subject, JSON.stringify(body), { timeout: 2_000 });
+    // A cluster drops requests while it elects, and those are asked again. A single server is only slow.
+    const timeout = this.servers.length === 1 ? 10_000 : 2_000;
+    const answer = await this.#connection.request(subject, JSON.stringify(body), { timeout });
     return answer.json();
   }
 

@@ -1,3 +1,6 @@
+/** Timings whose lease outlasts a delay of a second. A new cluster elects 400 ms later than with the defaults. */
+export const STURDY = { electionTimeoutMinMs: 1250, electionTimeoutMaxMs: 1400, heartbeatIntervalMs: 100 };
+
 /**
  * Warnings that a node reports on real time when the machine is busy with other tests. They are no mistake of the node,
  * and only the tests of the event loop's delay are about them.
