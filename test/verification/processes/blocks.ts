@@ -38,6 +38,8 @@ export async function expectLost(cluster: Cluster, ms: number): Promise<void> {
  * block on the same thread leaves of it. To lose two is no accident.
  */
 const EXCUSED = 1;
+/** At the default timings, what is left of the lease shortly before the next heartbeat. */
+const FRESH_LEASE_MS = 350;
 
 /** Blocks the leader for each length in turn. Its leadership has to survive all of them, but for {@link EXCUSED}. */
 export async function expectNearlyAllSurvived(
@@ -46,6 +48,10 @@ export async function expectNearlyAllSurvived(
   how: BlockKind = 'block',
 ): Promise<void> {
   const lostMs: number[] = [];
-  for (const ms of blocksMs) if (!(await block(cluster, ms, how)).survived) lostMs.push(ms);
+  for (const ms of blocksMs) {
+    // Otherwise two blocks in a row would fall into one lease.
+    await cluster.untilLedWith('the lease is renewed', ({ leaseLeftMs }) => leaseLeftMs > FRESH_LEASE_MS);
+    if (!(await block(cluster, ms, how)).survived) lostMs.push(ms);
+  }
   expect(lostMs.length, `of ${blocksMs} were lost: ${lostMs}`).toBeLessThanOrEqual(EXCUSED);
 }

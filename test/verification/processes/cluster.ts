@@ -2,8 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { Timings } from '../../../src/index.js';
+import type { NodeStatus, Timings } from '../../../src/index.js';
 import type { ThreadOptions } from '../../../src/thread/index.js';
+import type { StateEntry } from './entries.js';
 import { type History, violations } from './history.js';
 import { LogWatch } from './log-watch.js';
 import { type ClientPackage, Member, type MemberOptions } from './member.js';
@@ -159,6 +160,23 @@ export class Cluster implements AsyncDisposable {
         this.running.every(({ leader }) => leader?.leader === id && leader.term === leads),
       ),
     );
+  }
+
+  /** Waits for the event with which `member` first lost leadership. Its answers and errors may tell of the loss earlier. */
+  untilLoss(member: Member): Promise<StateEntry> {
+    return this.until(`${member.name} has told its loss`, () => member.changes.find(({ from }) => from === 'LEADER'));
+  }
+
+  /** Waits until one member leads, every other knows it, and its status satisfies `isReady`. */
+  async untilLedWith(what: string, isReady: (status: NodeStatus) => boolean): Promise<Member> {
+    const endMs = performance.now() + LIMIT_MS;
+    for (;;) {
+      const leader = await this.untilLed();
+      const status = await leader.ask('status', {});
+      if (status.isLeader && isReady(status)) return leader;
+      if (performance.now() > endMs) throw new Error(`not within ${LIMIT_MS} ms: ${what}\n${this.transcript()}`);
+      await setTimeout(5);
+    }
   }
 
   /** Has `leader` hand over to `heir`: asked again until that one's next answer has told it that the heir can take over. */

@@ -1,11 +1,10 @@
 /** More ways to hand leadership over, in real processes (rule 9, leadership transfer). */
 import { describe, expect } from 'vitest';
 import { withoutMachineDelays } from '../../support/machine-delays.js';
-import { nowUs } from './clock.js';
-import { exitsAfterLead, gapsMs } from './handovers.js';
+import { exitsAfterLead, gapsMs, untilReadyToHandOver } from './handovers.js';
 import { PATIENT, scenario } from './scenario.js';
 
-const { electionTimeoutMinMs, electionTimeoutMaxMs } = PATIENT;
+const { electionTimeoutMinMs } = PATIENT;
 
 describe('A leader of three', () => {
   scenario(
@@ -38,10 +37,7 @@ describe('A leader of three', () => {
     'hands over to the member that it is asked to, and to and fro',
     { timings: PATIENT },
     async ({ cluster }) => {
-      const first = await cluster.untilLed();
-      await cluster.until('new logs have waited (rule 7), as even an heir has to', () =>
-        cluster.members.every(({ startedUs }) => nowUs() > startedUs + electionTimeoutMaxMs * 1000),
-      );
+      const first = await untilReadyToHandOver(cluster);
       for (const heir of [...cluster.others(first), first]) {
         const leader = await cluster.untilLed();
         expect(await cluster.handOver(leader, heir)).toBe(heir.id);

@@ -1,6 +1,6 @@
 // Rule 9 in real processes over a real nats-server: leadership that is handed over costs no election timeout.
 import { describe, expect } from 'vitest';
-import { gapsMs } from './handovers.js';
+import { gapsMs, untilReadyToHandOver } from './handovers.js';
 import { PATIENT, scenario } from './scenario.js';
 
 /** Nobody campaigns by himself in less: whoever leads sooner than this after another was handed leadership. */
@@ -11,7 +11,7 @@ describe('A leader of three', () => {
     'hands over at SIGTERM long before an election could end, and exits with code 0',
     { timings: PATIENT },
     async ({ cluster }) => {
-      const leader = await cluster.untilLed();
+      const leader = await untilReadyToHandOver(cluster);
       expect(await leader.terminate()).toEqual({ by: 'exit', code: 0 });
       const heir = await cluster.untilLed();
       expect(heir.name).not.toBe(leader.name);

@@ -1,6 +1,8 @@
 import { expect } from 'vitest';
+import { nowUs } from './clock.js';
 import type { Cluster } from './cluster.js';
 import { spansOfAnswers } from './history.js';
+import type { Member } from './member.js';
 import { PATIENT } from './scenario.js';
 
 /** Returns the times without a leader, in milliseconds: between each leadership and the next. */
@@ -9,9 +11,17 @@ export function gapsMs({ members }: Cluster): readonly number[] {
   return spans.slice(1).map(({ sinceUs }, index) => (sinceUs - (spans[index]?.untilUs ?? 0)) / 1000);
 }
 
+/** Waits until the leader of a cluster with {@link PATIENT} timings can hand over without delay, and resolves with it. */
+export async function untilReadyToHandOver(cluster: Cluster): Promise<Member> {
+  await cluster.until('new logs have waited (rule 7), as even an heir has to', () =>
+    cluster.members.every(({ startedUs }) => nowUs() > startedUs + PATIENT.electionTimeoutMaxMs * 1000),
+  );
+  return await cluster.untilLedWith('the leader knows an heir', ({ heir }) => heir !== undefined);
+}
+
 /** Checks that another member leads at once if the leader's process exits when `lead()` has resolved. */
 export async function exitsAfterLead(cluster: Cluster): Promise<void> {
-  const leader = await cluster.untilLed();
+  const leader = await untilReadyToHandOver(cluster);
   await leader.ask('exitAfterLead', {});
   expect(await leader.terminate()).toEqual({ by: 'exit', code: 0 });
   await cluster.untilLed();

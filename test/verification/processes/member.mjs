@@ -19,9 +19,23 @@ function nowUs() {
   return Number(process.hrtime.bigint() / 1000n);
 }
 
+function sleepSync(ms) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 function say(entry) {
-  // Synchronous: what was said before a SIGKILL has been said.
-  writeSync(1, `${JSON.stringify({ atUs: nowUs(), ...entry })}\n`);
+  const line = `${JSON.stringify({ atUs: nowUs(), ...entry })}\n`;
+  for (;;) {
+    try {
+      // Synchronous: what was said before a SIGKILL has been said.
+      writeSync(1, line);
+      return;
+    } catch (error) {
+      // Starting a worker thread makes stdout non-blocking, and a leader fills it in about a second if nobody reads.
+      if (error.code !== 'EAGAIN') throw error;
+      sleepSync(1);
+    }
+  }
 }
 
 async function start() {
@@ -74,7 +88,7 @@ const commands = {
     void member.node.lead(work).then(() => process.exit(0));
   },
   block({ ms }) {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+    sleepSync(ms);
     say({ kind: 'blocked', ms });
     ask();
   },

@@ -3,10 +3,11 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
 import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { STURDY } from '../../support/machine-delays.js';
 import type { Member } from './member.js';
 import { PATIENT, scenario } from './scenario.js';
 
-/** Several election timeouts: whoever could lead would have begun to. */
+/** More than two election timeouts: whoever could lead would have begun to. */
 const WATCH_MS = 3000;
 
 async function voteOf({ log }: Member): Promise<string | undefined> {
@@ -16,16 +17,14 @@ async function voteOf({ log }: Member): Promise<string | undefined> {
 describe('A cluster of three', () => {
   scenario(
     'lets neither of two processes with one id lead or vote, until one of them is killed',
-    {},
+    { timings: STURDY },
     async ({ cluster }) => {
       const former = await cluster.untilLed();
       const twin = await cluster.start(former.id, { log: 'twin' });
       await cluster.until('both have said so', () =>
         [former, twin].every(({ errorCodes }) => errorCodes.has('DUPLICATE_ID')),
       );
-      // The error may be read before what comes of it has been written.
-      const loss = await cluster.until('the loss is told', () => former.changes.find(({ from }) => from === 'LEADER'));
-      expect(loss).toMatchObject({ reason: 'duplicateId' });
+      expect(await cluster.untilLoss(former)).toMatchObject({ reason: 'duplicateId' });
       const leader = await cluster.untilLed();
       expect(leader.id).not.toBe(former.id);
 
@@ -83,15 +82,14 @@ describe('A cluster of size 3', () => {
 
   scenario(
     'loses its leader when two more processes join, and has one when they are killed',
-    { size: 3 },
+    { size: 3, timings: STURDY },
     async ({ cluster }) => {
       const leader = await cluster.untilLed();
       const surplus = await Promise.all(['d', 'e'].map((id) => cluster.start(id)));
       await cluster.until('all have said so', () =>
         cluster.members.every(({ errorCodes }) => errorCodes.has('TOO_MANY_VOTERS')),
       );
-      const loss = await cluster.until('the loss is told', () => leader.changes.find(({ from }) => from === 'LEADER'));
-      expect(loss).toMatchObject({ reason: 'tooManyVoters' });
+      expect(await cluster.untilLoss(leader)).toMatchObject({ reason: 'tooManyVoters' });
       expect(cluster.leaders).toEqual([]);
       await Promise.all(surplus.map((member) => member.kill()));
       await cluster.untilLed();

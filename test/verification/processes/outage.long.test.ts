@@ -5,7 +5,7 @@ import { withoutMachineDelays } from '../../support/machine-delays.js';
 import { nowUs } from './clock.js';
 import type { Cluster } from './cluster.js';
 import { spansOfAnswers } from './history.js';
-import { scenario } from './scenario.js';
+import { PATIENT, scenario } from './scenario.js';
 
 /** At the default timings (rule 8). */
 const LEASE_US = 452_381;
@@ -35,15 +35,16 @@ describe('A cluster of three', () => {
 
   scenario(
     'whose clients give up for good closes and says so, and leads again when it is started anew',
-    { connection: { maxReconnectAttempts: 2, reconnectTimeWait: 50 } },
+    // The leader has to give up before its lease ends.
+    { timings: PATIENT, connection: { maxReconnectAttempts: 2, reconnectTimeWait: 50 } },
     async ({ cluster, server }) => {
       const leader = await cluster.untilLed();
       await server.kill();
       await cluster.until('all have given up', () =>
         cluster.members.every(({ errors }) => errors.some(({ code }) => code === 'DRIVER_CLOSED')),
       );
+      expect(await cluster.untilLoss(leader)).toMatchObject({ reason: 'steppedDown' });
       await cluster.until('nobody leads', () => cluster.leaders.length === 0);
-      expect(leader.changes.find(({ from }) => from === 'LEADER')).toMatchObject({ reason: 'steppedDown' });
 
       await server.restart();
       for (const member of cluster.running) {

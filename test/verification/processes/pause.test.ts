@@ -1,5 +1,6 @@
 // Rule 8 in real processes over a real nats-server: a leader that stands still does not know it, and answers by the clock.
 import { describe, expect, vi } from 'vitest';
+import { STURDY } from '../../support/machine-delays.js';
 import { rounds, variants } from '../../support/rounds.js';
 import { CLIENTS } from './clients.js';
 import { nowUs } from './clock.js';
@@ -8,6 +9,8 @@ import { scenario } from './scenario.js';
 
 /** Past the lease of 452 ms, and long enough for the others to elect. */
 const BLOCK_MS = 600;
+/** Past the election timeout of an heir. */
+const FOLLOWER_BLOCK_MS = STURDY.electionTimeoutMinMs + 100;
 
 describe('A leader of three that is stopped (SIGSTOP) past its lease', () => {
   scenario(
@@ -45,8 +48,10 @@ describe.each(variants(CLIENTS))(`An event loop that is blocked for ${BLOCK_MS} 
       await cluster.until('the loss is told', () => leader.changes.some(({ reason }) => reason === 'leaseExpired'));
     },
   );
+});
 
-  scenario('in a follower of three: makes no election, each time', { client }, async ({ cluster }) => {
+describe.each(variants(CLIENTS))('A follower of three that is blocked for long, over $client', ({ client }) => {
+  scenario('makes no election, each time', { client, timings: STURDY }, async ({ cluster }) => {
     // The lease will rest on the other follower, which promises nothing during the wait of its new log (rule 7).
     for (const member of cluster.members) {
       await vi.waitUntil(async () => {
@@ -60,7 +65,7 @@ describe.each(variants(CLIENTS))(`An event loop that is blocked for ${BLOCK_MS} 
     const { leads: term } = leader;
     const changes = follower.changes.length;
     for (let blocks = 0; blocks < rounds({ quick: 2, all: 5 }); blocks++) {
-      await follower.ask('block', { ms: BLOCK_MS });
+      await follower.ask('block', { ms: FOLLOWER_BLOCK_MS });
       expect(await follower.ask('status', {})).toMatchObject({ state: 'FOLLOWER', leader: leader.id, term });
     }
     expect(follower.changes.slice(changes)).toEqual([]);
