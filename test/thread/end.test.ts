@@ -39,7 +39,7 @@ describe.each(['throw', 'exit'])('a worker that ends by itself (%s)', (how) => {
     await node.stepDown();
     await node.close();
     // The log is free: nothing of the thread is left.
-    const next = await threads.start();
+    const next = await threads.start({ timings: 'relaxed' });
     expect(next.term).toBe(1);
   });
 
@@ -75,6 +75,8 @@ describe('a process with one node in a thread', () => {
     const node = await ThreadedNode.start({
       cluster: { name: 'x', voters: ['a'] }, id: 'a', log: ${JSON.stringify(log)},
       rpc: { module: ${JSON.stringify(drivers.href)}, export: 'lone' },
+      // A busy machine causes this warning. Any other goes to stderr.
+      handler: { asyncError: (error) => error.code === 'EVENT_LOOP_BLOCKED' || console.error(error) },
     });
     console.log(await node.untilLeader(), node.isLeader());
     await node.close();

@@ -5,7 +5,7 @@ import type { PreVoteRequest, VoteResponse } from '../../src/base/messages.js';
 import { parseNodeId } from '../../src/base/names.js';
 import type { GraftError, Handler } from '../../src/index.js';
 import { processClock } from '../../src/thread/between/shared-status.js';
-import type { ThreadedNode, ThreadOptions } from '../../src/thread/index.js';
+import type { ThreadedNode, ThreadedNodeOptions } from '../../src/thread/index.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
 import { blockThisThread, drivers, LIMIT, Threads, Wire } from './threads.js';
 
@@ -17,12 +17,12 @@ interface Asker {
 }
 
 /** `a` of three, whose peers are this test: it asks for pre-votes all the time. */
-async function asker(handler: Handler, thread: ThreadOptions = {}): Promise<Asker> {
+async function asker(handler: Handler, options: Partial<ThreadedNodeOptions> = {}): Promise<Asker> {
   const threads = await Threads.create();
   const name = `hooks-${threads.directory.slice(-6)}`;
   const wire = new Wire(name);
   const cluster = { name, voters: ['a', 'b', 'c'] };
-  return { node: await threads.start({ cluster, rpc: { module: drivers }, handler, thread }), wire };
+  return { node: await threads.start({ cluster, rpc: { module: drivers }, handler, ...options }), wire };
 }
 
 function requests({ wire }: Asker): readonly { readonly atMs: number; readonly message: PreVoteRequest }[] {
@@ -91,12 +91,13 @@ describe('currentState', () => {
   const BLOCK_MS = 1500;
   const MAX_AGE_MS = 300;
   async function asksWhileBlocked(handler: Handler): Promise<number> {
-    const node = await asker(handler, { positionMaxAgeMs: MAX_AGE_MS });
+    const node = await asker(handler, { thread: { positionMaxAgeMs: MAX_AGE_MS } });
     await vi.waitUntil(() => requests(node).length > 0, LIMIT);
     const blockedAtMs = processClock.nowMs();
     blockThisThread(BLOCK_MS);
     const endMs = processClock.nowMs();
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    // Requests arrive in order, so those of the block have arrived when a later one has.
+    await vi.waitUntil(() => requests(node).some(({ atMs }) => atMs > endMs), LIMIT);
     // An interval of the watch, and of the pulse, beyond the age.
     return requests(node).filter(({ atMs }) => atMs > blockedAtMs + 2 * MAX_AGE_MS && atMs < endMs - 20).length;
   }
@@ -150,15 +151,14 @@ describe('grantVote', () => {
   });
 
   async function answeredWhileBlocked(handler: Handler): Promise<readonly boolean[]> {
-    const node = await asker(handler);
+    // All requests have to arrive within one heartbeat interval.
+    const node = await asker(handler, { timings: { electionTimeoutMinMs: 1000, heartbeatIntervalMs: 450 } });
     await untilFree();
-    for (let round = 201; round < 501; round++) ask(node, round);
-    blockThisThread(600);
-    await vi.waitUntil(() => answers(node, 500).length > 0, LIMIT);
-    return [...new Set(wireAnswers(node))];
+    const rounds = Array.from({ length: 300 }, (_, index) => 201 + index);
+    for (const round of rounds) ask(node, round);
+    node.wire.blockUntil(() => rounds.every((round) => answers(node, round).length > 0));
+    return [...new Set(rounds.flatMap((round) => answers(node, round).map(({ granted }) => granted)))];
   }
-  const wireAnswers = (node: Asker) =>
-    Array.from({ length: 300 }, (_, index) => answers(node, 201 + index)[0]?.granted ?? false);
 
   test('that does not answer within a heartbeat interval refuses, however many ask at once', async () => {
     let asked = 0;

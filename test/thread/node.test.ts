@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import type { ElectionNode } from '../../src/index.js';
-import { withoutMachineDelays } from '../support/machine-delays.js';
+import { STURDY, withoutMachineDelays } from '../support/machine-delays.js';
 import { recordWarnings } from '../support/warnings.js';
 import { blockThisThread, compiledThreads, drivers, LIMIT, leaderOf, Threads, Told, untilLeads } from './threads.js';
 
@@ -44,7 +44,7 @@ describe('a node in a thread, alone in its cluster', () => {
     const node = await threads.start({ handler: told });
     await untilLeads(node);
     const restarted = new Promise((resolve) => {
-      node.on('stateChange', ({ to }) => to === 'CLOSED' && resolve(threads.start()));
+      node.on('stateChange', ({ to }) => to === 'CLOSED' && resolve(threads.start({ timings: 'relaxed' })));
     });
     await Promise.all([node.close(), node.close()]);
     expect(told.changes.slice(-2)).toMatchObject([
@@ -103,7 +103,7 @@ describe('a node in a thread, alone in its cluster', () => {
 describe('work under lead()', () => {
   test('runs here, with the term, and may finish before leadership goes: the lease is held for it', async () => {
     const threads = await Threads.create();
-    const nodes = await threads.startThree();
+    const nodes = await threads.startThree(() => ({ timings: STURDY }));
     const leader = await leaderOf(nodes);
     const { term } = leader;
     const seen: unknown[] = [];

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BroadcastChannel } from 'node:worker_threads';
+import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { onTestFinished, vi } from 'vitest';
 import type { Message } from '../../src/base/messages.js';
 import type { GraftError, Handler, StateChange } from '../../src/index.js';
@@ -117,6 +117,18 @@ export class Wire {
     this.#channel = new BroadcastChannel(`graft-${cluster}`);
     this.#channel.onmessage = ({ data }: { readonly data: Said }) => void this.heard.push(data);
     onTestFinished(() => this.#channel.close());
+  }
+
+  /** Blocks this thread until `isDone`. Meanwhile nothing is heard here but this wire. */
+  blockUntil(isDone: () => boolean): void {
+    const endMs = performance.now() + LIMIT.timeout;
+    while (!isDone()) {
+      if (performance.now() > endMs) throw new Error(`not heard within ${LIMIT.timeout} ms`);
+      blockThisThread(LIMIT.interval);
+      for (let next = receiveMessageOnPort(this.#channel); next; next = receiveMessageOnPort(this.#channel)) {
+        this.heard.push(next.message);
+      }
+    }
   }
 
   say(from: string, to: string, message: Message): void {
