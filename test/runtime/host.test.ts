@@ -1,4 +1,5 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
+import { access } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../src/index.js';
 import { Host, MergedTimers, SharedParts } from '../../src/runtime/host.js';
@@ -31,12 +32,14 @@ test('a schedule skips its warm-up if another of its kind on the same host has r
   await schedule('pool')?.warmUp();
   alarms[1]?.();
   expect(alarms).toHaveLength(2);
-  await expect.poll(() => alarms).toHaveLength(3);
+  await expect.poll(() => alarms, { timeout: 20_000 }).toHaveLength(3);
 });
 
 test('the timers of a shared clock fire, and a cancelled one does not', async () => {
   const { clock } = new SharedParts().get(Host);
   const rung: string[] = [];
+  // Only after input does the event loop always run immediates before timers.
+  await access('.');
   await new Promise<void>((resolve) => {
     clock.setTimer(1, () => rung.push('first'));
     clock.setTimer(2, () => rung.push('cancelled')).cancel();

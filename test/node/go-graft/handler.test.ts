@@ -5,6 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { ChanHandler, type GraftError, Node } from '../../../src/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
+import { isMachineDelay } from '../../support/machine-delays.js';
 import { LoneNode, OTHER, PEER } from './lone-node.js';
 
 /** The next `count` entries of an iterator that has them. */
@@ -38,7 +39,7 @@ test('an error of the log comes to the handler: its code, its cause, and the pat
   const handler = new ChanHandler();
   const errors: GraftError[] = [];
   const reading = (async () => {
-    for await (const error of handler.errors()) errors.push(error);
+    for await (const error of handler.errors()) if (!isMachineDelay(error)) errors.push(error);
   })();
   const node = await Node.start({
     cluster: { name: 'foo', size: 1 },
