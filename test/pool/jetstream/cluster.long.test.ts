@@ -15,15 +15,19 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-const join = (name: string, promiseMs: number) =>
-  joinAndLead({ name, promiseMs, jetstream: { servers: cluster.urls } }, 'nightly');
+/** The servers may be electing a leader of their own when a member joins, which takes longer than the default limit. */
+const connection = () => ({ jetstream: { servers: cluster.urls }, initTimeoutMs: 60_000 });
+const join = (name: string, promiseMs: number) => joinAndLead({ name, promiseMs, ...connection() }, 'nightly');
 
 const leaderOf = (members: readonly Member[]) => members.find(({ pool }) => pool.isLeader('nightly'));
 
 test('the bucket has three replicas; one that has a single replica is reported, with the command that changes it', async () => {
   await join('replicas', 3_000);
   expect((await cluster.stream(STREAM)).config).toMatchObject({ num_replicas: 3, allow_msg_ttl: true });
-  await cluster.ask('$JS.API.STREAM.CREATE.KV_single', bucketSettings('single', 1));
+  await vi.waitFor(async () => {
+    const answer = await cluster.ask('$JS.API.STREAM.CREATE.KV_single', bucketSettings('single', 1));
+    expect(answer).not.toHaveProperty('error');
+  }, LIMIT);
   const texts: unknown[] = [];
   const logger = {
     debug: () => undefined,
@@ -31,7 +35,7 @@ test('the bucket has three replicas; one that has a single replica is reported, 
     warn: () => undefined,
     error: (text: unknown) => texts.push(text),
   };
-  const options = { name: 'replicas', bucket: 'single', jetstream: { servers: cluster.urls }, logger };
+  const options = { name: 'replicas', bucket: 'single', ...connection(), logger };
   await joinAndLead(options, 'nightly');
   expect(texts.join()).toMatch(/bucket single has one replica.*nats stream edit KV_single --replicas=3/);
 }, 120_000);

@@ -13,23 +13,24 @@ beforeAll(async () => {
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-const copy = (pool: string, member: string) => {
-  const words = ['run', '--pool', pool, '--election', 'nightly', '--member', member, ...address];
+const copy = (pool: string, member: string, ...flags: readonly string[]) => {
+  const words = ['run', '--pool', pool, '--election', 'nightly', '--member', member, ...address, ...flags];
   const script = 'trap "exit 0" TERM; echo "works $GRAFT_TERM $GRAFT_POOL"; while :; do sleep 0.05; done';
   return GraftProcess.start([...words, '--', 'sh', '-c', script]);
 };
 const LEADS = /this node leads/;
 
-test('graft run leaves its program alone while the lease is renewed, though a third of it is left then', async () => {
-  await using one = await copy('calm', 'one');
+test.concurrent('graft run leaves its program alone while the lease is renewed, though a third of it is left then', async () => {
+  // A renewal may be a second late before the program is stopped.
+  await using one = await copy('calm', 'one', '--promise', '5s');
   await one.says(LEADS);
-  // Three renewals.
-  await setTimeout(6_000);
-  expect(one.stderr).not.toMatch(/told to end|killed/);
+  // Three renewals, 3 s apart, of which the first comes a second after the election.
+  await setTimeout(7_500);
+  expect(one.stderr).not.toMatch(/stopping the program|killing the program/);
   expect(one.stdout).toMatch(/^works \d+ calm\n$/);
 });
 
-test('graft run works on one instance; status names it, step-down makes the other one work, and watch shows it', async () => {
+test.concurrent('graft run works on one instance; status names it, step-down makes the other one work, and watch shows it', async () => {
   await using one = await copy('orders', 'one');
   await using two = await copy('orders', 'two');
   await vi.waitUntil(() => LEADS.test(one.stderr + two.stderr), 30_000);

@@ -15,7 +15,10 @@ import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { joinAndLead, watchLeases } from './members.js';
 
-const LIMIT = { timeout: 30_000 };
+// Some tests wait for several elections of a cluster of servers.
+vi.setConfig({ testTimeout: 180_000 });
+
+const LIMIT = { timeout: 60_000 };
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
 
 async function folder() {
@@ -88,8 +91,11 @@ describe('a hub and a leaf node', () => {
           expect(await status(...flags)).toMatchObject({ code: 0, stdout: expect.stringContaining('2 members') });
         }, LIMIT);
       }
-      await first.pool.stepDown('nightly');
-      await untilLeads(second);
+      // A step-down does nothing while a lease has lapsed, and the first member may then be elected again.
+      await vi.waitFor(async () => {
+        await first.pool.stepDown('nightly');
+        expect(second.pool.isLeader('nightly')).toBe(true);
+      }, LIMIT);
       // The leaf does not hear the hub's writes, and has to take over from a dead leader all the same.
       await connection.close();
       await untilLeads(first);

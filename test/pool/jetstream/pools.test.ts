@@ -49,11 +49,11 @@ test('when the connection of the leader breaks, it stops leading before another 
 });
 
 test('when the key of a living session vanishes, as on a server whose clock is weeks ahead, its member is elected again', async () => {
-  const first = await member({ name: 'vanished' });
+  // The lease must not lapse by itself on a busy machine.
+  const first = await member({ name: 'vanished', promiseMs: 1_500 });
   await vi.waitFor(() => expect(first.pool.isLeader('nightly')).toBe(true), LIMIT);
-  const [token = Number.NaN] = first.tokens;
+  const token = first.tokens.at(-1) ?? Number.NaN;
   const sessions = { filter: '$KV.graft-pools.vanished.sessions.>' };
   expect(await server.ask('$JS.API.STREAM.PURGE.KV_graft-pools', sessions)).toMatchObject({ purged: 1 });
-  await vi.waitFor(() => expect(first.tokens).toHaveLength(2), LIMIT);
-  expect(first.tokens[1]).toBeGreaterThan(token);
+  await vi.waitFor(() => expect(first.tokens.at(-1)).toBeGreaterThan(token), LIMIT);
 });

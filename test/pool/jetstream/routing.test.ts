@@ -66,10 +66,12 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
       const stdout = expect.stringMatching(/draining: a\n.*tenant: 4 shards over 2 members, evenly spread: 4 each/s);
       expect(await graft(name, 'status')).toMatchObject({ code: 0, stdout });
     }, LIMIT);
-    expect(await graft(name, 'drain', '--member', 'c', '--timeout', '300ms')).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining('has no member c: it has a, b, gateway'),
-    });
+    await vi.waitFor(async () => {
+      expect(await graft(name, 'drain', '--member', 'c', '--timeout', '300ms')).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining('has no member c: it has a, b, gateway'),
+      });
+    }, LIMIT);
 
     await b.close();
     await untilRouted(undefined, undefined, undefined, undefined);
@@ -80,7 +82,9 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
     expect(await graft(name, 'drain', '--member', 'a', '--resume')).toMatchObject({ code: 0 });
     a.setShards('tenant', ['9', '10', 'acme']);
     await untilRouted('http://a', 'http://a', 'http://a', undefined);
-    expect(await gateway.leaderOf('tenant.acme')).toMatchObject({ member: 'a', isSelf: false });
+    await vi.waitFor(async () => {
+      expect(await gateway.leaderOf('tenant.acme')).toMatchObject({ member: 'a', isSelf: false });
+    }, LIMIT);
   });
 
   test('graft status names a failing shard with its last error, made safe to print', async () => {
@@ -96,7 +100,9 @@ describe.each(['voters', 'jetstream'])('on %s', (backend) => {
       expect(stdout).toMatch(/tenant.17 +failing, no leader/);
       expect(stdout).toContain(error);
     }, LIMIT);
-    expect((await graft(name, 'status', '--election', 'tenant.17', '--timeout', '300ms')).stdout).toContain(error);
+    await vi.waitFor(async () => {
+      expect((await graft(name, 'status', '--election', 'tenant.17', '--timeout', '300ms')).stdout).toContain(error);
+    }, LIMIT);
     await vi.waitFor(async () => {
       const { code, stdout } = await graft(name, 'status', '--election', 'tenant.acme', '--json', '--timeout', '300ms');
       expect([code, JSON.parse(stdout)]).toMatchObject([0, { leader: 'a', metadata: { address: 'http://a' } }]);

@@ -94,7 +94,7 @@ test(`a job due every second runs through ${FAULTS} kills and handovers`, { time
 });
 
 test('a member and the commands of release 03c27d7 share the pool with a schedule, and report nothing', async () => {
-  const flags = [...poolFlags('mixed'), '--promise', '2s'];
+  const flags = [...poolFlags('mixed'), '--promise', '3s'];
   const old = (...words: string[]) => kept(GraftProcess.startProgram(released, words));
   const member = old('run', ...flags, '--election', 'other', '--member', 'old', '--', 'sleep', '600');
   await member.says(/this node leads/);
@@ -103,9 +103,13 @@ test('a member and the commands of release 03c27d7 share the pool with a schedul
   const scheduled = kept(await GraftProcess.start(words));
   await scheduled.says(/(ran\n){3}/);
   await watch.says(/new leads report/);
-  const status = old('status', ...poolFlags('mixed'));
-  expect(await status.end()).toBe(0);
-  expect(status.stdout).toMatch(/^mixed: 2 members, 2 elections\n[\s\S]*other +old [\s\S]*report +new /);
+  // A query ends soon after the first answer, so it may miss a member that is slow.
+  const status = await vi.waitFor(async () => {
+    const query = old('status', ...poolFlags('mixed'));
+    expect(await query.end()).toBe(0);
+    expect(query.stdout).toMatch(/^mixed: 2 members, 2 elections\n[\s\S]*other +old [\s\S]*report +new /);
+    return query;
+  }, WAIT);
   expect(status.stderr + watch.stderr).toBe('');
   expect(member.stderr.replaceAll('EVENT_LOOP_BLOCKED', '')).not.toMatch(/[A-Z]+_[A-Z]+|leads no more/);
 });

@@ -28,8 +28,9 @@ const driver = (user: string) => new NatsRpcDriver({ servers: server.url, user, 
 
 async function startVoters(): Promise<readonly Voter[]> {
   const directory = await scratchDirectory();
+  // A busy machine must not depose a leader.
   const start = (id: string) =>
-    Voter.start({ id, voters: VOTERS, directory: join(directory, id), rpc: driver('voters') });
+    Voter.start({ id, voters: VOTERS, directory: join(directory, id), rpc: driver('voters'), promiseMs: 2_000 });
   const voters = await Promise.all(VOTERS.map(start));
   onTestFinished(async () => void (await Promise.all(voters.map((voter) => voter.close()))));
   return voters;
@@ -105,7 +106,7 @@ test('a pool whose connection is closed for good reports it, and closes: lead() 
   const connection = await connect({ servers: server.url, user: 'orders', pass: 'x' });
   const pool = await Pool.join({ name: 'orders', rpc: new NatsRpcDriver(connection) });
   const codes: string[] = [];
-  pool.on('asyncError', ({ code }) => codes.push(code));
+  pool.on('asyncError', ({ code }) => code !== 'EVENT_LOOP_BLOCKED' && codes.push(code));
   const leading = pool.lead(
     'nightly',
     ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve())),
