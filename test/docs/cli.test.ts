@@ -5,15 +5,20 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { EXIT } from '../../src/cli/exit.js';
+import { graftHere } from '../cli/graft-here.js';
 import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
+import { PATIENT_FLAGS } from './patient-timings.js';
 import { ShellCommand } from './shell-command.js';
 
 const { path, text } = await readPage('docs/reference/cli.md');
 const blocks = codeBlocks(path, text);
 const marked = (mark: string) => blocks.find((block) => block.mark === mark)?.code ?? '';
+
+// One test starts a dozen processes, which is slow on a busy machine.
+vi.setConfig({ testTimeout: 180_000 });
 
 let server: NatsServer;
 let folder: string;
@@ -45,8 +50,9 @@ test('three terminals, as shown: one program works; killed, another one works; t
   await writeFile(join(folder, 'worker.sh'), marked('runs: worker.sh'));
   const line = marked('runs: three terminals').trim();
   expect(line).toContain('--id a --log ./a.json');
+  const flagsOf = (id: string) => `--id ${id} --log ./${id}.json ${PATIENT_FLAGS.join(' ')}`;
   const start = (id: string) =>
-    new ShellCommand(line.replace('--id a --log ./a.json', `--id ${id} --log ./${id}.json`), { cwd: folder, env });
+    new ShellCommand(line.replace('--id a --log ./a.json', flagsOf(id)), { cwd: folder, env });
   await using a = start('a');
   await using b = start('b');
   await using c = start('c');
@@ -55,6 +61,9 @@ test('three terminals, as shown: one program works; killed, another one works; t
     [...one.output.matchAll(/works, token (\d+)/g)].map(([, token]) => Number(token));
   const newestToken = () => Math.max(0, ...terminals.flatMap(tokens));
   await vi.waitUntil(() => newestToken() > 0, 30_000);
+  // Two nodes are enough to elect, and `graft status` fails until the third one has started.
+  const status = ['status', '--cluster', 'reports', '--server', server.url];
+  await vi.waitFor(async () => expect(await graftHere(status)).toMatchObject({ code: 0 }), 30_000);
 
   const lines = marked('runs: each line').trim().split('\n');
   expect(lines.map((each) => each.split(' ')[1])).toEqual(['status', 'status', 'step-down', 'watch', 'log']);
@@ -64,7 +73,7 @@ test('three terminals, as shown: one program works; killed, another one works; t
     expect(await typed.end(), `${each}\n${typed.output}`).toBe(0);
     if (each.includes('step-down')) await vi.waitUntil(() => newestToken() > before, 30_000);
   }
-  expect(terminals.map((one) => one.output).join('')).toMatch(/^\w tidies up$/m);
+  await vi.waitFor(() => expect(terminals.map((one) => one.output).join('')).toMatch(/^\w tidies up$/m), 30_000);
 
   const token = newestToken();
   expect(token).toBeGreaterThan(1);

@@ -7,6 +7,7 @@ import { ReservedPorts } from '../transport/http/reserved-ports.js';
 import { codeBlocks } from './code-blocks.js';
 import { InstalledCommand } from './installed-command.js';
 import { readPage } from './pages.js';
+import { PATIENT_FLAGS } from './patient-timings.js';
 import { ShellCommand } from './shell-command.js';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
@@ -43,7 +44,8 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
     await shell.end();
     return await vi.waitUntil(() => shell.output.trim(), LIMIT);
   };
-  const start = (at: number) => type(marked('three terminals').split('\n')[at]);
+  // A change of leader could fail a write of the dialogue.
+  const start = (at: number) => type([marked('three terminals').split('\n')[at], ...PATIENT_FLAGS].join(' '));
   const ask = (at: number, path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${ports.all[at]}${path}`, init);
   const succeeds = (...args: Parameters<typeof ask>) =>
     vi.waitFor(async () => {

@@ -22,11 +22,13 @@ async function programOf(mark: string, project: UserProject, server: { readonly 
   return await project.program(mark.replaceAll(' ', '-'), shown(mark).replace(address, server.url));
 }
 
-const tokenOf = ({ output }: RunningService) => Number(/ leads with token (\d+)/.exec(output)?.[1] ?? 0);
+/** Its latest token. On a busy machine a copy may lose its lease, and be elected again. */
+const tokenOf = ({ output }: RunningService) => Number(output.match(/(?<= leads with token )\d+/g)?.at(-1) ?? 0);
 
-/** The copy that leads with a greater token than `former`. */
+/** The copy with the greatest token, once that is greater than `former`. */
 async function newLeader(copies: readonly RunningService[], former = 0): Promise<RunningService> {
-  const leader = () => copies.find((copy) => tokenOf(copy) > former);
+  const leader = () =>
+    copies.toSorted((one, other) => tokenOf(other) - tokenOf(one)).find((copy) => tokenOf(copy) > former);
   return await vi.waitFor(() => leader() ?? Promise.reject(new Error('nobody new leads')), { timeout: 30_000 });
 }
 

@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../support/nats-server.js';
 import { codeBlocks } from './code-blocks.js';
 import { readPage } from './pages.js';
+import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
@@ -17,7 +18,10 @@ describe('the README', () => {
     await using project = await UserProject.create();
     const address = 'nats://127.0.0.1:4222';
     expect(block?.code).toContain(address);
-    const program = await project.program('service', block?.code.replace(address, server.url) ?? '');
+    const start = 'Node.start({';
+    expect(block?.code).toContain(start);
+    const code = block?.code.replace(start, `${start} timings: ${JSON.stringify(PATIENT_TIMINGS)},`) ?? '';
+    const program = await project.program('service', code.replace(address, server.url));
     const folder = join(project.folder, 'logs');
     await mkdir(folder);
 

@@ -15,7 +15,8 @@ export class ShellCommand implements AsyncDisposable {
   constructor(line: string, { cwd, env }: ShellOptions) {
     // The shell makes way for the command, so that a signal to this process is one to the command.
     this.#child = spawn('sh', ['-c', `exec ${line}`], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#ended = once(this.#child, 'exit');
+    // Not 'exit', since the last output may still be in the pipe then.
+    this.#ended = once(this.#child, 'close');
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         this.output += text;
