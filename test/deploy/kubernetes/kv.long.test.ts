@@ -8,6 +8,7 @@ import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { GraftProcess, graft } from '../../cli/graft-process.js';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
@@ -76,7 +77,8 @@ async function podsOf(count: number) {
         .replace(`//${peers.metadata.name}:7400`, `//${all.join(',http://')}`)
         .replace(podName, (_, other, port) => address(Number(other), port)),
     );
-  const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod)]);
+  // A change of leader could fail a write, or a change of the members.
+  const start = (pod: number) => GraftProcess.start(['kv', ...argsOf(pod), ...PATIENT_FLAGS]);
   const shows = (pod: number, path: string, pattern: RegExp) =>
     vi.waitFor(async () => {
       const answer = await fetch(`http://${address(pod, '8080')}${path}`);
@@ -128,7 +130,11 @@ test('3 to 5 by scaling alone; back with one command; and to 5 again, on a kept 
     container.env.map(({ name, value = '' }) => [name, value.replace('127.0.0.1:7400', address(0, '7400'))]),
   );
   const exec = (...words: readonly string[]) => graft([...words, '--secret-file', join(folder, 'peers')], { env });
-  const voters = async () => JSON.parse((await exec('status', '--json')).stdout).voters;
+  const untilVoters = (count: number) =>
+    vi.waitFor(
+      async () => expect(JSON.parse((await exec('status', '--json')).stdout).voters).toHaveLength(count),
+      LIMIT,
+    );
   const scaleUp = async (...ordinals: readonly number[]) => {
     const pods = await Promise.all(ordinals.map(start));
     for (const pod of pods) onTestFinished(() => pod[Symbol.asyncDispose]());
@@ -144,17 +150,17 @@ test('3 to 5 by scaling alone; back with one command; and to 5 again, on a kept 
   await scaleUp(0, 1, 2);
   expect((await fetch(`http://${address(0, '7500')}/kv/k`, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
   const added = await scaleUp(3, 4);
-  expect(await voters()).toHaveLength(5);
+  await untilVoters(5);
 
   expect(await exec('members', 'remove', 'graft-kv-3', 'graft-kv-4')).toMatchObject({ code: 0 });
   for (const pod of added) await pod.logs(/idles until it is stopped/);
   await shows(3, ready, /^503 was removed/);
   await shows(3, container.livenessProbe.httpGet.path, /^200/);
-  expect(await voters()).toHaveLength(3);
+  await untilVoters(3);
   for (const pod of added) expect(await pod.end('SIGTERM')).toBe(0);
 
   await rm(join(folder, '4'), { recursive: true });
   await scaleUp(3, 4);
-  expect(await voters()).toHaveLength(5);
+  await untilVoters(5);
   expect(await (await fetch(`http://${address(4, '7500')}/kv/k`, { headers })).text()).toBe('kept');
 });

@@ -28,11 +28,12 @@ describe('a real scrape of three nodes, one of which leads', () => {
       const scrapes = await cluster.samples();
       const samples = new Samples(scrapes.flatMap(({ all: each }): readonly Sample[] => each));
       expect(samples.sum('graft_is_leader')).toBe(1);
+      // The pools elect separately from the nodes.
+      for (const expression of expressions) expect(missingFrom(samples, expression), expression).toEqual([]);
       return samples;
     }, LIMIT);
     expect(all.ids()).toEqual(['a', 'b', 'c']);
     expect(expressions.length).toBeGreaterThan(30);
-    for (const expression of expressions) expect(missingFrom(all, expression), expression).toEqual([]);
     // Each alert that asks for a label's value finds it from the first scrape on, or its first event has no increase.
     const asked = alerts.flatMap(({ expr }) => {
       const [, metric = '', codes] = /(\w+)\{code=~"([^"]+)"/.exec(expr) ?? [];

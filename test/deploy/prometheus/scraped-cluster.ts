@@ -29,9 +29,9 @@ class ScrapedPool implements AsyncDisposable {
     this.#member = member;
   }
 
-  static async start(name: string, metrics: PoolMetrics<prom.Registry>, network: MemoryNetwork): Promise<ScrapedPool> {
-    const rpc = new MockRpcDriver(network);
-    // A name for each: the voters of three processes would otherwise be one group.
+  static async start(name: string, metrics: PoolMetrics<prom.Registry>): Promise<ScrapedPool> {
+    // A network for each, because a new voter starts no set while it hears a voter of another one.
+    const rpc = new MockRpcDriver(new MemoryNetwork());
     const id = `v-${name}`;
     const voter = await Voter.start({ id, voters: [id], directory: new MemoryJournal(), rpc });
     const member = await Pool.join({ name, rpc });
@@ -108,6 +108,6 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   const replica = { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1, role: 'voter', members };
   node.status = () => ({ ...status(), replica });
   metrics.watchMap({ replica: { election: node }, usage: () => ({ keys: 1, bytes: 200, maxBytes: 1_000 }) });
-  const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }), network);
+  const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }));
   return { node, pool, server, address: `127.0.0.1:${address.port}` };
 }
