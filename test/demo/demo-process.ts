@@ -59,7 +59,9 @@ export class DemoProcess implements AsyncDisposable {
     await vi.waitFor(
       async () => {
         const [line] = await this.type('l', /^[abc] .*\| [abc] .*\| [abc] .*$/m);
-        expect(line.match(/ follows [abc]/g)).toHaveLength(2);
+        const leader = /([abc]) LEADS/.exec(line)?.[1];
+        // A member may still follow the former leader, and commands without an id need all to agree.
+        expect(line.match(/(?<= follows )[abc]/g)).toEqual([leader, leader]);
         expect(line).toMatch(/LEADS term \d+, lease left \d+ ms, heir [abc]/);
       },
       { timeout: LIMIT_MS, interval: 50 },

@@ -7,7 +7,8 @@ vi.setConfig({ testTimeout: 120_000 });
 describe('npm run demo', () => {
   test('without a nats-server it says why it goes on in memory, and SIGTERM ends it', async () => {
     await using demo = new DemoProcess([], { GRAFT_NATS_SERVER: process.execPath });
-    await demo.prints(/IN-MEMORY network.*GRAFT_NATS_SERVER is .*: that is no nats-server that runs.*started, pid/s);
+    await demo.prints(/IN-MEMORY network.*GRAFT_NATS_SERVER is .*: that is no nats-server that runs/s);
+    await demo.prints(/(?:started, pid.*){3}/s);
     demo.signal('SIGTERM');
     expect(await demo.end()).toBe(143);
     expect(demo.stderr).toContain('interrupted by SIGTERM');
