@@ -40,6 +40,19 @@ async function checkDashboard(user, { url }) {
   });
 }
 
+/** Waits for `graft status` to succeed. Two nodes are enough to elect, and it fails until the third one has started. */
+async function healthyStatus(user, cluster, url) {
+  const limitMs = Date.now() + 60_000;
+  for (;;) {
+    try {
+      const { stdout } = await user.run('graft', ['status', ...cluster, '--json'], { env: { NATS_URL: url } });
+      return JSON.parse(stdout);
+    } catch (error) {
+      if (Date.now() > limitMs) throw error;
+    }
+  }
+}
+
 /** Runs three nodes, as in docs/reference/cli.md. */
 async function checkRun(user, { url }) {
   await check('three graft run elect; after kill -9 of the one that leads another runs the program', async () => {
@@ -64,8 +77,7 @@ async function checkRun(user, { url }) {
     };
     try {
       await untilWorks(1);
-      const { stdout } = await user.run('graft', ['status', ...cluster, '--json'], { env: { NATS_URL: url } });
-      const { leader } = JSON.parse(stdout);
+      const { leader } = await healthyStatus(user, cluster, url);
       nodes.find(({ id }) => id === leader).child.kill('SIGKILL');
       await untilWorks(2);
     } finally {
