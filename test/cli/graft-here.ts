@@ -1,4 +1,5 @@
 import { Writable } from 'node:stream';
+import { vi } from 'vitest';
 import { Output } from '../../src/cli/output/output.js';
 import { runProgram } from '../../src/cli/program.js';
 import { BARE_ENV, type GraftOptions } from './graft-process.js';
@@ -27,4 +28,16 @@ export async function graftHere(args: readonly string[], { env = {} }: Pick<Graf
     onExitRequest: () => () => undefined,
   });
   return { code, stdout: out.text, stderr: error.text };
+}
+
+/**
+ * Runs `graft step-down` once the leader can comply. It refuses, and keeps leading, until the successor has answered
+ * one of its heartbeats, and nothing else shows when that is.
+ */
+export function stepDownHere(args: readonly string[]) {
+  return vi.waitFor(async () => {
+    const result = await graftHere(args);
+    if (result.stderr.includes('responsive voter that could take over')) throw new Error(result.stderr);
+    return result;
+  }, 20_000);
 }

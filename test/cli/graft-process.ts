@@ -125,3 +125,12 @@ export async function graft(args: readonly string[], options?: GraftOptions) {
   const code = await child.end();
   return { code, stdout: child.stdout, stderr: child.stderr };
 }
+
+export function isGone(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch {
+    return true;
+  }
+}

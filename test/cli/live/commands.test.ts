@@ -11,7 +11,7 @@ import { VERSION } from '../../../src/version.js';
 import { AskedCluster, STEADY, VOTERS } from '../../client/inquirers.js';
 import { FAST, ToldVoters, toldReport } from '../../client/told-voters.js';
 import { NatsServer } from '../../support/nats-server.js';
-import { graftHere } from '../graft-here.js';
+import { graftHere, stepDownHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
 let server: NatsServer;
@@ -44,6 +44,8 @@ async function startVoters(name: string, { ids = VOTERS, ...options }: VotersOpt
   return cluster;
 }
 const ask = (cluster: string, ...args: readonly string[]) => [...args, '--cluster', cluster, '--server', server.url];
+/** For a question that all voters answer. It ends with the last answer. */
+const PATIENT = ['--timeout', '20s'];
 
 describe('graft', () => {
   test('prints its version, lists its commands, and explains each with its exit codes and examples', async () => {
@@ -108,7 +110,7 @@ describe('graft', () => {
 
 describe('graft status', () => {
   test('of a healthy cluster: a table without colours if the output is no terminal; code 0', async () => {
-    const { code, stdout, stderr } = await graftHere(ask('jobs', 'status'));
+    const { code, stdout, stderr } = await graftHere(ask('jobs', 'status', ...PATIENT));
     expect([code, stderr]).toEqual([0, '']);
     const [head, , titles, ...rows] = stdout.trimEnd().split('\n');
     expect(head).toBe('jobs: a leads, term 4');
@@ -142,7 +144,7 @@ describe('graft status', () => {
     const user = nkeys.createUser();
     const seed = join(folder, 'user.nk');
     await writeFile(seed, `# of the operators\n${new TextDecoder().decode(user.getSeed())}\n`);
-    const config = (users: string) => `authorization { ${users} }`;
+    const config = (users: string) => `authorization { timeout: 30, ${users} }`;
     const asked = ['status', '-c', 'jobs', '--timeout', '50ms'];
     for (const [users, args, env] of [
       ['users = [ { user: u, password: p } ]', [], { NATS_USER: 'u', NATS_PASSWORD: 'p' }],
@@ -163,7 +165,7 @@ describe('graft tune', () => {
     expect(early).toMatchObject({ code: 9, stderr: '' });
     expect(early.stdout).toMatch(/not enough measurements yet[\s\S]*no answer from c[\s\S]*, and it takes 200/);
 
-    const { code, stdout, stderr } = await graftHere(ask('jobs', 'tune'));
+    const { code, stdout, stderr } = await graftHere(ask('jobs', 'tune', ...PATIENT));
     expect([code, stderr]).toEqual([0, '']);
     const [head, , ...rest] = stdout.trimEnd().split('\n');
     expect(head).toBe('jobs: a leads, term 4; the timings fit');
@@ -181,7 +183,7 @@ describe('graft tune', () => {
   });
 
   test('as JSON is one object with everything', async () => {
-    const { code, stdout } = await graftHere(ask('jobs', 'tune', '--json'));
+    const { code, stdout } = await graftHere(ask('jobs', 'tune', '--json', ...PATIENT));
     expect(code).toBe(0);
     expect(stdout.trimEnd().split('\n')).toHaveLength(1);
     const tuned = JSON.parse(stdout);
@@ -199,7 +201,7 @@ describe('graft tune', () => {
     expect(silent).toMatchObject({ code: 6, stderr: expect.stringContaining('no answer from x') });
     await using cluster = await startVoters('mixed', { ids: ['a', 'b'] });
     await cluster.start('c', { timings: { ...STEADY, electionTimeoutMinMs: 1_499 } });
-    const { code, stdout } = await graftHere(ask('mixed', 'status'));
+    const { code, stdout } = await graftHere(ask('mixed', 'status', ...PATIENT));
     expect(code).toBe(4);
     expect(stdout).toMatch(
       /^! (?:c has electionTimeoutMinMs 1499, and [ab] 1500|[ab] has .* 1500, and c 1499): stop all/m,
@@ -212,11 +214,8 @@ describe.concurrent('graft step-down', () => {
     await using cluster = await startVoters('steps', { allowStepDown: true });
     const from = cluster.leader?.id;
     const [to = ''] = VOTERS.filter((id) => id !== from);
-    // The leader refuses, and keeps leading, until that voter has answered one of its heartbeats.
-    const { code, stdout } = await vi.waitUntil(async () => {
-      const result = await graftHere(ask('steps', 'step-down', '--to', to, '--json'));
-      return !result.stderr.includes('NO_HEIR') && result;
-    }, 20_000);
+    const { code, stdout } = await stepDownHere(ask('steps', 'step-down', '--to', to, '--json'));
+    await vi.waitUntil(() => cluster.leader?.status().heir !== undefined, 20_000);
     expect([code, JSON.parse(stdout)]).toEqual([
       0,
       { from, to, term: cluster.leader?.term, tookMs: expect.any(Number) },
@@ -261,7 +260,7 @@ describe.concurrent('graft watch', () => {
     await using json = await GraftProcess.start(ask('seen', 'watch', '--interval', '50ms', '--json'));
     const first = cluster.leader?.id;
     await words.says(new RegExp(`^\\d\\d:\\d\\d:\\d\\d\\.\\d{3} {2}${first} leads term`, 'm'));
-    await json.says(/"kind":"leader"/);
+    await json.says(new RegExp(`"kind":"leader",[^}]*"to":"${first}"`));
     await cluster.leader?.close();
     await words.says(new RegExp(`^\\S+ {2}${first} does not answer`, 'm'));
     await json.says(new RegExp(`"kind":"silent","id":"${first}"`));

@@ -65,12 +65,14 @@ class Supervisors implements AsyncDisposable {
     };
   }
 
-  /** Resolves with the newest run of the program, when its term is later than `term`. */
-  async nextLife(term: number): Promise<Life> {
+  /** Resolves with the newest run of the program, when its term is later than `term` and `former` does not run it. */
+  async nextLife(term: number, former?: string): Promise<Life> {
     return await vi.waitFor(
       async () => {
         const life = (await this.stamps.lives()).at(-1);
-        if (life === undefined || life.term <= term) throw new Error(`nobody after term ${term}${this.#said()}`);
+        if (life === undefined || life.term <= term || life.id === former) {
+          throw new Error(`nobody after term ${term}${this.#said()}`);
+        }
         return life;
       },
       { timeout: 30_000, interval: 20 },
@@ -135,9 +137,11 @@ test(`the leader among three supervisors is killed, stopped or ended ${EACH * DI
   let term = 0;
   for (const disrupt of Array.from({ length: EACH }, () => DISRUPTIONS).flat()) {
     const leader = await all.nextLife(term);
+    // A supervisor can kill its program only once the guard has reported the process id.
+    await all.of(leader.id).logs(new RegExp(`started, pid ${leader.pid}\n`));
     const mend = await disrupt(leader.id, all);
     term = leader.term;
-    await all.nextLife(term);
+    await all.nextLife(term, leader.id);
     await mend();
   }
   await all.nextLife(term);
@@ -159,9 +163,8 @@ test('twin: without the guard, the program of a stopped supervisor runs beside t
     }),
   );
   try {
-    await vi.waitUntil(async () => (await stamps.lives()).length === 1, 30_000);
-    const [first] = await stamps.lives();
-    children.find(({ id }) => id === first?.id)?.child.kill('SIGSTOP');
+    const leader = await vi.waitUntil(async () => (await stamps.lives()).at(-1), 30_000);
+    children.find(({ id }) => id === leader.id)?.child.kill('SIGSTOP');
     await vi.waitUntil(async () => overlaps(await stamps.lives()).some(({ ms }) => ms > 200), 30_000);
   } finally {
     for (const { child } of children) {

@@ -43,7 +43,7 @@ test('behind its shell it leaves no dead process, and SIGTERM ends it in good or
   await vi.waitUntil(() => runs(command) >= 3, LIMIT);
   await vi.waitFor(async () => expect(await deadChildren(command)).toBe(0), LIMIT);
   expect(await command.end('SIGTERM')).toBe(0);
-  expect(command.output).toMatch(/has left\n$/);
+  await vi.waitFor(() => expect(command.output).toMatch(/has left\n$/), LIMIT);
 });
 
 test('twin: without the shell it leaves a dead process after each run', async () => {

@@ -10,6 +10,8 @@ const node = await Node.start({
   id,
   rpc: new NatsRpcDriver({ servers: url }),
   log,
+  // The first leader has to last until its program has started, also on a busy machine.
+  timings: { electionTimeoutMinMs: 1_200, electionTimeoutMaxMs: 1_400 },
 });
 node.on('elected', ({ term }) => {
   const env = { ...process.env, GRAFT_TERM: String(term), GRAFT_NODE_ID: id };

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Authority, type Identity } from '../../transport/http/certificates.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
-import { graftHere } from '../graft-here.js';
+import { graftHere, stepDownHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 
 const VOTERS = ['a', 'b', 'c'];
@@ -66,12 +66,13 @@ describe('a cluster of three with mutual TLS', () => {
       { timeout: 30_000, interval: 100 },
     );
     const to = VOTERS.find((id) => id !== from) ?? '';
-    const { code, stdout, stderr } = await graftHere([...web('step-down', '--to', to, '--json'), ...operator]);
+    const { code, stdout, stderr } = await stepDownHere([...web('step-down', '--to', to, '--json'), ...operator]);
     expect([code, stderr]).toEqual([0, '']);
     expect(JSON.parse(stdout)).toMatchObject({ from, to });
-    expect(JSON.parse((await status()).stdout).leader).toBe(to);
-    const watched = await graftHere([...web('watch', '--for', '500ms'), ...operator]);
-    expect(watched).toMatchObject({ code: 0, stdout: expect.stringContaining(`${to} leads`) });
+    await vi.waitFor(async () => expect(JSON.parse((await status()).stdout).leader).toBe(to), 30_000);
+    await using watch = await GraftProcess.start([...web('watch', '--timeout', '10s'), ...operator]);
+    await watch.says(new RegExp(`${to} leads`));
+    expect(await watch.end('SIGINT')).toBe(0);
   });
 
   test.each([['status'], ['step-down'], ['watch'], ['dashboard', '--listen', '0'], ['tune']])(

@@ -70,7 +70,7 @@ test('two nodes behind published ports elect with --listen, and answer at the pu
   await using one = await GraftProcess.start([...node('a'), '--listen', `127.0.0.1:${first}`, ...program]);
   await using other = await GraftProcess.start([...node('b'), '--listen', `127.0.0.1:${second}`, ...program]);
   await vi.waitUntil(() => /this node leads/.test(one.stderr + other.stderr), 30_000);
-  const status = await graft(['status', '-c', 'web', '--peers', peers, '--json']);
+  const status = await graft(['status', '-c', 'web', '--peers', peers, '--timeout', '20s', '--json']);
   expect(JSON.parse(status.stdout)).toMatchObject({ leader: expect.stringMatching(/^[ab]$/), missing: [] });
 });
 

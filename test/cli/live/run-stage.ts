@@ -4,13 +4,17 @@ import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { NatsServer } from '../../support/nats-server.js';
 
-/** Timings with which a busy machine causes no change of leader. */
+/** Timings with which a busy machine causes no change of leader, and no restart of the program. */
 export const STEADY = [
   '--election-timeout-min',
   '1500ms',
   '--election-timeout-max',
   '1500ms',
   '--heartbeat-interval',
+  '150ms',
+  '--warn-before',
+  '150ms',
+  '--kill-before',
   '150ms',
 ];
 

@@ -8,8 +8,8 @@ import { NatsServer } from '../../support/nats-server.js';
 import { WallClock } from '../../support/wall-clock.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { freePorts } from '../../verification/chaos/free-ports.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess, graft } from '../graft-process.js';
+import { graftHere, stepDownHere } from '../graft-here.js';
+import { GraftProcess, isGone } from '../graft-process.js';
 import { RunStage, STEADY } from './run-stage.js';
 
 const stage = new RunStage();
@@ -35,6 +35,7 @@ describe('graft run', () => {
   test('starts a program that ends by itself again, after growing pauses', async () => {
     await using node = await GraftProcess.start(stage.run('echo ran; exit 3', { cluster: 'again' }));
     await node.says(/(?:ran\n){3}/);
+    await node.logs(/restart in.*restart in/s);
     const waits = [...node.stderr.matchAll(/restart in (\d+) ms/g)].map(([, ms]) => Number(ms));
     expect(waits.slice(0, 2)).toEqual([100, 200]);
     expect(node.stderr).toMatch(/the program has ended: exit code 3, after \d+ ms/);
@@ -81,6 +82,8 @@ describe('graft run', () => {
   test('whose guard is killed while it leads kills its program and ends with code 1, so that a supervisor starts it again', async () => {
     await using node = await GraftProcess.start(stage.run('echo up; exec sleep 600', { cluster: 'orphaned' }));
     await node.says(/^up$/m);
+    // The program may print before the guard has reported its process id.
+    await node.logs(/started, pid \d+\n/);
     process.kill(await node.guard(), 'SIGKILL');
     await vi.waitUntil(() => node.hasEnded, 10_000);
     expect(await node.end()).toBe(1);
@@ -132,9 +135,11 @@ describe('graft run', () => {
       );
       expect(told.stderr).toContain("Another service may use this cluster's name");
     }
-    const { stdout } = await graft(['status', '-c', 'reports', '--server', stage.server.url]);
-    for (const { pid } of [one, other])
-      expect(stdout).toMatch(new RegExp(`^! two processes have the id a .*${pid} on`, 'm'));
+    await vi.waitFor(async () => {
+      const { stdout } = await graftHere(['status', '-c', 'reports', '--server', stage.server.url]);
+      for (const { pid } of [one, other])
+        expect(stdout).toMatch(new RegExp(`^! two processes have the id a .*${pid} on`, 'm'));
+    }, 30_000);
   });
 
   test('over HTTP needs no server: two nodes elect, answer graft status and graft tune, and hand over on graft step-down', async () => {
@@ -149,22 +154,14 @@ describe('graft run', () => {
     await using b = await start('b');
     await vi.waitUntil(() => /this node leads/.test(a.stderr + b.stderr), 30_000);
     const from = /this node leads/.test(a.stderr) ? 'a' : 'b';
-    const status = await graftHere(['status', '-c', 'web', '--peers', peers, '--json']);
+    const asked = ['-c', 'web', '--peers', peers, '--timeout', '20s'];
+    const status = await graftHere(['status', ...asked, '--json']);
     expect([status.code, JSON.parse(status.stdout).leader]).toEqual([0, from]);
-    const tuned = await graftHere(['tune', '-c', 'web', '--peers', peers, '--json']);
+    const tuned = await graftHere(['tune', ...asked, '--json']);
     const { leader, nodes, verdict } = JSON.parse(tuned.stdout);
     expect([leader, verdict]).toEqual([from, expect.stringMatching(/^(?:fits|notEnoughSamples)$/)]);
     for (const { measured } of nodes) expect(measured.persist.count).toBeGreaterThan(0);
-    const stepped = await graftHere(['step-down', '-c', 'web', '--peers', peers]);
+    const stepped = await stepDownHere(['step-down', ...asked]);
     expect(stepped).toMatchObject({ code: 0, stdout: expect.stringMatching(`^${from} has handed over to [ab], `) });
   });
 });
-
-function isGone(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return false;
-  } catch {
-    return true;
-  }
-}

@@ -18,7 +18,7 @@ describe('graft run', () => {
 
   test('on SIGTERM lets its program end, and only then hands over to another node; code 0', async () => {
     const script =
-      'trap "echo tidying; sleep 0.3; echo tidied $GRAFT_NODE_ID; exit 0" TERM; while :; do sleep 0.05; done';
+      'trap "echo tidying; sleep 0.3; echo tidied $GRAFT_NODE_ID; exit 0" TERM; echo up; while :; do sleep 0.05; done';
     const options = { cluster: 'planned', voters: 'a,b' };
     await using a = await GraftProcess.start(
       stage.run(script, { ...options, id: 'a', args: ['--json', '--priority', '2'] }),
@@ -29,10 +29,11 @@ describe('graft run', () => {
     const [first, second] = leads.test(a.stderr) ? [a, b] : [b, a];
     // Waits until the other node has answered a heartbeat. Before that, nobody could take over.
     await second.says(/"what":"leader","leader":"\w"/);
+    await first.says(/^up$/m);
     first.signal('SIGTERM');
     await second.says(leads);
-    expect(first.stdout).toMatch(/^tidying\ntidied \w\n$/);
     expect(await first.end()).toBe(0);
+    expect(first.stdout).toMatch(/^up\ntidying\ntidied \w\n$/);
     const at = (text: string, what: string): number => {
       const line = text.split('\n').find((each) => each.includes(`"what":"${what}"`)) ?? '{}';
       return Date.parse(JSON.parse(line).at);
