@@ -7,7 +7,11 @@ import { NatsServer } from '../../support/nats-server.js';
 import { graftHere } from '../graft-here.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
+vi.setConfig({ testTimeout: 180_000 });
+
 const VOTERS = ['v1', 'v2', 'v3'] as const;
+/** Long enough that a busy machine ends no lease. */
+const PROMISE = '1500ms';
 
 let server: NatsServer;
 let folder: string;
@@ -16,7 +20,7 @@ const voters = new Map<string, GraftProcess>();
 const startVoter = (id: string, directory = id, ...more: readonly string[]) => {
   const voters = [...new Set([...VOTERS, id])].join(',');
   const args = ['--id', id, '--voters', voters, '--dir', join(folder, directory), '--server', server.url];
-  return GraftProcess.start(['voters', ...args, ...more]);
+  return GraftProcess.start(['voters', ...args, '--promise', PROMISE, ...more]);
 };
 beforeAll(async () => {
   server = await NatsServer.start();
@@ -87,7 +91,7 @@ describe('replaced voters, while a copy leads', () => {
     await untilAllVote();
     await using leader = await copy('echo leads $GRAFT_TERM; sleep 600', { election: 'replaced' });
     await leader.says(LEADS);
-    const leaderships = () => leader.stderr.match(new RegExp(LEADS, 'g'))?.length;
+    const leaderships = () => new Set(leader.stderr.match(/this node leads term \d+:/g)).size;
 
     await voters.get('v3')?.end('SIGKILL');
     voters.set('v3', await startVoter('v3', 'v3-new', '--replace'));
@@ -146,6 +150,7 @@ describe('graft step-down --pool and graft watch --pool', () => {
     const member = (name: string) => copy(script, { election: 'hourly', args: ['--member', name] });
     await using one = await member('one');
     await using two = await member('two');
+    await Promise.all([one, two].map((each) => each.logs(/has joined/)));
     await vi.waitUntil(() => LEADS.test(one.stderr + two.stderr), 30_000);
     const [from, to] = LEADS.test(one.stderr) ? ['one', 'two'] : ['two', 'one'];
     const ask = (...words: readonly string[]) => [...words, '--pool', 'orders', '--server', server.url];
@@ -179,10 +184,12 @@ describe('graft run --pool', () => {
         stdout: expect.stringMatching(/^nightly +\S+ +\d+ +\d+ ms +[23] of 3$/m),
       });
     }, 30_000);
+    await first?.logs(LEADS);
     const pid = Number(/pid (\d+)/.exec(first?.stderr ?? '')?.[1]);
     first?.signal('SIGKILL');
     await other?.says(LEADS);
     expect(() => process.kill(pid, 0)).toThrow('ESRCH');
+    await other?.says(/^\d+ orders nightly\n/);
     expect(Number.parseInt(other?.stdout ?? '', 10)).toBeGreaterThan(Number.parseInt(first?.stdout ?? '', 10));
     expect(await other?.end('SIGTERM')).toBe(0);
   });

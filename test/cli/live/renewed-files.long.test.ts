@@ -10,6 +10,8 @@ import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 import { untilShown } from '../dashboard-events.js';
 import { GraftProcess } from '../graft-process.js';
 
+vi.setConfig({ testTimeout: 180_000 });
+
 const VOTERS = ['a', 'b', 'c'];
 const STEADY = ['--election-timeout-min', '1500ms', '--heartbeat-interval', '150ms'];
 const LIMIT = { timeout: 60_000, interval: 200 };

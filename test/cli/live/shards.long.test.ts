@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { NatsServer } from '../../support/nats-server.js';
-import { GraftProcess } from '../graft-process.js';
+import { GraftProcess, isGone } from '../graft-process.js';
+
+vi.setConfig({ testTimeout: 180_000 });
 
 const SHARDS = 6;
 const ALL = Array.from({ length: SHARDS }, (_, shard) => shard);
@@ -13,17 +15,14 @@ const ALL = Array.from({ length: SHARDS }, (_, shard) => shard);
 /** Says when it begins and ends. It needs a moment to end. */
 const PROGRAM = `
 trap 'sleep 0.1; echo "ended $GRAFT_SHARD $GRAFT_TERM"; exit 0' TERM
-echo "began $GRAFT_SHARD $GRAFT_TERM $GRAFT_ELECTION"
+echo "began $GRAFT_SHARD $GRAFT_TERM $GRAFT_ELECTION $$"
 while :; do sleep 0.05; done`;
 
-/** Returns the shards whose programs run in a copy, after what they have said. */
+/** Returns the shards whose programs run in a copy. One that is killed near the end of its lease says nothing. */
 function running({ stdout }: GraftProcess): readonly number[] {
-  const shards = new Set<number>();
-  for (const [, what, shard] of stdout.matchAll(/^(began|ended) (\d+) /gm)) {
-    if (what === 'began') shards.add(Number(shard));
-    else shards.delete(Number(shard));
-  }
-  return [...shards].sort((one, other) => one - other);
+  return [...stdout.matchAll(/^began (\d+) .* (\d+)\n/gm)]
+    .filter(([, , pid]) => !isGone(Number(pid)))
+    .map(([, shard]) => Number(shard));
 }
 
 test.each(['voters', 'JetStream'])(
@@ -44,7 +43,7 @@ test.each(['voters', 'JetStream'])(
       return one;
     };
     for (const id of keeper === 'voters' ? ['v1', 'v2', 'v3'] : []) {
-      await start(['voters', '--id', id, '--voters', 'v1,v2,v3', '--dir', join(folder, id)]);
+      await start(['voters', '--id', id, '--voters', 'v1,v2,v3', '--dir', join(folder, id), '--promise', '1s']);
     }
     const where = ['run', '--pool', 'orders', ...(keeper === 'JetStream' ? ['--jetstream'] : [])];
     const copy = () => start([...where, '--shards', String(SHARDS), '--', 'sh', '-c', PROGRAM]);
@@ -59,7 +58,7 @@ test.each(['voters', 'JetStream'])(
 
     const first = await copy();
     await untilRunning([first], [SHARDS]);
-    expect(first.stdout).toMatch(/^began 3 \d+ shard\.3$/m);
+    expect(first.stdout).toMatch(/^began 3 \d+ shard\.3 \d+$/m);
     await first.logs(/shard 3: this node leads term \d+: the program is started/);
 
     const second = await copy();
@@ -69,7 +68,9 @@ test.each(['voters', 'JetStream'])(
     expect(await second.end('SIGKILL')).toBe('SIGKILL');
     await untilRunning([first], [SHARDS]);
 
+    const saidBefore = first.stdout.length;
     expect(await first.end('SIGTERM')).toBe(0);
+    for (const shard of ALL) expect(first.stdout.slice(saidBefore)).toContain(`ended ${shard} `);
     expect(running(first)).toEqual([]);
   },
 );
