@@ -1,5 +1,5 @@
 /** Resolves when the page of a dashboard at `url` has received a text that matches. */
-export async function untilShown(url: string, pattern: RegExp): Promise<void> {
+export async function untilShown(url: string, pattern: Pick<RegExp, 'test'>): Promise<void> {
   const { body } = await fetch(`${url}events`);
   let told = '';
   for await (const chunk of body ?? []) {

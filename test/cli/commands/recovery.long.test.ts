@@ -3,8 +3,8 @@ import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
 import { readPage } from '../../docs/pages.js';
+import { freePorts } from '../../verification/chaos/free-ports.js';
 import { GraftProcess, graft } from '../graft-process.js';
 
 const IDS = ['a', 'b', 'c'];
@@ -15,7 +15,7 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
   const running = new Map<string, GraftProcess>();
   const kill = (...ids: string[]) => Promise.all(ids.map((id) => running.get(id)?.end('SIGKILL')));
   onTestFinished(() => kill(...IDS).then(() => rm(cwd, { recursive: true })));
-  const ports = await Promise.all([...IDS, ...IDS].map(() => freePort()));
+  const ports = await freePorts(2 * IDS.length);
   const peers = IDS.map((id, at) => `${id}=http://127.0.0.1:${ports[3 + at]}`).join();
   const options = { cwd, env: { GRAFT_CLUSTER: 'flags', GRAFT_VOTERS: IDS.join(), GRAFT_PEERS: peers } };
   const start = async (...ids: string[]) => {
@@ -58,7 +58,9 @@ test('a backup is saved, two of three disks are lost and recovered, and the back
   await rename(join(cwd, 'c'), join(cwd, 'c.old'));
   await start(...IDS);
   await running.get('a')?.logs(/MAJORITY_LOST.*graft force-new-cluster/);
-  expect((await graft(['status'], options)).stdout).toMatch(/a majority is lost.*force-new-cluster --dir DIR on a /);
+  await vi.waitFor(async () => {
+    expect((await graft(['status'], options)).stdout).toMatch(/a majority is lost.*force-new-cluster --dir DIR on a /);
+  }, EVENTUALLY);
   expect((await ask(0, '/kv?stale')).status).toBe(503);
   const saved = await readFile(join(cwd, 'flags.snapshot'));
   expect((await graft(['snapshot', 'save', 'flags.snapshot', '--stale'], options)).code).toBe(3);

@@ -31,7 +31,7 @@ const script = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 /** Timings under which a busy machine changes no leader by itself. A new leader comes sooner than with `relaxed`. */
 const STEADY = [
   ...['--election-timeout-min', '1500ms', '--election-timeout-max', '1500ms'],
-  ...['--heartbeat-interval', '150ms'],
+  ...['--heartbeat-interval', '150ms', '--warn-before', '280ms'],
 ];
 
 test('three graft run and three services outlive every trouble around them, and one copy of each works after each', {
@@ -188,12 +188,14 @@ test('three graft run and three services outlive every trouble around them, and 
       begin: async () => {
         const [program, service] = await Promise.all([programs.atWork(), services.atWork()]);
         const guard = await programs.of(program.id).guard();
+        // Each of the three would react to the death of another, and might be gone before its own turn.
+        programs.of(program.id).signal('SIGSTOP');
+        process.kill(guard, 'SIGKILL');
+        process.kill(-program.pid, 'SIGKILL');
         const replaced = [
           programs.replace(program.id, 'SIGKILL', () => moveDisk(logOf('programs', program.id))),
           services.replace(service.id, 'SIGKILL', () => moveDisk(logOf('services', service.id))),
         ];
-        process.kill(guard, 'SIGKILL');
-        process.kill(-program.pid, 'SIGKILL');
         expect(await Promise.all(replaced)).toEqual(['SIGKILL', 'SIGKILL']);
       },
     },

@@ -4,7 +4,7 @@ import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterClient } from '../../../src/client/index.js';
 import { NatsInquirer } from '../../../src/transport/nats/index.js';
 import { NatsOperator } from '../../support/nats-jwt.js';
@@ -16,6 +16,7 @@ import { GraftProcess, graft } from '../graft-process.js';
 import { LIMIT_MS, TROUBLE_MS } from './duration.js';
 
 const VOTERS = ['a', 'b', 'c'];
+const LIMIT = { timeout: LIMIT_MS, interval: 100 };
 
 interface Trouble {
   /** The problem, as an operator sees it. */
@@ -85,9 +86,6 @@ test('three graft run survive every problem of their servers, and the cluster ha
   }
   const people = join(folder, 'people.creds');
   await writeFile(people, operator.credentials(Date.now() + 3_600_000, 'people'));
-  const watch = keep(await GraftProcess.start(['watch', ...asked, '--json']));
-  const dashboard = keep(await GraftProcess.start(['dashboard', ...asked, '--listen', '0']));
-  await dashboard.says(/^http:/);
   const inquirer = new NatsInquirer({ servers: urls, credentialsFile: credentials, tls: { caFile } });
   const client = keep(new ClusterClient({ cluster: 'jobs', voters: VOTERS, inquirer }));
 
@@ -106,6 +104,13 @@ test('three graft run survive every problem of their servers, and the cluster ha
       await setTimeout(50);
     }
   };
+
+  const ledStatus = () =>
+    vi.waitFor(async () => {
+      const status = await client.status();
+      expect(status.leader).toBeDefined();
+      return status;
+    }, LIMIT);
 
   let trustNewAuthority = async (): Promise<void> => undefined;
   const troubles: readonly Trouble[] = [
@@ -160,6 +165,11 @@ test('three graft run survive every problem of their servers, and the cluster ha
   ];
 
   const told = [`first leader after ${await untilLed()} ms`];
+  // These end if their first connection takes 5 s, so they do not start together with other processes.
+  const watch = keep(await GraftProcess.start(['watch', ...asked, '--json']));
+  await watch.says(/"kind":"leader"/);
+  const dashboard = keep(await GraftProcess.start(['dashboard', ...asked, '--listen', '0']));
+  await dashboard.says(/^http:/);
   for (const { name, begin, end, leadsMeanwhile = false } of troubles) {
     const beganMs = performance.now();
     await begin();
@@ -170,14 +180,19 @@ test('three graft run survive every problem of their servers, and the cluster ha
     const meanwhile = leadsMeanwhile ? `, and already ${ledMs} ms after its beginning` : '';
     told.push(`${name}: all follow one leader ${await untilLed()} ms after its end${meanwhile}`);
     expect([...nodes, watch, dashboard].filter(({ hasEnded }) => hasEnded)).toEqual([]);
-    await untilShown(dashboard.stdout.trim(), new RegExp(`"term":${(await client.status()).term}\\b`));
-    // A question from another NATS account, through a service import.
-    const answer = await graft(['status', ...asked, '--creds', people, '--json']);
-    expect(JSON.parse(answer.stdout)).toMatchObject({ nodes: VOTERS.map((id) => ({ id })), missing: [] });
+    const { term } = await ledStatus();
+    // The dashboard may reconnect only after a further election.
+    const hasTerm = (told: string) => [...told.matchAll(/"term":(\d+)/g)].some(([, shown]) => Number(shown) >= term);
+    await untilShown(dashboard.stdout.trim(), { test: hasTerm });
+    // A question from another NATS account, through a service import. It may go to a server that has no routes yet.
+    await vi.waitFor(async () => {
+      const answer = await graft(['status', ...asked, '--creds', people, '--json']);
+      expect(JSON.parse(answer.stdout)).toMatchObject({ nodes: VOTERS.map((id) => ({ id })), missing: [] });
+    }, LIMIT);
   }
   console.log(told.join('\n'));
   // A client that has watched the whole time sees the last leader too.
-  const { leader } = await client.status();
+  const { leader } = await ledStatus();
   await watch.says(new RegExp(`"leader":"${leader}"(?!.*"leader":"(?!${leader}))`));
   for (const each of [...nodes, watch, dashboard]) expect(await each.end('SIGTERM')).toBe(0);
 });
