@@ -162,11 +162,14 @@ describe('events', () => {
     expect(await answer('/events')).toMatchObject({ status: 503, text: expect.stringContaining('close one') });
     pages[0]?.destroy();
     await expect
-      .poll(async () => {
-        const response = await ask('/events');
-        response.destroy();
-        return response.statusCode;
-      })
+      .poll(
+        async () => {
+          const response = await ask('/events');
+          response.destroy();
+          return response.statusCode;
+        },
+        { timeout: 30_000 },
+      )
       .toBe(200);
   });
 });

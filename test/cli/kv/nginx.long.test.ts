@@ -6,8 +6,8 @@ import { connect } from 'node:net';
 import { dirname } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ensureNginx } from '../../../scripts/ensure-nginx.mjs';
-import { freePort } from '../../../scripts/free-port.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
+import { freePorts } from '../../verification/chaos/free-ports.js';
 import { GraftProcess } from '../graft-process.js';
 
 const LIMIT = { timeout: 60_000, interval: 50 };
@@ -36,12 +36,12 @@ async function behindNginx() {
   const cwd = dirname(tokens);
   // Started by root, nginx hands its temporary folders to another user.
   await chmod(cwd, 0o755);
-  const line = `kv -c x --voters a --id a --dir a --peers a=http://127.0.0.1:${await freePort()} --timings relaxed`;
+  const [peerPort, port = 0] = await freePorts(2);
+  const line = `kv -c x --voters a --id a --dir a --peers a=http://127.0.0.1:${peerPort} --timings relaxed`;
   const kv = await GraftProcess.start([...line.split(' '), '--serve', '0', '--token-file', tokens], { cwd });
   onTestFinished(() => kv[Symbol.asyncDispose]());
   await kv.logs(/serves http/);
   const upstream = /serves (\S+)\/kv/.exec(kv.stderr)?.[1] ?? '';
-  const port = await freePort();
   const gateway = spawn(nginx, ['-p', cwd, '-c', await write('nginx.conf', configOf(port, upstream))]);
   const ended = once(gateway, 'close');
   let log = '';
@@ -75,9 +75,12 @@ test('behind nginx, changes arrive, weakened ETags work, and a cut listing fails
   expect((await ask('GET', '/kv/a//b+c', { 'if-none-match': etag })).status).toBe(304);
 
   let changes = '';
+  let wasIdleKept: boolean | undefined;
   const stream = (await ask('GET', '/changes?prefix=a//b+')).body?.pipeThrough(new TextDecoderStream());
   const write = (chunk: string) => {
     changes += chunk;
+    // A stream confirms every 5 s, so the third line comes after Node's default would have closed the idle connection.
+    if (changes.split('"current"').length > 3) wasIdleKept ??= !idle.readableEnded;
   };
   stream?.pipeTo(new WritableStream({ write })).catch(() => undefined);
   await vi.waitFor(() => expect(changes).toContain(value), LIMIT);
@@ -97,9 +100,8 @@ test('behind nginx, changes arrive, weakened ETags work, and a cut listing fails
   const list = () => ask('GET', '/kv?prefix=large/', { 'accept-encoding': 'identity' });
   expect((await (await list()).text()).split('\n')).toHaveLength(65);
 
-  // A stream confirms every 5 s, so the third line comes after Node's default would have closed the idle connection.
-  await vi.waitFor(() => expect(changes.match(/"current"/g)?.length).toBeGreaterThanOrEqual(3), LIMIT);
-  expect(idle.readableEnded).toBe(false);
+  await vi.waitUntil(() => wasIdleKept !== undefined, LIMIT);
+  expect(wasIdleKept).toBe(true);
 
   const cut = await list();
   await kv.end('SIGKILL');

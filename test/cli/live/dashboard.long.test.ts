@@ -115,9 +115,11 @@ describe('a page of graft dashboard', () => {
     await shows(page, '.row-leader th', new RegExp(`^${leader}$`));
     await shows(page, '.middle-lease', /^lease \d+ ms$/);
     await draws(page, { heard: 2, missing: 0 });
-    expect(await page.getByRole('row').count()).toBe(1 + VOTERS.length);
-    expect(await page.getAttribute('#ring', 'aria-label')).toContain(`${leader}: leads`);
-    expect(await page.title()).toBe(`${leader} leads · graft`);
+    await vi.waitFor(async () => {
+      expect(await page.getByRole('row').count()).toBe(1 + VOTERS.length);
+      expect(await page.getAttribute('#ring', 'aria-label')).toContain(`${leader}: leads`);
+      expect(await page.title()).toBe(`${leader} leads · graft`);
+    }, LIMIT);
     await expectSound(visit);
   });
 
@@ -138,11 +140,13 @@ describe('a page of graft dashboard', () => {
     await shows(page, '#counts', /^2 of 3 voters answer/);
     await shows(page, '.row-missing', new RegExp(`^${former}no answer`));
     await draws(page, { heard: 1, missing: 1 });
-    expect((await page.locator('#periods span').allTextContents()).slice(0, 3)).toEqual([
-      expect.stringMatching(new RegExp(`^${leader}, term \\d+, for .+ so far$`)),
-      expect.stringMatching(/^nobody leads, for /),
-      expect.stringMatching(new RegExp(`^${former}, term \\d+, for \\S+( \\S+)?$`)),
-    ]);
+    // A poll whose answers come late adds a period in between.
+    const history = new RegExp(
+      `^${leader}, term \\d+, for .+ so far\n(.+\n)*nobody leads, for .+\n(.+\n)*${former}, term \\d+, for \\S+( \\S+)?\n`,
+    );
+    await vi.waitFor(async () => {
+      expect(`${(await page.locator('#periods span').allTextContents()).join('\n')}\n`).toMatch(history);
+    }, LIMIT);
     expect(await page.locator('.lanes span').allTextContents()).toEqual(
       expect.arrayContaining([former, leader, 'nobody leads']),
     );

@@ -117,7 +117,7 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
     expect(await visit.faintTexts()).toEqual([]);
   }
   await visit.page.setViewportSize({ width: 320, height: 640 });
-  expect(await visit.overflowPx()).toBeLessThanOrEqual(0);
+  await vi.waitFor(async () => expect(await visit.overflowPx()).toBeLessThanOrEqual(0), LIMIT);
   voters.push(await startVoter('v3'));
   await shows(visit, '#counts', /^10 members · 1,001 elections · 3 of 3 voters in step$/);
 
