@@ -2,7 +2,7 @@
 // copy of its own. It pulls lines from an immutable view of the map, and then from the history that all readers share.
 import type { ServerResponse } from 'node:http';
 import type { ChangeCursor, VersionedChange } from '../../replica/map/change-history.js';
-import type { MapView } from '../../replica/map/map-state.js';
+import { type MapView, RetentionMeter } from '../../replica/map/map-state.js';
 import type { MapStore } from '../../replica/map/map-store.js';
 import { pause } from '../../runtime/timeouts.js';
 import { KvError } from './kv-error.js';
@@ -96,8 +96,8 @@ interface KvStreamParts {
 /** One listing or change stream. */
 class KvStream {
   readonly #parts: KvStreamParts;
-  /** The view that is being listed. */
-  #view: MapView<string> | undefined;
+  /** Measures the view that is being listed. */
+  #meter: RetentionMeter<string> | undefined;
   /** A version that a linearizable read has confirmed. `current` is written once the reader has reached it. */
   #confirmed: number | undefined;
   #lastError: KvError | undefined;
@@ -126,8 +126,8 @@ class KvStream {
   onChange(): void {
     const { store, writer } = this.#parts;
     writer.wake();
-    if (this.#view === undefined) return;
-    if (this.#view.retainedBytes <= Math.max(MIN_RETAINED_BYTES, RETAINED_SHARE * store.usage.maxBytes)) return;
+    if (this.#meter === undefined) return;
+    if (this.#meter.bytes <= Math.max(MIN_RETAINED_BYTES, RETAINED_SHARE * store.usage.maxBytes)) return;
     writer.abort(new KvError('VERSION_TOO_OLD', 'too much has changed since the listing began: read it in pages'));
   }
 
@@ -140,9 +140,11 @@ class KvStream {
   async #list(): Promise<ChangeCursor<string> | undefined> {
     const { store, request, response, writer } = this.#parts;
     const { prefixes, after, limit } = request;
-    const view = request.isStale ? store.machine.view() : await store.view({ signal: writer.signal });
-    this.#view = view;
+    const meter = new RetentionMeter<string>();
+    store.machine.meters.add(meter);
     try {
+      const view = request.isStale ? store.machine.view(meter) : await store.view({ signal: writer.signal }, meter);
+      this.#meter = meter;
       response.setHeader('graft-version', view.version);
       const next = limit === undefined ? undefined : view.page({ prefixes, after, limit }).next;
       if (next !== undefined) response.setHeader('link', `<${request.urlAfter(next)}>; rel="next"`);
@@ -151,12 +153,13 @@ class KvStream {
         response.setHeader('content-length', await writer.measure(entryLines(view, request)));
       if (!this.#begin()) return undefined;
       await writer.write(entryLines(view, request));
+      if (request.kind === 'list') return undefined;
+      this.#confirmed = view.version;
+      return store.machine.history.cursor({ after: view.version, prefixes, acceptsGaps: true });
     } finally {
-      this.#view = undefined;
+      this.#meter = undefined;
+      store.machine.meters.delete(meter);
     }
-    if (request.kind === 'list') return undefined;
-    this.#confirmed = view.version;
-    return store.machine.history.cursor({ after: view.version, prefixes, acceptsGaps: true });
   }
 
   async #resume(after: number): Promise<ChangeCursor<string> | undefined> {

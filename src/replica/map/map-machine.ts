@@ -22,6 +22,7 @@ import {
   MapState,
   MapView,
   publish,
+  type RetentionMeter,
   type StoredEntry,
   storedEntry,
 } from './map-state.js';
@@ -49,10 +50,11 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   readonly history: ChangeHistory<Value>;
   /** Called when {@link nextExpiryMs} may have become earlier. Must not throw. */
   onDeadline: (() => void) | undefined;
+  /** The meters that are told of dropped entries. A reader adds its own, and deletes it when it is done. */
+  readonly meters = new Set<RetentionMeter<Value>>();
   readonly #pause: MapMachineOptions['pause'];
   #state = new MapState<Value>();
   #clock = new ExpiryClock();
-  #releasedBytes = 0;
   #hasTransactions = false;
   #isUpgradeWanted = false;
 
@@ -84,10 +86,6 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     return this.#state.bytes;
   }
 
-  get releasedBytes(): number {
-    return this.#releasedBytes;
-  }
-
   get clock(): ExpiryClock {
     return this.#clock;
   }
@@ -107,8 +105,11 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     return stored && publish(stored, { minVersion: this.#state.minVersion, aheadMs: this.aheadMs });
   }
 
-  view(): MapView<Value> {
-    return new MapView(this.#state, this);
+  /** @param meter one of {@link meters}, which then measures this view. */
+  view(meter?: RetentionMeter<Value>): MapView<Value> {
+    const view = new MapView(this.#state, this);
+    meter?.start(view);
+    return view;
   }
 
   /** By how many bytes the map would grow if the key were set now. Freezes the value. */
@@ -170,7 +171,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   }
 
   #replace({ state, clock, differences }: SnapshotLoader<Value>, entry: Entry): void {
-    this.#releasedBytes += this.#state.bytes;
+    for (const meter of this.meters) meter.onRestored();
     this.#state = state;
     this.#clock = new ExpiryClock(clock);
     this.#enter(entry);
@@ -233,7 +234,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     for (const { former, next } of updates) {
       if (next !== undefined) {
         this.#state.put(next);
-        this.#releasedBytes += former?.bytes ?? 0;
+        if (former !== undefined) for (const meter of this.meters) meter.onDropped(former, next);
         // A renewal keeps the version, and is no change.
         if (next.version === index) this.history.add(next);
       } else if (former !== undefined) this.#remove(former, index, 'deleted');
@@ -260,7 +261,7 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
 
   #remove(stored: StoredEntry<Value>, index: number, cause: 'deleted' | 'expired'): void {
     this.#state.delete(stored);
-    this.#releasedBytes += stored.bytes;
+    for (const meter of this.meters) meter.onDropped(stored);
     this.history.add(removalOf(stored.key, index, cause));
   }
 }

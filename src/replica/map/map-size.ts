@@ -12,7 +12,7 @@ export interface MapUsage {
 
 // The sizes approximate the memory layout of V8. They decide which writes `apply` refuses, so they may change only with
 // the machine version.
-const ENTRY_BYTES = 80;
+export const ENTRY_BYTES = 80;
 const STRING_BYTES = 16;
 const NUMBER_BYTES = 8;
 const OBJECT_BYTES = 48;

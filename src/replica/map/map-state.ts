@@ -1,5 +1,5 @@
 import { hashNumber } from '../checksums.js';
-import { DEADLINE_BYTES, freezeAndMeasure } from './map-size.js';
+import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.js';
 import { SortedTree, type TreeView } from './sorted-tree.js';
 
 /** A key of a map, with its value. */
@@ -161,8 +161,6 @@ export function publish<Value>(stored: StoredEntry<Value>, { minVersion, aheadMs
 interface ViewSource {
   readonly version: number;
   readonly aheadMs: number;
-  /** The total size of all entries that the machine has ever dropped. */
-  readonly releasedBytes: number;
 }
 
 /** A map at one moment. Creating it copies nothing, and it needs no release. */
@@ -170,27 +168,23 @@ export class MapView<Value> implements Offsets {
   /** The index of the last command that it includes. */
   readonly version: number;
   readonly size: number;
+  readonly bytes: number;
   readonly minVersion: number;
   readonly aheadMs: number;
   readonly #tree: TreeView<Keyed, StoredEntry<Value>>;
-  readonly #source: ViewSource;
-  readonly #bytes: number;
-  readonly #releasedBefore: number;
 
   constructor(state: MapState<Value>, source: ViewSource) {
     this.version = source.version;
     this.size = state.size;
+    this.bytes = state.bytes;
     this.minVersion = state.minVersion;
     this.aheadMs = source.aheadMs;
     this.#tree = state.byKey.view();
-    this.#source = source;
-    this.#bytes = state.bytes;
-    this.#releasedBefore = source.releasedBytes;
   }
 
-  /** An upper bound for the size of the entries that only this view keeps alive. It grows with later writes. */
-  get retainedBytes(): number {
-    return Math.min(this.#bytes, this.#source.releasedBytes - this.#releasedBefore);
+  /** Whether it has this very entry, and not an earlier or later one of its key. */
+  holds(entry: StoredEntry<Value>): boolean {
+    return this.#tree.get(entry) === entry;
   }
 
   get(key: string): MapEntry<Value> | undefined {
@@ -223,5 +217,34 @@ export class MapView<Value> implements Offsets {
       entries.push(entry);
     }
     return { entries, next: undefined, version: this.version };
+  }
+}
+
+/** Measures what one view keeps alive after the map has dropped it. */
+export class RetentionMeter<Value> {
+  #view: MapView<Value> | undefined;
+  #bytes = 0;
+
+  /** An upper bound. However often a key is written, its value counts once. */
+  get bytes(): number {
+    return Math.min(this.#bytes, this.#view?.bytes ?? 0);
+  }
+
+  start(view: MapView<Value>): void {
+    this.#view = view;
+    this.#bytes = 0;
+  }
+
+  /** The map has replaced `former` by `next`, or has removed it. */
+  onDropped(former: StoredEntry<Value>, next?: StoredEntry<Value>): void {
+    if (this.#view === undefined || former.version > this.#view.version) return;
+    // A renewal keeps the version, and shares the key and the value with the entry that it replaces.
+    if (next?.version !== former.version) this.#bytes += former.bytes;
+    else if (this.#view.holds(former)) this.#bytes += ENTRY_BYTES;
+  }
+
+  /** The map has loaded a snapshot, which may have replaced every entry. */
+  onRestored(): void {
+    this.#bytes = Number.POSITIVE_INFINITY;
   }
 }

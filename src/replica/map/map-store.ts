@@ -18,7 +18,7 @@ import { ExpiryTimer, readWallMs } from './expiry.js';
 import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
 import { type MapUsage, mapFull } from './map-size.js';
-import type { MapEntry, MapPage, MapView, PageRequest } from './map-state.js';
+import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
 
 export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
 
@@ -127,8 +127,8 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     return this.#readUnexpired({ run: (machine) => machine.view().page(request), expiryOf, keys: [] }, waiting);
   }
 
-  async view(waiting?: Waiting): Promise<MapView<Value>> {
-    const run = (machine: MapMachine<Value>) => ({ view: machine.view(), expiryMs: machine.nextExpiryMs });
+  async view(waiting?: Waiting, meter?: RetentionMeter<Value>): Promise<MapView<Value>> {
+    const run = (machine: MapMachine<Value>) => ({ view: machine.view(meter), expiryMs: machine.nextExpiryMs });
     return (await this.#readUnexpired({ run, expiryOf: ({ expiryMs }) => expiryMs, keys: [] }, waiting)).view;
   }
 

@@ -72,6 +72,20 @@ describe('a listing', () => {
     expect(JSON.parse(tail.split('\n').at(-2) ?? '')).toMatchObject({ kind: 'error', error });
     expect(response.complete).toBe(isComplete);
   });
+
+  test.each([
+    ['overwritten', { key: '0', value: LONG }],
+    ['renewed', { conditions: [], writes: [{ key: '0', ttlMs: 60_000 }] }],
+  ])('is complete although one key is %s again and again, between other listings', async (_how, command) => {
+    const { response, apply, machine } = await stalledAt('/kv?limit=200');
+    for (let round = 0; round < 20; round++) {
+      apply(command);
+      machine.view();
+    }
+    apply({ key: 'other', value: 'v' });
+    await new Promise((resolve) => response.on('close', resolve).on('error', resolve).resume());
+    expect([response.complete, machine.meters.size]).toEqual([true, 0]);
+  });
 });
 
 describe('changes since a version', () => {

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { MapCommand, MapWrite } from '../../../src/replica/map/commands.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { RetentionMeter } from '../../../src/replica/map/map-state.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { rounds } from '../../support/rounds.js';
 
@@ -171,6 +172,23 @@ describe('rule 46: at machine version 1, a map holds what release 03c27d7 holds'
   });
 });
 
+test('a view retains the entry of a renewed key once, its value once, and nothing that was written later', () => {
+  const [machine, meter] = [new MapMachine<string>(), new RetentionMeter<string>()];
+  const retainedAfter = (...writes: MapWrite<string>[]): number => {
+    for (const write of writes)
+      machine.apply({ conditions: [], writes: [write] }, { index: machine.version + 1, timeMs: 0, machineVersion: 2 });
+    return meter.bytes;
+  };
+  const value = 'x'.repeat(1_000);
+  retainedAfter({ key: 'a', value, ttlMs: 5 }, { key: 'b', value }, { key: 'c', value });
+  machine.meters.add(meter);
+  machine.view(meter);
+  expect(retainedAfter({ key: 'new', value }, { key: 'new', value }, { key: 'new' })).toBe(0);
+  expect(retainedAfter({ key: 'a', ttlMs: 6 }, { key: 'a', ttlMs: 7 })).toBe(80);
+  expect(retainedAfter({ key: 'a', value }, { key: 'a', value }, { key: 'a' })).toBe(80 + 1_153);
+  expect(retainedAfter({ key: 'b' })).toBe(80 + 1_153 + 1_113);
+});
+
 describe('a snapshot', () => {
   const chunkOf = (rows: unknown) => new TextEncoder().encode(JSON.stringify(rows));
   const keysOf = (machine: MapMachine<unknown>) => [...machine.view().entries([''])].map(({ key }) => key).join();
@@ -185,7 +203,9 @@ describe('a snapshot', () => {
   test('is invisible until its last chunk, and shares the values that have not changed', async () => {
     const machine = new MapMachine<object>();
     for (const [at, key] of ['a', 'b'].entries()) machine.apply({ key, value: {} }, { index: at + 1, timeMs: 0 });
-    const [kept, view] = [machine.get('a')?.value, machine.view()];
+    const meter = new RetentionMeter<object>();
+    machine.meters.add(meter);
+    const [kept, view] = [machine.get('a')?.value, machine.view(meter)];
     async function* chunks() {
       yield chunkOf([['a', {}, 1, 1]]);
       yield chunkOf([['c', {}, 5, 5]]);
@@ -194,7 +214,7 @@ describe('a snapshot', () => {
     await machine.restoreStream(chunks(), { index: 6, timeMs: 0 });
     expect([keysOf(machine), machine.version]).toEqual(['a,c', 6]);
     expect(machine.get('a')?.value).toBe(kept);
-    expect([view.get('b')?.version, view.retainedBytes > 0]).toEqual([2, true]);
+    expect([view.get('b')?.version, meter.bytes > 0]).toEqual([2, true]);
   });
 
   test.each([
