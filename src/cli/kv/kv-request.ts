@@ -113,7 +113,8 @@ async function readTransactionRequest(
   const { match, noneMatch } = readPreconditions(request);
   if ((match ?? noneMatch) !== undefined) throw badRequest('a transaction has no ETag: give conditions in the body');
   const body = await readText(request, 'transaction', { maxBytes: MAX_TRANSACTION_BYTES, timeoutMs });
-  return { kind: 'transaction', command: parseTransactionBody(body) };
+  // Editors on Windows begin a file with a byte order mark, which a JSON parser may ignore (RFC 8259, 8.1).
+  return { kind: 'transaction', command: parseTransactionBody(body.replace(/^\uFEFF/, '')) };
 }
 
 function isRead({ method }: IncomingMessage): boolean {
@@ -207,10 +208,19 @@ async function readText(request: IncomingMessage, what: 'value' | 'transaction',
   const body = await readBody(request, limits);
   if ('bytes' in body) {
     if (isUtf8(body.bytes)) return body.bytes.toString('utf8');
-    throw badRequest(`the ${what} is not valid UTF-8: encode binary data as base64`);
+    throw badRequest(explainInvalidText(request, what, body.bytes));
   }
   if (body.rejection === 'bodyTooLarge') {
     throw new KvError('COMMAND_TOO_LARGE', `a ${what} may have at most ${limits.maxBytes} bytes`);
   }
   throw new KvError('SLOW_BODY', `the ${what} was not received completely within ${limits.timeoutMs} ms`);
+}
+
+/** `Content-Encoding` alone rejects nothing: some clients put a charset there, and release 03c27d7 stored their text. */
+function explainInvalidText({ headers }: IncomingMessage, what: 'value' | 'transaction', bytes: Buffer): string {
+  const encoding = headers['content-encoding'] ?? '';
+  if (/gzip|deflate|compress|zstd|\bbr\b/i.test(encoding))
+    return `Content-Encoding is ${describe(encoding)}: send the ${what} uncompressed`;
+  if (['fffe', 'feff'].includes(bytes.toString('hex', 0, 2))) return `the ${what} looks like UTF-16: send it as UTF-8`;
+  return `the ${what} is not valid UTF-8: encode binary data as base64`;
 }

@@ -232,7 +232,10 @@ export class Credentials {
     const found = parseSecrets(file);
     if (found.secrets.length > 0) return found;
     // An empty file may be in the middle of a rewrite.
-    if (text.trim() === '') throw failed(`${name} is empty: write one secret per line`);
+    if (text.trim() === '') {
+      if (!hasTokens || this.#current === undefined) throw failed(`${name} is empty: write one secret per line`);
+      throw failed(`${name} is empty, so the old tokens stay valid: to revoke them all, write a line with only #`);
+    }
     const problem = `${name} has only comments, which are lines that begin with #`;
     if (!hasTokens || this.#current === undefined) throw failed(`${problem}: add a line with a secret`);
     // Keeping the previous tokens would admit the one that was just retired.

@@ -2,7 +2,9 @@
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { describe, expect, test, vi } from 'vitest';
+import { Credentials } from '../../../src/transport/peers/credentials.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { serve, until } from './served-map.js';
@@ -115,6 +117,33 @@ test('a PUT of a range is rejected, and the value stays', async () => {
   await ask('PUT /kv/k', 'blue');
   expect(await ask('PUT /kv/k', 'g', { 'content-range': 'bytes 0-0/4' })).toBe('400 BAD_REQUEST');
   expect(await ask('GET /kv/k')).toBe('200 "1" blue');
+});
+
+test('a byte order mark before a transaction is ignored, and one in its value is kept', async () => {
+  const { ask } = await serve();
+  const body = JSON.stringify({ writes: [{ key: 'k', value: '\uFEFFv' }] });
+  expect(await ask('POST /txn', `\uFEFF${body}`)).toBe('200');
+  expect(await ask('GET /kv/k')).toBe('200 "1" \uFEFFv');
+});
+
+test.each(['PUT /kv/k', 'POST /txn'])('%s names the reason why its body is not UTF-8', async (line) => {
+  const { open } = await serve();
+  for (const [body, headers, reason] of [
+    [gzipSync('{}'), { 'content-encoding': 'gzip' }, /Content-Encoding is "gzip": send the \w+ uncompressed/],
+    [Buffer.from('\uFEFF{}', 'utf16le'), {}, /UTF-16: send it as UTF-8/],
+    [Buffer.of(0xff), { 'content-encoding': 'Identity' }, /base64/],
+  ] as const) {
+    const answer = JSON.parse(await text(await open(line, body, headers)));
+    expect(answer).toEqual({ error: 'BAD_REQUEST', message: expect.stringMatching(reason) });
+  }
+});
+
+test('text is stored whatever its Content-Encoding says, as in release 03c27d7', async () => {
+  const { ask } = await serve();
+  for (const encoding of ['utf-8', 'gzip']) {
+    expect(await ask('PUT /kv/k', encoding, { 'content-encoding': encoding })).toMatch(/^200/);
+    expect(await ask('GET /kv/k')).toContain(encoding);
+  }
 });
 
 test('HEAD of a listing or of the changes ends without lines, and holds no stream', async () => {
@@ -235,5 +264,18 @@ describe('a token', () => {
     await until(async () => (await statusFor(`Bearer ${TOKEN}`)) === '401');
     expect(await statusFor(`Bearer #${TOKEN}`)).toBe('401');
     await expect(serve({}, tokenFile)).rejects.toThrow(/^--token-file .* has only comments/);
+  });
+
+  test('stays valid if the file is emptied, as in release 03c27d7, and the error says how to revoke it', async () => {
+    recordWarnings();
+    const secretFile = await (await temporaryFiles())('tokens', TOKEN);
+    const credentials = new Credentials({ secretFile }, '--token-file');
+    await credentials.read();
+    await writeFile(secretFile, '');
+    await expect(credentials.read()).rejects.toThrow(/the old tokens stay valid: .* a line with only #/);
+    expect(credentials.current.secrets).toEqual([TOKEN]);
+    await writeFile(secretFile, '#\n');
+    await credentials.read();
+    expect(credentials.current.secrets).toEqual([]);
   });
 });
