@@ -30,7 +30,10 @@ export interface MapOptions extends ReplicationOptions {
 
 /** The options of `set()` and `update()`. */
 export interface SetOptions extends Waiting {
-  /** The key expires after so many milliseconds. From 1 to ten years. */
+  /**
+   * The key expires after so many milliseconds. From 1 to ten years. An `update()` that returns the same value writes
+   * nothing, and leaves the deadline as it is.
+   */
   readonly ttlMs?: number | undefined;
 }
 

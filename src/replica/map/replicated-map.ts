@@ -122,8 +122,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /**
    * Replaces a value by one that is computed from it, so that no change by others is lost. `change` is called again with the
    * newest value whenever somebody else was quicker. It gets undefined for a key that is not there, and returns undefined
-   * to remove it. Nothing is written if it returns the same value. It may be async. Without `ttlMs` the key expires when
-   * it would have before.
+   * to remove it. It may be async. Without `ttlMs` the key expires when it would have before.
+   *
+   * Nothing is written if it returns the same value, so `ttlMs` does not renew the key then: use {@link renew}. Otherwise
+   * those who wait for a lock with `(now) => now ?? me` would keep it alive after its holder has died.
    *
    * @returns the value that the key has now.
    * @throws GraftError as {@link set}; whatever `change` throws.

@@ -78,6 +78,17 @@ test('update() keeps a deadline or sets a new one, and set() clears it', async (
   expect(await deadlineAfter(b.map.set('count', 3))).toBeUndefined();
 });
 
+test("update() to the same value does not renew, so a contender cannot keep a dead holder's lock alive", async () => {
+  const { cluster, a, b } = await founded();
+  const claim = ({ map }: Member, id: string) =>
+    cluster.settled(map.update('lock', (now) => now ?? id, { ttlMs: 500 }));
+  expect(await claim(a, 'a')).toBe('a');
+  await cluster.run(300);
+  expect(await claim(b, 'b')).toBe('a');
+  await cluster.run(300);
+  expect(await claim(b, 'b')).toBe('b');
+});
+
 describe("a key that is due, and that the leader's timer has not removed,", () => {
   async function withDueKey(options?: StartOptions) {
     stopTimers();
