@@ -37,7 +37,10 @@ export interface GrpcDriverOptions extends CredentialOptions {
   readonly allowStepDown?: boolean;
   /** Whether a replica accepts changes of members and backups from outside: `Admin`. Default false. */
   readonly allowAdmin?: boolean;
-  /** Milliseconds that a peer may take to accept a connection and answer on it. 1 to 2^31 - 1, default 2000. */
+  /**
+   * Milliseconds that a peer may take to accept a connection and answer on it. 1 to 2^31 - 1, default 2000. When a peer
+   * starts or restarts, the first attempt gets 500 instead, since its old address may be dead.
+   */
   readonly connectTimeoutMs?: number;
   /** The module `@grpc/grpc-js`, for bundles in which it cannot be imported by name. Default: the installed one. */
   readonly grpc?: GrpcLike;
