@@ -2,11 +2,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
+import { freePort } from '../../scripts/free-port.mjs';
 import { ClusterClient } from '../../src/client/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
 import { HttpInquirer, HttpRpcDriver, type HttpTlsOptions } from '../../src/transport/http/index.js';
 import { Authority } from '../transport/http/certificates.js';
-import { ReservedPorts, vacantPort } from '../transport/http/reserved-ports.js';
+import { ReservedPorts } from '../transport/http/reserved-ports.js';
 
 const secret = 'known to the nodes of this cluster'.replaceAll(' ', '-');
 
@@ -103,7 +104,7 @@ describe('status does not wait for a node that cannot respond', () => {
 
   test('a voter whose address refuses connections is missing as soon as the others have answered', async () => {
     await using server = await answering();
-    const inquirer = new HttpInquirer({ peers: { a: server.url, b: `http://127.0.0.1:${await vacantPort()}` } });
+    const inquirer = new HttpInquirer({ peers: { a: server.url, b: `http://127.0.0.1:${await freePort()}` } });
     await using client = new ClusterClient({ cluster: 'web', voters: ['a', 'b'], inquirer });
     expect(await client.status(UNENDING)).toMatchObject({ leader: 'a', missing: ['b'] });
   });
@@ -178,7 +179,7 @@ test('a leader that is gone when it is to be asked to step down was certainly no
 test('many peers are asked without a warning of a leak', async () => {
   const warned = vi.fn();
   process.on('warning', warned);
-  const vacant = `http://127.0.0.1:${await vacantPort()}`;
+  const vacant = `http://127.0.0.1:${await freePort()}`;
   const addresses = Array.from({ length: 14 }, (_, index) => [`n${index}`, vacant]);
   await using client = new ClusterClient({
     cluster: 'web',

@@ -3,13 +3,13 @@ import { hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { freePort } from '../../scripts/free-port.mjs';
 import { type ClusterStatus, changesBetween } from '../../src/client/index.js';
 import { type GraftError, MemoryLog, Node } from '../../src/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { VERSION } from '../../src/version.js';
 import { withoutMachineDelays } from '../support/machine-delays.js';
 import { NatsServer } from '../support/nats-server.js';
-import { vacantPort } from '../transport/http/reserved-ports.js';
 import { AskedCluster, PATIENT, VOTERS } from './inquirers.js';
 
 let server: NatsServer;
@@ -138,7 +138,7 @@ describe('ClusterClient.status', () => {
   });
 
   test('says what cannot be reached: no server there, and a permission that is missing', async () => {
-    await using cluster = new AskedCluster(`nats://127.0.0.1:${await vacantPort()}`);
+    await using cluster = new AskedCluster(`nats://127.0.0.1:${await freePort()}`);
     await expect(cluster.client().status()).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
 
     const permissions = '{ publish: "graft.bills.status", subscribe: "graft.*.*.answer" }';

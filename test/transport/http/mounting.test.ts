@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import fastify from 'fastify';
 import { describe, expect, test, vi } from 'vitest';
+import { freePort } from '../../../scripts/free-port.mjs';
 import { type HttpDriverOptions, type HttpHandler, HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { heartbeat, recorder } from '../nats/recorder.js';
 import { PATIENT } from './http-cluster.js';
-import { vacantPort } from './reserved-ports.js';
 
 interface Mounted {
   readonly url: string;
@@ -94,7 +94,7 @@ describe.each(STYLES)('HttpRpcDriver mounted into $style', ({ mount, path = '' }
   ): Promise<void> {
     const proxied: { handler?: HttpHandler } = {};
     const mounted = await mount((...args) => proxied.handler?.(...args));
-    const peers = { a: `http://127.0.0.1:${await vacantPort()}`, b: `${mounted.url}${path}` };
+    const peers = { a: `http://127.0.0.1:${await freePort()}`, b: `${mounted.url}${path}` };
     const [driver, speaker] = [peers, peers].map(
       (peers) => new HttpRpcDriver({ peers, listen: 'mounted', body: body ?? 'protobuf', ...PATIENT }),
     ) as [HttpRpcDriver, HttpRpcDriver];
@@ -140,7 +140,7 @@ test('a handler on its own answers 404 outside its prefix', async () => {
 });
 
 test('behind a body parser it reports the mistake, and does not wait for a body that was already read', async () => {
-  const peers = { a: 'http://127.0.0.1:9', b: `http://127.0.0.1:${await vacantPort()}` };
+  const peers = { a: 'http://127.0.0.1:9', b: `http://127.0.0.1:${await freePort()}` };
   const driver = new HttpRpcDriver({ peers, listen: 'mounted' });
   const app = express();
   app.use(express.json());

@@ -1,46 +1,6 @@
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:net';
-
-/**
- * The system gives out ports above these by itself, to clients too. So nobody gets one of these in the moment between its
- * release and its use. They also lie below those of `freePorts`, and above 10080, to which `fetch` does not connect.
- */
-const BLOCKS = { firstPort: 10_100, size: 50, count: 158 };
-/** The blocks of a process cover the ports of all tests that it runs at one time. */
-const BLOCKS_KEPT = 6;
-
-/** Listens at `port`, and hangs up on every client. Resolves with `undefined` if somebody has the port. */
-async function occupy(port: number): Promise<Server | undefined> {
-  const server = createServer((socket) => socket.on('error', () => undefined).destroy()).listen(port, '127.0.0.1');
-  return await once(server, 'listening').then(
-    () => server,
-    () => undefined,
-  );
-}
-
-/**
- * Yields ports that no other reservation gets, even while nothing listens there, as before a node starts or while it is
- * down. A process locks a block of ports by listening at the first one.
- */
-async function* ownPorts(): AsyncGenerator<number, never> {
-  const locks: Server[] = [];
-  for (;;) {
-    const first = BLOCKS.firstPort + BLOCKS.size * randomInt(BLOCKS.count);
-    const lock = await occupy(first);
-    if (lock === undefined) continue;
-    if (locks.push(lock.unref()) > BLOCKS_KEPT) locks.shift()?.close();
-    for (let offset = 1; offset < BLOCKS.size; offset++) yield first + offset;
-  }
-}
-
-const candidates = ownPorts();
-
-/** Returns a port that refuses connections. */
-export async function vacantPort(): Promise<number> {
-  await using reserved = await ReservedPorts.reserve(1);
-  return reserved.all[0] ?? 0;
-}
+import type { Server } from 'node:net';
+import { holdPort } from '../../../scripts/free-port.mjs';
 
 /** Ports that are reserved until they are used, so that addresses are known before their nodes exist. */
 export class ReservedPorts implements AsyncDisposable {
@@ -74,12 +34,7 @@ export class ReservedPorts implements AsyncDisposable {
   }
 
   async #hold(): Promise<void> {
-    for (;;) {
-      const { value: port } = await candidates.next();
-      const holder = await occupy(port);
-      if (holder === undefined) continue;
-      this.#holders.set(port, holder);
-      return;
-    }
+    const { port, holder } = await holdPort();
+    this.#holders.set(port, holder);
   }
 }
