@@ -1,9 +1,8 @@
 import { constants } from 'node:os';
 import { BackOff, type BackOffOptions } from '../../base/backoff.js';
-import { GraftError } from '../../base/errors.js';
 import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
 import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
-import type { ScheduledJob, ScheduledRun } from '../../runtime/schedule/options.js';
+import { RunInterrupted, type ScheduledJob, type ScheduledRun } from '../../runtime/schedule/options.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ProgramCall } from './find-program.js';
 import type { ProgramEnd } from './guard/guard-messages.js';
@@ -175,7 +174,7 @@ export class Supervisor {
 
   /**
    * Runs the program once, for one scheduled time.
-   * @throws unless it exits with 0. `NOT_LEADER` marks the run as interrupted rather than failed.
+   * @throws unless it exits with 0. {@link RunInterrupted} if the program was stopped.
    */
   async job(run: ScheduledRun): Promise<void> {
     const { log } = this.#options;
@@ -196,7 +195,7 @@ export class Supervisor {
       if (!wasStopped) throw new Error(`the program has ended with ${endingText(ending)}`);
       break;
     }
-    throw new GraftError('NOT_LEADER', 'the program was stopped');
+    throw new RunInterrupted('the program was stopped');
   }
 
   /**

@@ -32,6 +32,12 @@ export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
 export type ScheduledJob = (run: ScheduledRun) => unknown;
 
 /**
+ * Marks a run as interrupted although this instance still leads: `graft run` stops a program shortly before the lease
+ * ends. The code `NOT_LEADER` would not do, since a job can get that from any other node or replica that it calls.
+ */
+export class RunInterrupted extends Error {}
+
+/**
  * Keeps one short string per schedule, durably, where all instances reach it. A call that rejects, or takes longer than
  * five seconds, is retried; `signal` aborts when its result is not awaited any longer.
  */

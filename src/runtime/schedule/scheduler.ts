@@ -16,7 +16,7 @@ import { type Clock, calendarMs } from '../clock.js';
 import type { Reporter } from '../reporter.js';
 import type { Waiting } from '../timeouts.js';
 import type { Leadership, Work } from '../work/leader-task.js';
-import type { ScheduledJob, ScheduleStore } from './options.js';
+import { RunInterrupted, type ScheduledJob, type ScheduleStore } from './options.js';
 
 const STORE_TIMEOUT_MS = 5_000;
 /** The timeout once leadership is lost. The instance cannot campaign until its work has returned. */
@@ -183,7 +183,7 @@ export class Scheduler {
       reporter.log('debug', `${what} has finished`, fields);
       return 'finished';
     } catch (cause) {
-      if (signal.signal.aborted || !isLeader() || (cause instanceof GraftError && cause.code === 'NOT_LEADER')) {
+      if (signal.signal.aborted || !isLeader() || cause instanceof RunInterrupted) {
         reporter.log('warn', `${what} was interrupted: ${causeText(cause)}`, fields);
         return 'interrupted';
       }

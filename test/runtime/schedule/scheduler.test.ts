@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import type { ScheduleStore } from '../../../src/index.js';
 import { calendarMs, steplessClock, systemClock } from '../../../src/runtime/clock.js';
+import { RunInterrupted } from '../../../src/runtime/schedule/options.js';
 import { timePassed } from '../../../src/testing/clock/simulated-clock.js';
 import { seededRng } from '../../../src/testing/random.js';
 import { rounds } from '../../support/rounds.js';
@@ -141,6 +143,21 @@ test('a job that throws is reported and not repeated, and the work is failing un
   expect([one.errors, one.tasks.state]).toMatchObject([[{ code: 'WORK_FAILED', cause }], 'failing']);
   await stage.until(2.5);
   expect([stage.started, one.tasks.state]).toEqual([[1, 2], 'running']);
+});
+
+test('a job that throws the NOT_LEADER of something else has failed, since this instance still leads', async () => {
+  const stage = new Stage();
+  const cause = new GraftError('NOT_LEADER', 'this replica does not lead');
+  const one = stage.start({ job: () => Promise.reject(cause) }).elect();
+  await stage.until(1.5);
+  expect([stage.started, one.errors]).toMatchObject([[1], [{ code: 'WORK_FAILED', cause }]]);
+});
+
+test('a run that graft run stops before the lease has expired is repeated', async () => {
+  const stage = new Stage();
+  const one = stage.start({ job: ({ attempt }) => attempt === 1 && Promise.reject(new RunInterrupted()) }).elect();
+  await stage.until(1.5);
+  expect([stage.started, one.errors]).toEqual([[1, 1], []]);
 });
 
 describe('wall clocks', () => {
