@@ -24,6 +24,11 @@ export interface ElectionWorkDeps extends Pick<LeaderTasksDeps, 'report' | 'nowM
 /** The work of each election, by name. */
 export class WorkRegistry {
   readonly all = new Map<string, ElectionWork>();
+  /**
+   * For each shard with work, a promise that resolves once that has returned for good. Work that outlasts
+   * `drainTimeoutMs` stays here after its `lead()` has settled.
+   */
+  readonly shardEnds = new Map<ElectionName, Promise<void>>();
   readonly #deps: ElectionWorkDeps;
 
   constructor(deps: ElectionWorkDeps) {

@@ -274,8 +274,9 @@ export class Pool implements AsyncDisposable {
    *
    * Shard 17 is the election `shard.17`: events use that name, and `stepDown('shard.17')` hands it over.
    *
-   * @returns a promise as for one election. If the work on one shard throws and there is no `retry`, this instance
-   *   releases all its shards.
+   * @returns a promise as for one election, except that it waits for the work for at most `drainTimeoutMs`. A later
+   *   call leaves a shard to others until its earlier work has returned. If the work on one shard throws and there is
+   *   no `retry`, this instance releases all its shards.
    */
   lead(shards: Shards, work: ShardWork, options?: LeadOptions): Promise<void>;
   /**

@@ -1,6 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import type { ElectionName } from '../../core/pool/ids.js';
-import { compareNames, electionOf, type ShardGroup, withShardNames } from '../../core/pool/shards.js';
+import {
+  compareNames,
+  electionOf,
+  type ShardGroup,
+  shardKeyOf,
+  splitShard,
+  withShardNames,
+} from '../../core/pool/shards.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
@@ -45,10 +52,8 @@ export class ShardedWork {
   readonly #deps: ShardedWorkDeps;
   /** By number or name, as it appears in the election's name. */
   readonly #shards = new Map<string, ElectionWork>();
-  /** The shards that were removed from the list, until their work has returned. */
-  readonly #removed = new Set<string>();
-  /** For each entry of {@link #shards}, a promise that resolves once its work has returned for good. */
-  readonly #ends = new Map<string, Promise<void>>();
+  /** The shards whose work has been stopped for good, by a new list or in an earlier `lead()`, until it has returned. */
+  readonly #blocked = new Set<string>();
   #stopping: Promise<void> | undefined;
   /** The error with which `lead()` rejects. */
   #failure: unknown;
@@ -65,6 +70,7 @@ export class ShardedWork {
   async run(): Promise<void> {
     const { signal } = this.#options;
     this.#join(this.#group);
+    this.#blockUnfinished();
     const over = new Promise<void>((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
@@ -88,7 +94,7 @@ export class ShardedWork {
     this.#join(changed);
     const listed = new Set(changed.names);
     for (const [shard, work] of this.#shards) {
-      if (!listed.has(shard) && !this.#removed.has(shard)) void this.#remove(shard, work);
+      if (!listed.has(shard) && !this.#blocked.has(shard)) void this.#remove(shard, work);
     }
   }
 
@@ -105,20 +111,46 @@ export class ShardedWork {
 
   /** The shard stays blocked until its work has returned, even if its name is listed again, so that no two runs overlap. */
   async #remove(shard: string, work: ElectionWork): Promise<void> {
-    const { member, works } = this.#deps;
+    const { works } = this.#deps;
     const election = electionOf(this.#group.group, shard);
-    this.#removed.add(shard);
+    this.#blocked.add(shard);
     await work.close(`shard ${shard} was removed from the list`, undefined);
     if (works.all.get(election) === work) works.all.delete(election);
-    await this.#ends.get(shard);
-    for (const each of [this.#shards, this.#ends, this.#removed]) each.delete(shard);
-    if (this.#stopping === undefined && this.#group.names?.includes(shard)) member.post({ kind: 'join', election });
+    await this.#unblockAfterEnd(shard);
+  }
+
+  /** Leaves to others the shards on which the work of an earlier `lead()` is still running. */
+  #blockUnfinished(): void {
+    const { member, works } = this.#deps;
+    for (const election of works.shardEnds.keys()) {
+      const place = splitShard(election);
+      if (place?.group !== this.#group.group) continue;
+      const shard = String(place.key);
+      this.#blocked.add(shard);
+      if (this.#isListed(shard)) member.post({ kind: 'leave', election });
+      void this.#unblockAfterEnd(shard);
+    }
+  }
+
+  async #unblockAfterEnd(shard: string): Promise<void> {
+    const { member, works } = this.#deps;
+    const election = electionOf(this.#group.group, shard);
+    await works.shardEnds.get(election);
+    this.#shards.delete(shard);
+    this.#blocked.delete(shard);
+    if (this.#stopping === undefined && this.#isListed(shard)) member.post({ kind: 'join', election });
+  }
+
+  #isListed(shard: string): boolean {
+    const { names, shards } = this.#group;
+    const key = shardKeyOf(shard);
+    return names?.includes(shard) ?? (typeof key === 'number' && key < shards);
   }
 
   /** The work on a shard that this member has won; `undefined` if it is leaving the group. */
   workFor(election: ElectionName): ElectionWork | undefined {
     const shard = election.slice(this.#group.group.length + 1);
-    if (this.#group.names?.includes(shard) === false || this.#removed.has(shard) || this.#stopping !== undefined) {
+    if (this.#group.names?.includes(shard) === false || this.#blocked.has(shard) || this.#stopping !== undefined) {
       this.#deps.member.post({ kind: 'leave', election });
       return undefined;
     }
@@ -128,11 +160,16 @@ export class ShardedWork {
     this.#shards.set(shard, work);
     // Parsed again, so that each shard has its own backoff.
     const settings = { ...parseLead(this.#work as Work, this.#options), signal: undefined };
-    const end = work.run(this.#workOn(election, shard), settings).catch((failure: unknown) => {
-      this.#failure ??= failure;
-      void this.stop(`the work on shard ${shard} has failed`);
-    });
-    if (this.#group.names !== undefined) this.#ends.set(shard, end);
+    const { shardEnds } = this.#deps.works;
+    const end = work.run(this.#workOn(election, shard), settings).then(
+      () => void shardEnds.delete(election),
+      (failure: unknown) => {
+        shardEnds.delete(election);
+        this.#failure ??= failure;
+        void this.stop(`the work on shard ${shard} has failed`);
+      },
+    );
+    shardEnds.set(election, end);
     return work;
   }
 

@@ -174,6 +174,34 @@ test('lead() with a signal gives the shards up when that aborts, and may be call
 });
 
 test.each([
+  ['numbered', { shards: 2 }],
+  ['named', { name: 'shard', shards: ['0', '1'] }],
+])('%s shards: work that outlasts drainTimeoutMs blocks its shard for the next lead()', async (_, shards) => {
+  const sim = new PoolSim();
+  await sim.startVoters();
+  const { pool } = await sim.join('m1', { drainTimeoutMs: 100 });
+  const starts: string[] = [];
+  let finish = (): void => undefined;
+  const work: ShardWork = async ({ shard }) => {
+    starts.push(String(shard));
+    if (String(shard) === '0') await new Promise<void>((resolve) => (finish = resolve));
+  };
+  const leaving = new AbortController();
+  const ended = pool.lead(shards, work, { signal: leaving.signal }).catch((reason: unknown) => reason);
+  await sim.clock.advanceUntil(() => starts.length === 2, 10_000);
+  leaving.abort('enough');
+  expect(await sim.run(ended)).toBe('enough');
+  starts.length = 0;
+  void pool.lead(shards, work);
+  await sim.clock.advance(2_000);
+  expect([starts, pool.isLeader('shard.0')]).toEqual([['1'], false]);
+  finish();
+  await sim.clock.advance(1_000);
+  expect(starts).toEqual(['1', '0']);
+  finish();
+});
+
+test.each([
   [{ shards: 0 }, 'shards is 0: a whole number from 1 to 1000000'],
   [{ shards: 3, name: 'a b' }, 'election is "a b"'],
   [{ shards: 3, of: 'a' }, 'of'],
