@@ -131,6 +131,7 @@ export class BucketElections {
     const known = this.#elections.get(election);
     const shard = this.#groups.find(election);
     shard?.own.accept(shard.key);
+    if (known === undefined && shard === undefined && this.size >= MAX_CLAIMS) this.#dropLeft();
     if (known !== undefined) {
       known.isWanted = true;
       known.shard = shard;
@@ -144,7 +145,15 @@ export class BucketElections {
 
   /** Shards have a separate limit. */
   #countNamed(): number {
-    return [...this.#elections.values()].filter(({ shard }) => shard === undefined).length;
+    return [...this.#elections.values()].filter(({ shard, isWanted }) => isWanted && shard === undefined).length;
+  }
+
+  /** Drops the left elections that have nothing to hand over. They pile up while the bucket does not respond. */
+  #dropLeft(): void {
+    for (const { election, shard, isWanted, isTaken, isReleased, takenMs } of this.#elections.values()) {
+      if (shard !== undefined || isWanted || isTaken || isReleased || takenMs !== undefined) continue;
+      this.#elections.delete(election);
+    }
   }
 
   leave(election: ElectionName, at: Instant): void {

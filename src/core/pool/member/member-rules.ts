@@ -13,6 +13,7 @@ import { type ClaimNeed, ClaimQueue, type HeartbeatNeeds, HeartbeatSchedule } fr
 import { ExpiryGroups, Invitations, NEVER, Participation } from './participation.js';
 import { SetChoice } from './set-choice.js';
 import { Shares } from './shares.js';
+import { SuspendedVoters } from './suspended-voters.js';
 import { quorumEnd, type VoterLink, VoterLinks } from './voter-links.js';
 
 /** How many left elections' terms a member remembers. The oldest is evicted first. */
@@ -23,6 +24,7 @@ const MAX_LEFT_TERMS = 20_000;
  *
  * ```text
  * MemberRules ── VoterLinks         the voters' grants, and when each heartbeat was sent
+ *       ├─────── SuspendedVoters    the silent voters that get no claims, so that left elections do not pile up
  *       ├─────── SetChoice          which voter set to follow, if several respond
  *       ├─────── Participation      per election: the claim, the voters that grant it, the lease
  *       ├─────── ExpiryGroups       which of these expire together, so that no response touches them all
@@ -59,6 +61,7 @@ export class MemberRules {
   /** The latest heartbeat that carried claims. */
   #claimsIn: FrameNumber = 0;
   readonly #schedule: HeartbeatSchedule;
+  readonly #suspended: SuspendedVoters;
   readonly #setChoice = new SetChoice(this.#outbox);
   /** When `close` times out. */
   #closeMs = Number.POSITIVE_INFINITY;
@@ -70,6 +73,7 @@ export class MemberRules {
     this.#rng = rng;
     this.voters = this.createVoterLinks();
     this.#schedule = new HeartbeatSchedule(this.voters);
+    this.#suspended = new SuspendedVoters(this.voters);
   }
 
   /** Checked against both clocks, so it is never true past the end of the lease (rule P5, lease). */
@@ -148,9 +152,16 @@ export class MemberRules {
     participation.forget(link.voter);
   }
 
-  /** Whether a responsive voter has yet to acknowledge the current claim (rule P6). */
-  protected mustSend({ acknowledgedBy }: Participation): boolean {
-    return this.voters.all.some(({ voter, epoch }) => epoch !== 0 && !acknowledgedBy.has(voter));
+  /** Whether a voter that accepts claims has yet to acknowledge the current one, or had no room for it (rule P6). */
+  protected mustSend(participation: Participation): boolean {
+    return this.voters.all.some(({ voter, epoch }) => {
+      return epoch !== 0 && !participation.isKnownTo(voter) && !this.#suspended.has(voter);
+    });
+  }
+
+  /** Whether a leave must be kept for a suspended voter, which may still grant this member a lease (rule P6). */
+  protected mustKeep(participation: Participation): boolean {
+    return this.#suspended.isOwed(participation);
   }
 
   /**
@@ -233,14 +244,14 @@ export class MemberRules {
     }
     let participation = this.#participations.get(election);
     if (participation !== undefined && participation.kind !== 'leaves') return;
+    if (participation?.isWanted !== true && this.#isFull()) {
+      this.#outbox.reportOnce(
+        'POOL_FULL',
+        `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
+      );
+      return;
+    }
     if (participation === undefined) {
-      if (this.#isFull()) {
-        this.#outbox.reportOnce(
-          'POOL_FULL',
-          `election ${election} was not joined: a member takes part in ${MAX_CLAIMS} elections at most, besides its shards`,
-        );
-        return;
-      }
       participation = new Participation(election);
       this.#participations.set(election, participation);
     }
@@ -264,7 +275,9 @@ export class MemberRules {
 
   #isFull(): boolean {
     if (this.#participations.size < MAX_CLAIMS) return false;
-    return [...this.#participations.values()].filter(({ isShard }) => !isShard).length >= MAX_CLAIMS;
+    return (
+      [...this.#participations.values()].filter(({ isShard, isWanted }) => isWanted && !isShard).length >= MAX_CLAIMS
+    );
   }
 
   #stepDown(participation: Participation | undefined, nowMs: number): void {
@@ -373,6 +386,7 @@ export class MemberRules {
     const outcome = this.voters.receive(answer, at);
     const link = this.voters.link(answer.voter);
     if (outcome === 'none' || link === undefined) return;
+    if (this.#suspended.resume(link.voter)) this.#onResumed(at.nowMs);
     if (outcome === 'newEpoch') this.#onNewEpoch(link, at.nowMs);
     for (const stance of answer.stances) {
       const participation = this.#participations.get(stance.election);
@@ -404,6 +418,12 @@ export class MemberRules {
     }
     this.#leftTerms.clear();
     this.voters.clear();
+  }
+
+  /** The voter has ignored every claim during its suspension. */
+  #onResumed(nowMs: number): void {
+    for (const election of this.#participations.keys()) this.#claims.repeat(election);
+    this.#schedule.expectEpochs(nowMs);
   }
 
   #onNewEpoch(link: VoterLink, nowMs: number): void {
@@ -442,8 +462,8 @@ export class MemberRules {
   }
 
   #dropIfKnown(participation: Participation): void {
-    const isBack = participation.returnMs === Number.POSITIVE_INFINITY;
-    if (isBack && !this.mustSend(participation)) this.#drop(participation);
+    if (participation.isWanted || this.mustSend(participation) || this.mustKeep(participation)) return;
+    this.#drop(participation);
   }
 
   // ------------------------------------------------------------ invitations and shares
@@ -494,7 +514,7 @@ export class MemberRules {
 
   #onShares(link: VoterLink, answer: Answer, nowMs: number): void {
     const { voter, frame, epoch, shares = [], neededNames, readsNames } = answer;
-    this.#shares.keepOnly(this.voters.all);
+    this.#shares.keepOnly(this.voters.all.filter(({ endMs }) => nowMs < endMs));
     this.#shares.receive(link, answer);
     for (const { group, isRefused } of shares) if (isRefused) this.#reportFull(`shard group ${group}`);
     if (neededNames !== undefined) this.#schedule.expectEpochs(nowMs);
@@ -524,6 +544,7 @@ export class MemberRules {
       participation.campaign(voters.nextFrame, participation);
       this.#queueClaim(participation);
     }
+    for (const left of this.#suspended.check(this.#participations, at.nowMs)) this.#dropIfKnown(left);
     const maxResent = this.#isAcknowledged(this.#claimsIn) ? this.maxResent() : this.maxResentUnacked();
     const elections = this.#claims.take({ max: MAX_CLAIMS, maxResent }, (election) => this.#needOf(election));
     if (elections.length > 0) this.#claimsIn = voters.nextFrame;
@@ -532,7 +553,7 @@ export class MemberRules {
       session: this.session,
       member: this.settings.name,
       number: voters.send(at),
-      epochs: voters.epochs(),
+      epochs: this.#suspended.epochs(),
       claims: elections.flatMap((election) => this.#participations.get(election)?.claim ?? []),
       ...this.#shares.announce(at.nowMs, { isPaused: this.isContested() }),
     };

@@ -34,8 +34,10 @@ export class Participation {
   returnMs = Number.POSITIVE_INFINITY;
   /** The voters that grant this member a lease in their current epochs, in response to {@link askedIn} or later. */
   readonly standingBy = new Set<NodeId>();
-  /** The voters that know the current claim, in their current epochs. */
+  /** The voters that have received the current claim, in their current epochs. */
   readonly acknowledgedBy = new Set<NodeId>();
+  /** Those of them that had no room for the election. They are asked again, but only with the regular heartbeats. */
+  #rejectedBy: Set<NodeId> | undefined;
   /** Maintained by {@link ExpiryGroups}. */
   expiryKey = '';
   /** The first heartbeat with the current claim. */
@@ -49,6 +51,16 @@ export class Participation {
 
   get claim(): Claim {
     return { election: this.election, kind: this.kind, term: this.term };
+  }
+
+  /** False once the member has left the election, unless it rejoins after a step-down. */
+  get isWanted(): boolean {
+    return this.kind !== 'leaves' || this.returnMs !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the voter has stored the current claim. */
+  isKnownTo(voter: NodeId): boolean {
+    return this.acknowledgedBy.has(voter) && this.#rejectedBy?.has(voter) !== true;
   }
 
   /** The next expiry, or the time to rejoin. */
@@ -87,6 +99,7 @@ export class Participation {
     this.term = term;
     this.claimedIn = frame;
     this.acknowledgedBy.clear();
+    this.#rejectedBy = undefined;
   }
 
   #resetGrants(frame: FrameNumber): void {
@@ -104,13 +117,17 @@ export class Participation {
     if (frame < this.claimedIn) return;
     // A leader keeps asking the voters that have not granted it a lease.
     const asks = this.kind === 'stands' || this.kind === 'leads';
-    if (!asks || kind === 'standsBy' || kind === 'full') this.acknowledgedBy.add(voter);
+    if (asks && kind !== 'standsBy' && kind !== 'full') return;
+    this.acknowledgedBy.add(voter);
+    if (kind === 'full') this.#rejectedBy = (this.#rejectedBy ?? new Set<NodeId>()).add(voter);
+    else this.#rejectedBy?.delete(voter);
   }
 
   /** The voter has a new epoch, so its earlier responses are void (rule P5). */
   forget(voter: NodeId): void {
     this.standingBy.delete(voter);
     this.acknowledgedBy.delete(voter);
+    this.#rejectedBy?.delete(voter);
   }
 
   /** `undefined` for an election that this member has left. */

@@ -40,8 +40,8 @@ export class Shares {
   }
 
   /**
-   * Forgets the advice of voters that have been removed or replaced. They never take it back, so a quorum of them would
-   * make this member hand shards over forever.
+   * Forgets the advice of voters that are silent, removed or replaced. They never take it back, so it would count toward
+   * every later quorum, and a quorum of them would make this member hand shards over forever.
    */
   keepOnly(voters: readonly VoterLink[]): void {
     for (const voter of this.#advice.keys()) if (!voters.includes(voter)) this.#advice.delete(voter);

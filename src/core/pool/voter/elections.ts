@@ -164,7 +164,10 @@ export class Elections {
     if (ledger.size === 0) this.#gathering.add(ledger);
     this.#groups.set(ledger.group, ledger);
     known.groups.add(ledger.group);
+    const formerOffer = ledger.get(session)?.offer;
     this.#resize(ledger, ledger.join({ session, member, joinedMs: nowMs, ...offered }, nowMs), nowMs);
+    // The ledger keeps its object unless the offer has changed.
+    if (ledger.get(session)?.offer !== formerOffer) this.#free.reconsider(ledger);
   }
 
   #leaveGroup(session: KnownSession, group: ElectionName, nowMs: number): void {

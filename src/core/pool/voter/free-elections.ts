@@ -20,7 +20,7 @@ export interface KnownElection {
   isLed: boolean;
   /** The leader's fencing token, while {@link isLed}. For display only. */
   token: Term;
-  /** The sessions invited since the election became free. */
+  /** The sessions invited since the election became free; `0` marks a shard that nobody can take. */
   readonly invited: Set<Session>;
   /** `due`: free, and ready for an invitation. `waits`: free, and delayed until {@link inviteMs}. `taken`: not free. */
   turn: 'due' | 'waits' | 'taken';
@@ -40,7 +40,7 @@ export class FreeElections {
   readonly #maxInvited: number;
   /** All due elections in order, plus stale entries. */
   #queue: KnownElection[] = [];
-  /** The length of the queue's unsorted tail. */
+  /** How many entries of the queue may be out of order. */
   #unsorted = 0;
   #due = 0;
   readonly #waiting = new Set<KnownElection>();
@@ -83,6 +83,15 @@ export class FreeElections {
     this.#dequeue(known);
     known.turn = 'taken';
     this.#waiting.delete(known);
+  }
+
+  /** Gives the shards that nobody could take their place in the order back, since a member's offer has changed. */
+  reconsider(group: GroupLedger): void {
+    for (const free of [this.#queue, this.#waiting]) {
+      for (const known of free) {
+        if (known.group === group && known.invited.delete(0) && known.turn === 'due') this.#unsorted += 1;
+      }
+    }
   }
 
   /** The entry stays in the queue until the next sort, or until nothing is due. */
@@ -137,13 +146,20 @@ export class FreeElections {
     return this.#due > 0 && this.#maxInvited - this.#waiting.size >= Math.min(this.#due, this.#maxInvited / 2);
   }
 
-  /** All voters use the same order, so that they invite the same members: fewest invitations first, then by shard. */
+  /**
+   * All voters use the same order, so that they invite the same members: fewest invitations first, then by shard. Shards
+   * that nobody can take come last, or enough of them would fill every round.
+   */
   #sort(): void {
     // Leave a short tail of a long queue unsorted. Sorting for each new entry would delay heartbeats.
     const isLong = this.#due > LONG_QUEUE && this.#unsorted < this.#due / 4;
     if (this.#unsorted === 0 || isLong) return;
     this.#unsorted = 0;
     this.#queue = this.#queue.filter(({ turn }) => turn === 'due');
-    this.#queue.sort((one, other) => one.invited.size - other.invited.size || one.order - other.order);
+    this.#queue.sort((one, other) => rankOf(one) - rankOf(other) || one.order - other.order);
   }
+}
+
+function rankOf({ invited }: KnownElection): number {
+  return invited.has(0) ? Number.MAX_SAFE_INTEGER : invited.size;
 }

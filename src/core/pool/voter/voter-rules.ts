@@ -12,7 +12,7 @@ import { PoolVoting, type VoterContext } from './pool-voting.js';
 import type { VoterInput, VoterOutcome, VoterRulesOptions } from './voter-io.js';
 import { VoterOutbox } from './voter-io.js';
 
-/** Per voter (rule P11, limits). */
+/** Per voter (rule P11, limits). A pool is never forgotten, since its floor must outlive its elections (rule P2). */
 const MAX_POOLS = 10_000;
 
 /**
@@ -41,6 +41,7 @@ export class VoterRules {
   readonly #pools = new Map<PoolName, PoolVoting>();
   /** When to look for elections to forget. */
   #cleanupMs = Number.POSITIVE_INFINITY;
+  #reportedFull = false;
 
   constructor({ settings, incarnation, durable }: VoterRulesOptions) {
     this.settings = settings;
@@ -189,7 +190,15 @@ export class VoterRules {
 
   #poolOf(name: PoolName): PoolVoting | undefined {
     const known = this.#pools.get(name);
-    if (known !== undefined || this.#pools.size >= MAX_POOLS) return known;
+    if (known !== undefined) return known;
+    if (this.#pools.size >= MAX_POOLS) {
+      const text =
+        `pool ${name} gets no response, since a voter serves ${MAX_POOLS} pool names at most and never forgets one: ` +
+        'reuse an earlier name, or start other voters in another NATS account';
+      if (!this.#reportedFull) this.#outbox.report('POOL_FULL', text);
+      this.#reportedFull = true;
+      return undefined;
+    }
     const pool = this.createPool(name, this.#context);
     this.#pools.set(name, pool);
     return pool;

@@ -447,6 +447,13 @@ export class WithGivingUpSaidOnce extends MemberRules {
   }
 }
 
+/** Without rule P6: a member forgets a leave that only a suspended voter has not acknowledged. */
+export class WithoutLeavesForSuspendedVoters extends MemberRules {
+  protected override mustKeep(): boolean {
+    return false;
+  }
+}
+
 /** Without rule P8 (handover): the lease is kept until it runs out, or until another member leads. */
 export class WithLeaseKeptInHandover extends MemberRules {
   readonly #kept = new Map<ElectionName, { readonly endMs: number }>();

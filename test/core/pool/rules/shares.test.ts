@@ -73,3 +73,14 @@ test('the advice of removed voters does not count, though a quorum of them last 
   expect(shardWins(stage)).toHaveLength(0);
   expect(spread(stage, 'm1')).toEqual([SHARDS]);
 });
+
+test('the last advice of a crashed voter does not make a quorum with that of one other voter', () => {
+  const stage = join(join(new Stage().startVoters(), 'm1').run(1_500), 'm2');
+  while (spread(stage, 'm1')[0] === SHARDS && stage.nowMs < 60_000) stage.run(1);
+  stage.kill('v1').kill('m2').run(3_000);
+  expect(spread(stage, 'm1')).toEqual([SHARDS]);
+  stage.wins.length = 0;
+  // Only v2 knows m3, so no quorum would elect it.
+  join(stage.cut('m3', 'v3'), 'm3').run(4_000);
+  expect([spread(stage, 'm1'), shardWins(stage).length]).toEqual([[SHARDS], 0]);
+});
