@@ -1,11 +1,11 @@
 /** Commands have to fit into a message of the NATS server, whatever its limit is. Only snapshots travel in parts. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../../scripts/free-port.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
 import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { NatsServer } from '../../support/nats-server.js';
-import { Replicas } from './replicas.js';
+import { vacantPort } from '../../transport/http/reserved-ports.js';
+import { Replicas, type StartedReplica } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };
 /** The bytes of a message that are left for what goes around a command. */
@@ -17,12 +17,20 @@ async function server(config: string): Promise<string> {
   return started.url;
 }
 
+/** A founder that has missed the first election counts only later. Until then, the cluster cannot spare another one. */
+async function untilVoting(replicas: readonly StartedReplica[]): Promise<void> {
+  for (const { replica } of replicas) {
+    await replica.election.untilLeader();
+    await vi.waitUntil(() => replica.election.status().replica?.counts, LIMIT);
+  }
+}
+
 test('a command fits exactly up to the limit of a server that takes 64 KiB', async () => {
   const url = await server('max_payload: 65536');
   const replicas = await Replicas.prepare('sizes');
   const [a, b, away] = await replicas.startAll(url);
   const longest = 65_536 - ENVELOPE;
-  await a.replica.election.untilLeader();
+  await untilVoting([a, b, away]);
   await away.replica.close();
   for (const { replica } of [a, b]) {
     expect(await replica.propose(new Uint8Array(longest))).toBe(longest);
@@ -42,7 +50,7 @@ test('a state that does not fit into a message reaches a new follower in parts',
   const url = await server('max_payload: 65536');
   const replicas = await Replicas.prepare('parts');
   const [a, b, away] = await replicas.startAll(url);
-  await a.replica.election.untilLeader();
+  await untilVoting([a, b, away]);
   await away.replica.close();
   for (let round = 0; round < 2; round++) {
     for (let at = 0; at < 4; at++) await a.replica.propose(new Uint8Array(50_000).fill(at));
@@ -54,7 +62,7 @@ test('a state that does not fit into a message reaches a new follower in parts',
 });
 
 test('a leader refuses what its own server cannot carry, though the server of the proposer can', async () => {
-  const [small, large] = [await freePort(), await freePort()];
+  const [small, large] = [await vacantPort(), await vacantPort()];
   const routes = `routes: ["nats://127.0.0.1:${small}", "nats://127.0.0.1:${large}"]`;
   const cluster = (port: number) => `cluster { name: sizes, listen: "127.0.0.1:${port}", ${routes} }`;
   const urls = await Promise.all([

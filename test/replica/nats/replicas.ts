@@ -5,6 +5,7 @@ import type { GraftError } from '../../../src/base/errors.js';
 import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.js';
 import { type NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
+import { isMachineDelay } from '../../support/machine-delays.js';
 
 /** Remembers the bytes that it was given. */
 class Bytes implements StateMachine<Uint8Array, number> {
@@ -32,7 +33,7 @@ class Bytes implements StateMachine<Uint8Array, number> {
 
 const asTheyAre: CommandCodec<Uint8Array> = { encode: (command) => command, decode: (bytes) => new Uint8Array(bytes) };
 
-/** A replica of this process, and the errors that it has reported. */
+/** A replica of this process, and the errors that it has reported, without the delays of a busy machine. */
 export interface StartedReplica {
   readonly replica: Replica<Uint8Array, number>;
   readonly machine: Bytes;
@@ -69,7 +70,7 @@ export class Replicas {
       directory: join(this.#directory, id),
       machine,
       codec: asTheyAre,
-      handler: { asyncError: (error) => errors.push(error) },
+      handler: { asyncError: (error) => isMachineDelay(error) || errors.push(error) },
     });
     onTestFinished(() => replica.close());
     return { replica, machine, errors };

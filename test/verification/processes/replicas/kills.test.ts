@@ -18,6 +18,7 @@ test('each of three replicas may lose its directory, one after the other, and no
 }, async () => {
   await using cluster = await MapCluster.start(server.url);
   await Promise.all(cluster.running.map((member) => member.succeeds(20)));
+  await Promise.all(cluster.running.map((member) => member.votes()));
   for (const id of ['a', 'b', 'c']) {
     const victim = cluster.running.find((member) => member.id === id);
     await victim?.end('SIGKILL');
@@ -26,8 +27,7 @@ test('each of three replicas may lose its directory, one after the other, and no
     await Promise.all(cluster.running.map((member) => member.succeeds(10)));
     const replacement = cluster.start(id);
     await replacement.succeeds(10);
-    // It serves clients before it is promoted (rule 38).
-    await replacement.until(() => replacement.lines.some(({ kind }) => kind === 'voter'), 'it is a voter');
+    await replacement.votes();
     const other = cluster.running.find((member) => member.id !== id);
     if (other === undefined) throw new Error('nobody else runs');
     await other.end('SIGKILL');
@@ -43,6 +43,7 @@ test('three replicas of a map are linearizable while each of them is killed and 
 }, async () => {
   await using cluster = await MapCluster.start(server.url);
   await Promise.all(cluster.running.map((member) => member.succeeds(20)));
+  await Promise.all(cluster.running.map((member) => member.votes()));
   for (let kills = 0; kills < rounds({ quick: 1, all: 10 }); kills++) {
     const victim = cluster.running[0];
     if (victim === undefined) throw new Error('nobody runs');

@@ -53,6 +53,11 @@ export class MapMember {
     await this.until(() => this.successes >= goal, `${count} more operations succeed`);
   }
 
+  /** Resolves when its vote counts. It serves clients before that (rule 38), even as a founder that was late. */
+  async votes(): Promise<void> {
+    await this.until(() => this.lines.some(({ kind }) => kind === 'voter'), 'it is a voter');
+  }
+
   async until(condition: () => boolean, what: string): Promise<void> {
     for (const endMs = Date.now() + LIMIT_MS; !condition(); await setTimeout(10)) {
       if (this.hasEnded && !condition()) throw new Error(`${this.id} ended before ${what}:\n${this.#errors}`);
