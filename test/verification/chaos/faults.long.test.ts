@@ -1,5 +1,5 @@
-// `npm run chaos` as a stranger runs it: real processes, real servers, real faults, a short while. What it finds, it
-// finds by the seed that it prints; the faults come again with it, real time does not.
+// `npm run chaos` as a stranger runs it: real processes, real servers, real faults, a short while. The seeds are
+// fixed, so the faults are the same each time; real time is not. `npm run chaos` itself draws new seeds.
 import { describe, expect, test, vi } from 'vitest';
 import { ChaosProcess } from './chaos-process.js';
 import { LEADER, type Transport } from './fault.js';
@@ -11,8 +11,11 @@ vi.setConfig({ testTimeout: 240_000 });
 const MINUTES = 0.4;
 /** Long enough for an election meanwhile: one who believes that it still leads is then wrong. */
 const WELL_PAST_THE_LEASE_MS = 1800;
+/** The time that a test has to kill a member, before the run may end the same one. */
+const NO_END_BEFORE_MS = 5000;
+const SHORT_RUN = ['--minutes', String(MINUTES), '--seed', '1'];
 
-/** The first seed that stops leaders well past their lease often. */
+/** The first seed that stops leaders well past their lease often, and ends no member at the beginning. */
 function seedOfLongPauses(transport: Transport): number {
   for (let seed = 0; ; seed++) {
     const faults = drawSchedule(drawCast({ transport, seed }), { seed, lengthMs: MINUTES * 60_000 * 0.8 });
@@ -20,13 +23,14 @@ function seedOfLongPauses(transport: Transport): number {
       ({ action, durationMs }) =>
         action.kind === 'pause' && action.member === LEADER && durationMs > WELL_PAST_THE_LEASE_MS,
     );
-    if (pauses.length >= 3) return seed;
+    const ends = faults.filter(({ action }) => action.kind === 'kill' || action.kind === 'terminate');
+    if (pauses.length >= 3 && ends.every(({ startMs }) => startMs > NO_END_BEFORE_MS)) return seed;
   }
 }
 
-/** A seed, new each time, that takes a disk of replicas away, ends a leader, and removes one as its first change. */
+/** The first seed that takes a disk of replicas away, ends a leader, and removes one as its first change. */
 function seedOfLostDisk(): number {
-  for (let seed = Math.floor(Math.random() * 1_000_000); ; seed++) {
+  for (let seed = 0; ; seed++) {
     const faults = drawSchedule(drawCast({ transport: 'nats', seed, replica: true }), {
       seed,
       lengthMs: MINUTES * 60_000 * 0.8,
@@ -45,7 +49,7 @@ describe('Chaos', () => {
   ] as const)(
     'over $over, five processes never have two leaders, and have one when all is well again',
     async ({ transport, kinds }) => {
-      await using chaos = await ChaosProcess.start(['--transport', transport, '--minutes', String(MINUTES)]);
+      await using chaos = await ChaosProcess.start(['--transport', transport, ...SHORT_RUN]);
       expect(await chaos.end(), chaos.output).toBe(0);
       const { violations, counts, faults, availability } = await chaos.report();
       expect(violations).toEqual([]);
@@ -62,7 +66,7 @@ describe('Chaos', () => {
   );
 
   test('of a pool, four members never have two leaders while voters are updated, replaced, stopped and killed', async () => {
-    await using chaos = await ChaosProcess.start(['--pool', '--minutes', String(MINUTES)]);
+    await using chaos = await ChaosProcess.start(['--pool', ...SHORT_RUN]);
     expect(await chaos.end(), chaos.output).toBe(0);
     const { violations, counts, faults } = await chaos.report();
     expect(violations).toEqual([]);
@@ -74,7 +78,7 @@ describe('Chaos', () => {
   });
 
   test('of a pool on JetStream, four members never have two leaders while the servers that keep the votes are stopped, killed and cut off', async () => {
-    await using chaos = await ChaosProcess.start(['--jetstream', '--minutes', String(MINUTES)]);
+    await using chaos = await ChaosProcess.start(['--jetstream', ...SHORT_RUN]);
     expect(await chaos.end(), chaos.output).toBe(0);
     const { violations, counts, faults } = await chaos.report();
     expect(violations).toEqual([]);

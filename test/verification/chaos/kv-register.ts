@@ -3,8 +3,8 @@ import type { Register, TakenWrite, WriteOutcome } from './register.js';
 
 const BUCKET = 'chaos';
 const KEY = 'register';
-/** How often a write is tried while others write too. */
-const MOST_TRIES = 20;
+/** How often a write is tried while others write too. Each of them can make it fail once. */
+const MOST_TRIES = 50;
 /** The client gives a request up after this. */
 const REQUEST_LIMIT_MS = 2000;
 /** The server's name for "somebody else wrote in between". */

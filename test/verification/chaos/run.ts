@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowUs } from '../processes/clock.js';
+import type { ChaosEntry } from './entries.js';
 import type { Cast } from './fault.js';
 import { describeAction, type Fault } from './fault.js';
 import { featureCounts } from './map-entries.js';
@@ -15,6 +16,8 @@ const FIRST_LEADER_LIMIT_MS = 60_000;
 const QUIET = { share: 0.2, mostMs: 10_000 };
 /** How much longer than the quiet end one waits for a leader: one that comes at last is slow, none at all is dead. */
 const LAST_LEADER_LIMIT_MS = 30_000;
+/** The time that a leader gets to answer once more. It asks itself every few milliseconds. */
+const CONFIRM_AFTER_MS = 100;
 const PROGRESS_EVERY_MS = 15_000;
 
 export interface RunOptions {
@@ -68,8 +71,7 @@ export async function run(options: RunOptions): Promise<RunRecord> {
     // Reading the histories blocks this process, and with it the proxies. That is one more fault, which can end a lease.
     await sleep(quietMs, undefined, { signal });
   }
-  await untilLed(stage, LAST_LEADER_LIMIT_MS, signal);
-  const endedUs = nowUs();
+  const endedUs = await instantWithLeader(stage, signal);
   await stage.close();
   const taken = await stage.taken();
   const votedTerms = await stage.votedTerms();
@@ -106,6 +108,23 @@ async function untilLed(stage: Stage, limitMs: number, signal: AbortSignal): Pro
   const endMs = performance.now() + limitMs;
   while (stage.leader === undefined && performance.now() < endMs) await sleep(10, undefined, { signal });
   return stage.leader !== undefined;
+}
+
+/**
+ * Resolves with an instant at which somebody led by its own history, or with the time at which the wait was given up.
+ * `stage.leader` alone may be out of date, if the leader or this process has just been held up.
+ */
+async function instantWithLeader(stage: Stage, signal: AbortSignal): Promise<number> {
+  const endMs = performance.now() + LAST_LEADER_LIMIT_MS;
+  while (performance.now() < endMs) {
+    const life = stage.leader?.current;
+    const term = life?.leads;
+    const atUs = nowUs();
+    await sleep(CONFIRM_AFTER_MS, undefined, { signal });
+    const confirms = (entry: ChaosEntry) => entry.kind === 'answer' && entry.term === term && entry.atUs >= atUs;
+    if (life?.readHistory().some(confirms)) return atUs;
+  }
+  return nowUs();
 }
 
 /** Faults can keep the map unavailable for most of a short run, which then goes on until clients have done everything. */
