@@ -53,12 +53,12 @@ async function blocksOf(ms, { library, count, onDone }) {
 }
 
 async function blockOne(cluster, who, ms) {
-  const { leader } = cluster;
+  const { id: leader } = await cluster.untilLeader();
   const id = who === 'leader' ? leader : cluster.running.find((other) => other !== leader);
   const from = cluster.facts.length;
   const over = cluster.next(`${id} goes on`, (fact) => fact.kind === 'blocked' && fact.id === id);
   cluster.order(id, { order: 'block', ms });
   await over;
-  if (cluster.leader === undefined) await cluster.next('a leader', ({ kind }) => kind === 'gained');
+  await cluster.untilLeader();
   return cluster.facts.slice(from).filter(({ kind }) => kind === 'gained').length;
 }

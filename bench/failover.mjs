@@ -49,12 +49,13 @@ function failover(name, { size, timings, aims }) {
  * @returns the times that the others needed.
  */
 export async function crash(cluster) {
-  const { leader: old } = cluster;
-  const { term: oldTerm } = cluster.facts.findLast(({ kind }) => kind === 'gained');
+  const { id: old, term: oldTerm } = await cluster.untilLeader();
   const survivors = cluster.running.filter((id) => id !== old);
   const gained = cluster.next('a new leader', ({ kind, id }) => kind === 'gained' && id !== old);
+  // An election may be under way already.
+  const isSuccession = ({ kind, leader, term }) => kind === 'follows' && leader !== old && term > oldTerm;
   const followed = survivors.map((id) =>
-    cluster.next(`${id} follows`, (fact) => fact.kind === 'follows' && fact.id === id && fact.leader !== old),
+    cluster.first(`${id} follows`, (fact) => fact.id === id && isSuccession(fact)),
   );
   const { atMs, ended } = cluster.end(old, 'SIGKILL');
   const won = await gained;

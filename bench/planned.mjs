@@ -45,12 +45,16 @@ export const handover = {
 };
 
 export async function handOver(cluster, way) {
-  const { leader: old } = cluster;
+  const { id: old } = await cluster.untilLeader();
   const lost = cluster.next(`${old} loses`, ({ kind, id }) => kind === 'lost' && id === old);
-  const gained = cluster.next('a new leader', ({ kind, id }) => kind === 'gained' && id !== old);
+  const gained = cluster.next('a new leader', ({ kind }) => kind === 'gained');
   if (way === 'stepDown') cluster.order(old, { order: 'stepDown' });
   else await restartBy('SIGTERM', cluster, old);
-  return (await gained).atMs - (await lost).atMs;
+  const [start, end] = await Promise.all([lost, gained]);
+  if (end.id !== old) return end.atMs - start.atMs;
+  // Without an heir, the same member may be elected again.
+  await sleep(SETTLE_MS);
+  return await handOver(cluster, way);
 }
 
 async function restartBy(signal, cluster, id) {

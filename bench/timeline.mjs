@@ -52,10 +52,12 @@ async function withCluster(library, use) {
 
 async function changeOfLeader(cluster, end) {
   await sleep(1_530);
-  const { leader: old } = cluster;
-  const gained = cluster.next('a new leader', ({ kind, id }) => kind === 'gained' && id !== old);
+  const { id: old } = await cluster.untilLeader();
+  const gained = cluster.next('a new leader', ({ kind, id }) => kind === 'gained' && cluster.running.includes(id));
   const { atMs, ended } = end(old);
   const won = await gained;
+  // Without an heir, a leader that has stepped down may be elected again.
+  if (won.id === old) return await changeOfLeader(cluster, end);
   // Events of the same moment may still be on their way from other processes.
   await sleep(100);
   const facts = cluster.facts.toSorted((one, other) => one.atMs - other.atMs);

@@ -54,13 +54,18 @@ export class Cluster {
   }
 
   /**
-   * The member that gained leadership last, unless it has reported its loss. A leader that was stopped reports its loss
-   * late.
+   * Resolves with the report of the member that gained leadership last. If that member has reported its loss, it waits
+   * for the next one. A leader that was stopped reports its loss late.
    */
-  get leader() {
-    const won = this.facts.findLast(({ kind }) => kind === 'gained');
-    const isOver = this.facts.some(({ kind, id, term }) => kind === 'lost' && id === won?.id && term === won?.term);
-    return isOver ? undefined : won?.id;
+  async untilLeader() {
+    for (;;) {
+      // The reports of two processes may arrive in any order.
+      const gains = this.facts.filter(({ kind }) => kind === 'gained');
+      const won = gains.sort((one, other) => one.atMs - other.atMs).at(-1);
+      const isLoss = ({ kind, id, term }) => kind === 'lost' && id === won.id && term === won.term;
+      if (won !== undefined && !this.facts.some(isLoss)) return won;
+      await this.next('a leader', ({ kind }) => kind === 'gained');
+    }
   }
 
   /** Starts all members at once. They find the logs of the last run, or new ones after {@link forget}. */
@@ -114,6 +119,11 @@ export class Cluster {
 
   order(id, order) {
     this.#children.get(id).send(order);
+  }
+
+  /** Resolves with the first report that matches, which may have arrived already. */
+  async first(what, matches) {
+    return this.facts.find(matches) ?? (await this.next(what, matches));
   }
 
   /** Waits for the next report that matches. */

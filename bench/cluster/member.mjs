@@ -61,6 +61,7 @@ const node = await Node.start({
   timings,
 });
 node.on('leaderChange', ({ leader, term }) => leader !== undefined && tell({ kind: 'follows', leader, term }));
+if (node.leader !== undefined) tell({ kind: 'follows', leader: node.leader, term: node.term });
 tell({ kind: 'ready' });
 
 process.on('message', ({ order, ms }) => {

@@ -1,17 +1,26 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+/** The time that a new leader needs to name an heir. */
+const SETTLE_MS = 400;
 
 /** Processes with one node each. They report its events to this process, and take orders. */
 export class Members {
   #children = new Map();
   #waiting = new Set();
+  #electedAtMs = 0;
   leader;
 
   /** @param config the options of the program, passed as JSON. `id` also names the process. */
   spawn(program, config, execArgv = []) {
     const child = fork(program, [JSON.stringify(config)], { execArgv });
     child.on('message', (message) => {
-      if (message.elected) this.leader = message.elected;
+      // The reports of two processes may arrive in any order.
+      if (message.elected && message.atMs >= this.#electedAtMs) {
+        this.leader = message.elected;
+        this.#electedAtMs = message.atMs;
+      }
       for (const look of this.#waiting) look(message, config.id);
     });
     this.#children.set(config.id, child);
@@ -29,6 +38,11 @@ export class Members {
     });
   }
 
+  /** Resolves with the member that was elected last, as soon as there is one. */
+  async untilLeader() {
+    return this.leader ?? (await this.until((message) => message.elected)).elected;
+  }
+
   tell(id, order) {
     this.#children.get(id).send(order);
   }
@@ -38,15 +52,18 @@ export class Members {
   }
 
   /**
-   * Calls stepDown() on the leader.
+   * Calls stepDown() on the leader, and again if the same member is elected once more.
    * @returns the milliseconds until the successor's `elected`.
    */
   async handOver() {
     const from = this.leader;
     const begun = this.until((message) => message.begun === from);
-    const elected = this.until((message) => message.elected && message.elected !== from);
+    const elected = this.until((message) => message.elected);
     this.tell(from, 'stepDown');
-    return (await elected).atMs - (await begun).atMs;
+    const [start, end] = await Promise.all([begun, elected]);
+    if (end.elected !== from) return end.atMs - start.atMs;
+    await sleep(SETTLE_MS);
+    return await this.handOver();
   }
 
   async killAll() {

@@ -41,7 +41,9 @@ const replica = await Replica.start({
   handler: { asyncError: () => undefined },
 });
 process.on('disconnect', () => process.exit());
-replica.election.on('elected', () => process.send({ elected: options.id }));
+const tellElected = () => process.send({ elected: options.id, atMs: now() });
+replica.election.on('elected', tellElected);
+if (replica.election.isLeader()) tellElected();
 process.on('message', async ({ payloadBytes, ...order }) => {
   const payload = new Uint8Array(payloadBytes);
   process.send({ perSecond: await load(() => replica.propose(payload), order) });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort } from '../free-port.mjs';
 import { Members } from './members.mjs';
 
 const program = fileURLToPath(new URL('peer-replica.mjs', import.meta.url));
@@ -34,7 +34,7 @@ export class PeerReplicas {
   /** Makes the leader propose. Returns the commits a second. */
   async load(order) {
     const done = this.#members.until((message) => 'perSecond' in message);
-    this.#members.tell(this.#members.leader, { most: Number.MAX_SAFE_INTEGER, ...order });
+    this.#members.tell(await this.#members.untilLeader(), { most: Number.MAX_SAFE_INTEGER, ...order });
     return (await done).perSecond;
   }
 

@@ -28,6 +28,7 @@ async function prepareThread() {
 
 node.on('elected', ({ term }) => process.send({ elected: id, term, atMs: now() }));
 node.on('leaderChange', ({ leader, term }) => leader && process.send({ heard: id, leader, term }));
+if (node.leader) process.send({ heard: id, leader: node.leader, term: node.term });
 if (node.isLeader()) process.send({ elected: id, term: node.term, atMs: now() });
 process.send({ started: id, startMs });
 process.on('message', async (message) => {

@@ -2,8 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../scripts/free-port.mjs';
+import { freePort } from '../free-port.mjs';
 import { Members } from './members.mjs';
 
 const program = fileURLToPath(new URL('transport-member.mjs', import.meta.url));
@@ -55,13 +56,7 @@ export class TransportCluster {
    * @returns the milliseconds from the SIGKILL to the successor's `elected`.
    */
   async crash({ withHeir = false } = {}) {
-    const from = this.#members.leader;
-    const dead = [from];
-    if (withHeir) {
-      const named = this.#members.until((m) => m.heir);
-      this.#members.tell(from, 'heir');
-      dead.push((await named).heir);
-    }
+    const dead = withHeir ? await this.#leaderAndHeir() : [this.#members.leader];
     const elected = this.#members.until((m) => m.elected && !dead.includes(m.elected));
     const begunMs = nowMs();
     for (const id of dead) this.#members.kill(id);
@@ -70,6 +65,17 @@ export class TransportCluster {
     for (const id of dead) this.start(id);
     await Promise.all(followed);
     return atMs - begunMs;
+  }
+
+  /** Asks until the leader has an heir. It has none just after an election, or when it has lost its lease. */
+  async #leaderAndHeir() {
+    for (; ; await sleep(100)) {
+      const { leader } = this.#members;
+      const named = this.#members.until((m) => 'heir' in m);
+      this.#members.tell(leader, 'heir');
+      const { heir } = await named;
+      if (heir !== null && leader === this.#members.leader) return [leader, heir];
+    }
   }
 
   async stop() {

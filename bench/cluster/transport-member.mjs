@@ -38,8 +38,9 @@ const node = await Node.start({
 });
 node.on('elected', ({ term }) => process.send({ elected: id, term, atMs: now() }));
 node.on('leaderChange', ({ leader, term }) => leader && process.send({ heard: id, leader, term }));
+if (node.leader) process.send({ heard: id, leader: node.leader, term: node.term });
 process.on('message', async (message) => {
-  if (message === 'heir') process.send({ heir: node.status().heir });
+  if (message === 'heir') process.send({ heir: node.status().heir ?? null });
   if (message !== 'stepDown') return;
   process.send({ begun: id, atMs: now() });
   await node.stepDown();

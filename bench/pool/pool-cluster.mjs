@@ -73,7 +73,7 @@ export class PoolCluster {
    * @returns the milliseconds from there to the successor's `elected`.
    */
   async silenceLeader() {
-    const from = this.#members.leader;
+    const from = await this.#members.untilLeader();
     const elected = this.#successorOf(from);
     const killed = this.#members.until((message) => message.killed === from);
     this.#members.tell(from.slice(0, from.lastIndexOf('-')), { kill: from });
