@@ -48,7 +48,8 @@ export async function run(options: RunOptions): Promise<RunRecord> {
     throw new CannotRun(`the cluster could not be started: ${String(error)}`, { cause: error });
   });
   if (!(await untilLed(stage, FIRST_LEADER_LIMIT_MS, signal))) {
-    throw new CannotRun(`nobody led within ${FIRST_LEADER_LIMIT_MS} ms of the start; see ${directory}`);
+    const reason = `nobody led within ${FIRST_LEADER_LIMIT_MS} ms of the start; see ${directory}`;
+    throw new CannotRun([reason, ...lastWords(stage)].join('\n'));
   }
   const beganUs = nowUs();
   say(`${stage.leader?.id ?? 'nobody'} leads; ${schedule.length} faults follow`);
@@ -135,6 +136,16 @@ async function untilMapIsUsed({ members }: Stage, signal: AbortSignal): Promise<
   while (Object.values(featureCounts(lives())).includes(0) && performance.now() < endMs) {
     await sleep(500, undefined, { signal });
   }
+}
+
+/** Returns a line for each process, with the last things that it has told. */
+function lastWords({ members }: Stage): readonly string[] {
+  return [...members.values()]
+    .flatMap(({ lives }) => lives)
+    .map((life) => {
+      const told = life.readHistory().filter(({ kind }) => ['started', 'refused', 'error'].includes(kind));
+      return `${life.fault ?? life.name}${life.hadSeat ? ', a voter' : ''}: ${JSON.stringify(told.slice(-3))}`;
+    });
 }
 
 function progress(stage: Stage, schedule: readonly Fault[], beganUs: number): string {
