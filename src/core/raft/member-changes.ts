@@ -11,7 +11,7 @@ import {
 } from '../membership/messages.js';
 import { planChange } from '../membership/plan-change.js';
 import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.js';
-import type { Roster, RosterMember, SeatList } from '../membership/seats.js';
+import type { Roster, RosterMember, SeatList, StorageId } from '../membership/seats.js';
 import type { LogIndex } from '../replication/log.js';
 import type { SeatNotice } from '../replication/messages.js';
 import { FormatUpgrade } from './format-upgrade.js';
@@ -60,6 +60,8 @@ export class MemberChanges {
   readonly #applicants = new Map<NodeId, Applicant>();
   /** For each member that is catching up: the commit index that it has to reach, and since when. */
   readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
+  /** For each member that has caught up: its directory, and the newest heartbeat at that moment. */
+  readonly #caughtUp = new Map<NodeId, { readonly storageId: StorageId; readonly round: number }>();
   readonly #upgrade: FormatUpgrade;
   readonly #roundTrips = new RoundTrips();
   /** The staging members that were reported as too distant for a vote. */
@@ -87,6 +89,8 @@ export class MemberChanges {
   /** Records what a node asks for, and returns the answer. */
   onHello(notice: SeatNotice, hello: Hello, view: LeaderView): HelloVerdict {
     const verdict = this.#verdictOn(notice, hello, view);
+    // It may have restarted, and then has to survive applying its log once more.
+    if (verdict === 'listed') this.#caughtUp.delete(notice.voter);
     const known = this.#applicants.get(notice.voter);
     const hasRoom = known !== undefined || this.#applicants.size < MAX_PENDING;
     if ((verdict === 'pending' || verdict === 'listed') && hasRoom && hello.toldVersion === view.list.version) {
@@ -120,6 +124,7 @@ export class MemberChanges {
     if (roster === undefined) return undefined;
     // A catch-up that begins once this configuration is committed includes it.
     this.#catchUps.clear();
+    this.#caughtUp.clear();
     for (const id of roster.removed) {
       this.#roundTrips.forget(id);
       this.#tooDistant.delete(id);
@@ -247,7 +252,8 @@ export class MemberChanges {
       // A distant member may never answer a heartbeat before a quorum has answered the next one.
       const isAlive = heartbeats.isRecent(heartbeats.roundOf(id), nowMs);
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
-      if (hasCaughtUp && isAlive && this.findSilentVoters(next, view) === undefined) return next;
+      const isReady = hasCaughtUp && this.hasSurvivedCatchUp(member, heartbeats.roundOf(id), view) && isAlive;
+      if (isReady && this.findSilentVoters(next, view) === undefined) return next;
       if (hasCaughtUp || !isAlive) this.#reportIfTooDistant(id, view);
     }
     return undefined;
@@ -294,7 +300,8 @@ export class MemberChanges {
   protected mayReplace(replacement: RosterMember, round: number, view: LeaderView): boolean {
     const { heartbeats } = view;
     const isAlive = heartbeats.isRecent(round, view.nowMs);
-    return this.hasCaughtUp(replacement, view) && isAlive && heartbeats.isSilent(replacement.id);
+    const hasLog = this.hasCaughtUp(replacement, view) && this.hasSurvivedCatchUp(replacement, round, view);
+    return hasLog && isAlive && heartbeats.isSilent(replacement.id);
   }
 
   /** Rule 37: it has fetched, within the shortest election timeout, everything that was committed before. */
@@ -306,6 +313,17 @@ export class MemberChanges {
     }
     const progress = replicator.progressOf(id);
     return progress?.storageId === storageId && progress.matchIndex >= catchUp.target;
+  }
+
+  /**
+   * Rule 37: the heartbeat `round` was sent after it first caught up. A replica whose code is too old for the log acknowledges
+   * it and then closes, and a cluster of one that had promoted it would have no quorum. Call it only once it has caught up.
+   */
+  protected hasSurvivedCatchUp({ id, storageId }: RosterMember, round: number, { heartbeats }: LeaderView): boolean {
+    const known = this.#caughtUp.get(id);
+    if (known?.storageId === storageId) return round > known.round;
+    this.#caughtUp.set(id, { storageId, round: heartbeats.rounds.newest });
+    return false;
   }
 
   /**

@@ -127,6 +127,16 @@ export class EntrySender {
     this.#appendConfiguration({ version: saved.version + 1, seats, isInForce: true });
   }
 
+  /**
+   * A member says hello after a restart, which has lost its commit index. One without a vote is probed at once, so that it
+   * applies its log before it can be promoted (rule 37, joining).
+   */
+  onHello({ voter, storageId }: SeatNotice, nowMs: number): void {
+    const follower = this.follower(voter);
+    if (follower?.storageId !== storageId || follower.matchIndex === 0 || follower.isLoading) return;
+    if (this.state.configuration.hasRoles && !this.counts(follower)) follower.resendAtMs = nowMs;
+  }
+
   onAcknowledgement(acknowledgement: Acknowledgement, nowMs: number): void {
     const { voter, matchIndex, commitIndex, storageId, isSeated, format = 1 } = acknowledgement;
     const follower = this.#progressOf(voter, storageId);

@@ -233,6 +233,7 @@ export class Replicator {
     } else if (message.kind === 'seatNotice') {
       this.#exchange.onNotice(message);
       this.#sender?.promote(message);
+      if (message.hello !== undefined) this.#sender?.onHello(message, nowMs);
     } else if (message.term === this.#sender?.term) {
       // Responses of another term say nothing about this leadership.
       if (message.kind === 'acknowledgement') this.#sender.onAcknowledgement(message, nowMs);

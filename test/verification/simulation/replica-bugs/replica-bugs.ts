@@ -220,7 +220,7 @@ export const REPLICA_BUGS: readonly ReplicaBug[] = [
     rule: '36',
     replaces: SENDER_CHECK,
     by: { module: `${HERE}/sender-checks`, className: 'IgnoresUnlistedLeaders' },
-    likelySeed: 22,
+    likelySeed: 792,
     breaks: ['all is well after healing'],
     ...within('growth', 500, ({ schedule }) =>
       schedule.some((fault) => 'forMs' in fault && fault.forMs > 10_000 && fault.kind === 'operation'),
