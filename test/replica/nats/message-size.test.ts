@@ -1,10 +1,10 @@
 /** Commands have to fit into a message of the NATS server, whatever its limit is. Only snapshots travel in parts. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../../scripts/free-port.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
 import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
 import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { NatsServer } from '../../support/nats-server.js';
-import { vacantPort } from '../../transport/http/reserved-ports.js';
 import { Replicas, type StartedReplica } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };
@@ -62,7 +62,7 @@ test('a state that does not fit into a message reaches a new follower in parts',
 });
 
 test('a leader refuses what its own server cannot carry, though the server of the proposer can', async () => {
-  const [small, large] = [await vacantPort(), await vacantPort()];
+  const [small, large] = [await freePort(), await freePort()];
   const routes = `routes: ["nats://127.0.0.1:${small}", "nats://127.0.0.1:${large}"]`;
   const cluster = (port: number) => `cluster { name: sizes, listen: "127.0.0.1:${port}", ${routes} }`;
   const urls = await Promise.all([
