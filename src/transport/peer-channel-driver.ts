@@ -23,8 +23,15 @@ export type PeerReceiver = (from: NodeId, payload: Uint8Array) => void;
  */
 export interface PeerChannelDriver {
   /**
-   * Opens the channel. It carries messages while the driver serves a node: from `init` to `close`.
-   * @throws GraftError `DRIVER_IN_USE` while another one is open.
+   * Declares that {@link openPeerChannel} honours `name`, which a `ReplicaHost` needs. Each name has its own connection
+   * and its own queue to each peer, so that no channel waits behind another.
    */
-  openPeerChannel(receive: PeerReceiver): PeerChannel;
+  readonly namedChannels?: true;
+  /**
+   * Opens a channel, before or after `init`. It carries messages while the driver serves a node: from `init` to `close`.
+   * @param name selects one of several channels. A payload reaches only the peer's channel of the same name, and is lost
+   * if the peer has not opened it.
+   * @throws GraftError `DRIVER_IN_USE` while another channel of that name is open.
+   */
+  openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel;
 }

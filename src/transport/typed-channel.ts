@@ -58,12 +58,20 @@ export class TypedChannel<Message, Address extends string = string> {
     return new TypedChannel(bytes, options);
   }
 
-  /** Rejects if {@link PeerChannelDriver.openPeerChannel} throws. */
+  /**
+   * Rejects if {@link PeerChannelDriver.openPeerChannel} throws, and with `INVALID_OPTION` if a `name` is given to a
+   * driver without {@link PeerChannelDriver.namedChannels}, which would ignore it.
+   */
   static async toPeers<Message>(
     driver: PeerChannelDriver,
-    options: TypedChannelOptions<Message, NodeId>,
+    options: TypedChannelOptions<Message, NodeId> & { readonly name?: string | undefined },
   ): Promise<TypedChannel<Message, NodeId>> {
-    const channel = await driver.openPeerChannel((from, payload) => deliver(options, from, payload, false));
+    const { name } = options;
+    if (name !== undefined && driver.namedChannels !== true) {
+      const text = `cannot open the peer channel "${name}": the driver does not declare namedChannels. Use a driver that does`;
+      throw new GraftError('INVALID_OPTION', text);
+    }
+    const channel = await driver.openPeerChannel((from, payload) => deliver(options, from, payload, false), name);
     return new TypedChannel(channel, options);
   }
 
