@@ -30,8 +30,9 @@ export interface PeerChannelDriver {
   /**
    * Opens a channel, before or after `init`. It carries messages while the driver serves a node: from `init` to `close`.
    * @param name selects one of several channels. A payload reaches only the peer's channel of the same name, and is lost
-   * if the peer has not opened it.
-   * @throws GraftError `DRIVER_IN_USE` while another channel of that name is open.
+   * if the peer has not opened it. A driver must accept at least four names of 1 to 32 lowercase letters.
+   * @throws GraftError `DRIVER_IN_USE` while another channel of that name is open; `INVALID_OPTION` for a name
+   * that the driver cannot carry.
    */
   openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel;
 }

@@ -18,8 +18,14 @@ import * as broken from './minimal/broken-replica-drivers.js';
 import { DirectDriver, DirectInquirer, type Switchboard } from './minimal/direct-driver.js';
 
 const HEALTHY = { reliable: true, ordered: true, unrepeated: true } as const;
-const DIRECT = { ...HEALTHY, changingPeers: true, peerChannels: true, administration: true } as const;
-const GROUPS = ['changing peers', 'peer channels', 'channels', 'administration'];
+const DIRECT = {
+  ...HEALTHY,
+  changingPeers: true,
+  peerChannels: true,
+  namedChannels: true,
+  administration: true,
+} as const;
+const GROUPS = ['changing peers', 'peer channels', 'named channels', 'channels', 'administration'];
 
 function direct(Driver = DirectDriver, Inquirer = DirectInquirer, timeoutMs = 300) {
   return casesFor(DIRECT, timeoutMs, () => {
@@ -80,6 +86,12 @@ describe.concurrent('a driver that breaks the contract for replicas fails the ca
     [direct(broken.CannotSendToAnAddress), 'a node joins'],
     [direct(broken.IgnoresWhereSendersAre), 'payloads reach a member that restarts elsewhere'],
     [direct(broken.AcceptsEveryAddress), 'checkAddress'],
+    [direct(broken.MixesUpNames), 'a payload reaches the channel of the same name alone'],
+    [direct(broken.CutsLongPayloads), 'a named channel carries a series'],
+    [direct(broken.FallsBackToTheUnnamedChannel), 'a peer that has not opened a name'],
+    [direct(broken.OpensTwoChannels), 'a name is refused with DRIVER_IN_USE'],
+    [direct(broken.ClosesAllNames), 'closing a named channel'],
+    [direct(broken.KeepsItsFirstPeers), 'a named channel reaches a member that is added later'],
     [direct(broken.ForgetsAllowAdmin), 'every node responds to a status request'],
     [direct(DirectDriver, broken.AsksEverybody), 'a step-down request reaches the named node alone'],
     [direct(broken.AllowsEverything), 'without permission'],

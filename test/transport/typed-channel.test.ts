@@ -63,3 +63,11 @@ test('over a peer channel, names the sender and never lets the codec keep a payl
   expect(options.codec.decode).toHaveBeenCalledWith(Buffer.from('one'), false);
   expect(options.receive).toHaveBeenCalledWith('one', a);
 });
+
+test('a name is passed to a driver with named channels, and refused for one that would ignore it', async () => {
+  const openPeerChannel = vi.fn((_receive: PeerReceiver, _name?: string) => ({ send: vi.fn(), close }));
+  const options = { ...stringOptions(), name: 'beats' };
+  await expect(TypedChannel.toPeers({ openPeerChannel }, options)).rejects.toMatchObject({ code: 'INVALID_OPTION' });
+  await TypedChannel.toPeers({ openPeerChannel, namedChannels: true }, options);
+  expect(openPeerChannel.mock.calls.map(([, name]) => name)).toEqual(['beats']);
+});

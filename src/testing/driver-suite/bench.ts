@@ -277,6 +277,8 @@ export interface DriverCapabilities {
   readonly changingPeers?: boolean;
   /** It is a `PeerChannelDriver`. */
   readonly peerChannels?: boolean;
+  /** It is a `PeerChannelDriver` that declares `namedChannels`. */
+  readonly namedChannels?: boolean;
   /** It is a `ChannelDriver`. */
   readonly channels?: boolean;
   /** It serves status, step-down and administrative requests to the inquirer of `createInquirer`. */

@@ -7,11 +7,11 @@ import type { Bench, DriverCase, RecordingPeer } from './bench.js';
 import { patternOf } from './samples.js';
 
 /** The longest payload that is tried if a channel declares no limit, or a greater one. */
-const MAX_TRIED_BYTES = 1_024 * 1_024;
+export const MAX_TRIED_BYTES = 1_024 * 1_024;
 const SERIES = Array.from({ length: 100 }, (_, index) => patternOf(100 + index));
 
 /** Records the payloads of one channel, each with its sender or subject. */
-class Inbox {
+export class Inbox {
   /** Copies, since a driver may reuse its memory. */
   readonly received: { readonly source: string; readonly payload: Buffer }[] = [];
   /** The driver's own buffers. */
@@ -57,7 +57,7 @@ class Inbox {
 }
 
 /** A node whose driver has an open peer channel. */
-interface ChannelPeer {
+export interface ChannelPeer {
   readonly id: NodeId;
   readonly node: RecordingPeer;
   readonly driver: RpcDriver & PeerChannelDriver;
@@ -70,7 +70,7 @@ function hasPeerChannels(driver: RpcDriver): driver is RpcDriver & PeerChannelDr
 }
 
 /** Starts a driver in the order of a replica: the peers, the channel, and then `init`. */
-async function replica(bench: Bench, id: string, known: readonly ChannelPeer[] = [], cluster = 'suite') {
+export async function replica(bench: Bench, id: string, known: readonly ChannelPeer[] = [], cluster = 'suite') {
   const node = await bench.newcomer({ id, cluster, isMember: true });
   const { driver } = node;
   assert.ok(hasPeerChannels(driver), 'the driver has no openPeerChannel()');
@@ -81,7 +81,7 @@ async function replica(bench: Bench, id: string, known: readonly ChannelPeer[] =
   return { id: node.id, node, driver, channel, inbox } satisfies ChannelPeer;
 }
 
-function carry(from: ChannelPeer, to: ChannelPeer, payload: Uint8Array): Promise<void> {
+export function carry(from: ChannelPeer, to: ChannelPeer, payload: Uint8Array): Promise<void> {
   return to.inbox.expect(from.id, payload, () => from.channel.send(to.id, payload));
 }
 

@@ -11,6 +11,7 @@ import { CHANNEL_CASES, PEER_CHANNEL_CASES } from './channel-cases.js';
 import { CONTROL_CASES } from './control-cases.js';
 import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
 import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
+import { NAMED_CHANNEL_CASES } from './named-channel-cases.js';
 import { PEER_CASES } from './peer-cases.js';
 
 /**
@@ -55,6 +56,7 @@ export function describeRpcDriver(options: DriverSuiteOptions): void {
     ['clusters', CLUSTER_CASES],
     ['changing peers', PEER_CASES],
     ['peer channels', PEER_CHANNEL_CASES],
+    ['named channels', NAMED_CHANNEL_CASES],
     ['channels', CHANNEL_CASES],
     ['administration', CONTROL_CASES],
     ['close', CLOSE_CASES],

@@ -11,6 +11,7 @@ import { forgedId, headersTo, identityCheck, type RemoteEnd } from '../peers/aut
 import { authorization } from '../peers/credentials.js';
 import { type JoinReply, JoinTargets } from '../peers/join-targets.js';
 import type { LocalNode } from '../peers/local-node.js';
+import { channelNameIn } from '../peers/open-channels.js';
 import type { PeerSettings } from '../peers/options.js';
 import type { PeerLinks } from '../peers/peer-table.js';
 import { type ChannelCounts, MAX_CHANNEL_FRAMES, MAX_CHANNEL_PAYLOAD, type PeerCounts } from '../peers/queues.js';
@@ -40,6 +41,8 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   readonly #context: DriverContext;
   readonly #peers = new Map<NodeId, PeerStreams>();
   readonly #targets: JoinTargets;
+  /** The closed named channels, until they are flushed. */
+  readonly #closing = new Set<Promise<void>>();
   #timer: TimeLimit | undefined;
   #isClosed = false;
 
@@ -61,12 +64,30 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     return Object.fromEntries([...this.#peers].map(([id, streams]) => [id, streams.counts]));
   }
 
-  get channelCounts(): Readonly<Record<string, ChannelCounts>> {
-    return Object.fromEntries([...this.#peers].map(([id, streams]) => [id, streams.channelCounts]));
+  channelCounts(name?: string): Readonly<Record<string, ChannelCounts>> {
+    return Object.fromEntries([...this.#peers].map(([id, streams]) => [id, streams.laneOf(name).counts]));
   }
 
   listenToMembers(): void {
     for (const id of this.#node.table.audience) this.#streamsOf(id);
+  }
+
+  /** Also listens to guests. Their subscriptions to this node wait for that call, if they were rejected before. */
+  channelOpened(): void {
+    for (const id of [...this.#peers.keys()]) if (this.isWanted(id)) this.#streamsOf(id);
+    this.listenToMembers();
+  }
+
+  async closeChannel(name: string): Promise<void> {
+    const writers = [...this.#peers.values()].flatMap((streams) => streams.removeLane(name)?.writer ?? []);
+    const closed = within(systemClock, CLOSE_TIMEOUT_MS, Promise.all(writers.map((writer) => writer.drained()))).then(
+      () => {
+        for (const writer of writers) writer.endWhere(() => true, 'the channel has closed');
+      },
+    );
+    this.#closing.add(closed);
+    await closed;
+    this.#closing.delete(closed);
   }
 
   broadcast(message: EncodedFrame): void {
@@ -77,8 +98,8 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     this.#streamsToSend(to)?.sendFrame(message);
   }
 
-  sendOnChannel(to: NodeId, payload: Uint8Array): void {
-    this.#streamsToSend(to)?.sendPayload(payload);
+  sendOnChannel(to: NodeId, payload: Uint8Array, name: string | undefined): void {
+    this.#streamsToSend(to)?.laneOf(name).send(payload);
   }
 
   sendToAddress(address: URL, payload: Uint8Array): void {
@@ -86,15 +107,16 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   }
 
   /**
-   * Serves a call of `Listen`.
+   * Serves a call of `Listen`. A named `channel` must be open.
    * @returns the function to call when the stream has ended; `undefined` if the address of `from` is not known.
    */
   attach(from: NodeId, channel: string, stream: PacketStream): (() => void) | undefined {
     const streams = this.#streamsOf(from);
     if (streams === undefined) return undefined;
-    const { writer } = channel === ELECTION_CHANNEL ? streams.election : streams.replica;
+    const { writer } = channel === ELECTION_CHANNEL ? streams.election : streams.laneOf(channelNameIn(channel));
     writer.attach(stream, encodeWith(writePacket, { ...EMPTY_PACKET, instance: this.instance }));
     this.wake(from, stream.instance);
+    for (const name of this.#node.channels.names) streams.laneOf(name).subscription.wake(stream.instance);
     return () => writer.detach(stream);
   }
 
@@ -107,12 +129,13 @@ export class GrpcLinks implements Subscriber, PeerLinks {
 
   /**
    * Delivers the messages of a packet, up to the first one that is malformed or that `sender` may not send.
+   * @param name the peer channel of its payloads.
    * @returns that problem, which it has reported.
    */
-  receive(from: NodeId, { frames, payloads }: RawPacket, sender: RemoteEnd): GraftError | undefined {
+  receive(from: NodeId, { frames, payloads }: RawPacket, sender: RemoteEnd, name?: string): GraftError | undefined {
     const count = frames.length + payloads.length;
     if (count === 0) return undefined;
-    const { authentication, table } = this.#node;
+    const { authentication, table, channels } = this.#node;
     const malformed = (text: string) =>
       new GraftError('MALFORMED_MESSAGE', `a packet from ${from} is dropped: ${text}`);
     const checkSender = (id: NodeId | undefined): void => {
@@ -129,7 +152,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
         if (senderOf(message) !== from) checkSender(senderOf(message));
         if (!this.#isClosed) this.#context.receive(message);
       }
-      for (const payload of payloads) if (!this.#isClosed) this.#node.receiver?.(from, payload);
+      for (const payload of payloads) if (!this.#isClosed) channels.receiverOf(name)?.(from, payload);
       return undefined;
     } catch (cause) {
       const error = cause instanceof GraftError ? cause : new GraftError('INTERNAL', causeText(cause), { cause });
@@ -196,7 +219,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     await within(systemClock, CLOSE_TIMEOUT_MS, Promise.allSettled(flushing));
     over.abort();
     for (const streams of this.#peers.values()) streams.close('the node has closed');
-    await this.#targets.close();
+    await Promise.all([this.#targets.close(), ...this.#closing]);
   }
 
   #streamsToSend(to: NodeId): PeerStreams | undefined {
@@ -217,6 +240,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     }
     streams.election.subscription.start();
     if (this.#node.receiver !== undefined) streams.replica.subscription.start();
+    for (const name of this.#node.channels.names) streams.laneOf(name).subscription.start();
     return streams;
   }
 

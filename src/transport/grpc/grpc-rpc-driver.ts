@@ -62,6 +62,8 @@ export interface GrpcTransportCounts {
   readonly peers: Readonly<Record<string, PeerCounts>>;
   /** The replication messages to each peer. Absent unless a replica is served. */
   readonly replicas?: Readonly<Record<string, ChannelCounts>>;
+  /** The messages on each named channel to each peer. Absent unless one is open. */
+  readonly channels?: Readonly<Record<string, Readonly<Record<string, ChannelCounts>>>>;
 }
 
 /**
@@ -72,6 +74,8 @@ export interface GrpcTransportCounts {
 export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
   /** {@inheritDoc RpcDriver.format} */
   readonly format = 2;
+  /** {@inheritDoc PeerChannelDriver.namedChannels} */
+  readonly namedChannels = true;
   readonly #node: GrpcNode;
   readonly #grpc: GrpcLike | undefined;
   readonly #rejections = new RejectionCounts<GrpcRejection>();
@@ -114,9 +118,7 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
 
   /** The messages sent and the calls rejected since the driver was created. */
   get counts(): GrpcTransportCounts {
-    const { links, receiver } = this.#node;
-    const replicas = receiver && { replicas: links?.channelCounts ?? {} };
-    return { rejected: this.#rejections.all, peers: links?.peerCounts ?? {}, ...replicas };
+    return { rejected: this.#rejections.all, peers: this.#node.links?.peerCounts ?? {}, ...this.#node.channelCounts };
   }
 
   /**
@@ -154,10 +156,8 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
   }
 
   /** {@inheritDoc PeerChannelDriver.openPeerChannel} A message has at most 1 MiB, and 127 KiB if it goes to an address. */
-  openPeerChannel(receive: PeerReceiver): PeerChannel {
-    const channel = this.#node.openChannel(receive);
-    this.#node.links?.listenToMembers();
-    return channel;
+  openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
+    return this.#node.openChannel(receive, name);
   }
 
   /** {@inheritDoc RpcDriver.setPeers} The nodes in the option `peers` always get broadcasts too. */

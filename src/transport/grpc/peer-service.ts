@@ -14,6 +14,7 @@ import {
   type RemoteEnd,
 } from '../peers/authentication.js';
 import type { ServedNode } from '../peers/local-node.js';
+import { channelNameIn } from '../peers/open-channels.js';
 import type { GrpcLinks, GrpcNode } from './grpc-links.js';
 import type { GrpcServerLike } from './import-grpc.js';
 import {
@@ -144,11 +145,16 @@ export class PeerService {
     return { ...served, request: call.request, caller, links };
   }
 
-  #listen({ request, caller, links }: Admitted, call: StreamingCall): void {
+  #listen({ request, caller, links, context }: Admitted, call: StreamingCall): void {
     const from = this.#senderOf(caller);
     const { channel, instance } = this.#decode('request', request, wire.readListenRequest);
-    if (channel !== ELECTION_CHANNEL && channel !== REPLICA_CHANNEL) {
-      throw this.#reject('malformed', `Channel is ${describe(channel)}: leave it empty, or give "${REPLICA_CHANNEL}"`);
+    const name = channelNameIn(channel);
+    if (name === undefined && channel !== ELECTION_CHANNEL && channel !== REPLICA_CHANNEL) {
+      const advice = `leave it empty, or give "${REPLICA_CHANNEL}" or "channel/NAME"`;
+      throw this.#reject('malformed', `Channel is ${describe(channel)}: ${advice}`);
+    }
+    if (name !== undefined && !this.#node.channels.names.includes(name)) {
+      throw this.#reject('noChannel', `node ${context.id} has not opened the channel ${name}`);
     }
     const detach = links.attach(from, channel, {
       caller,

@@ -7,7 +7,7 @@ import { parseJsonObject } from '../json.js';
 export const SERVICE = 'graft.peer.Peer';
 export type GrpcMethod = 'Listen' | 'Send' | 'Status' | 'StepDown' | 'Admin';
 
-/** The values of `ListenRequest.Channel`. */
+/** The values of `ListenRequest.Channel`, besides those of named channels. */
 export const ELECTION_CHANNEL = '';
 export const REPLICA_CHANNEL = 'replica';
 
@@ -27,6 +27,7 @@ export const GRPC_REJECTIONS = {
   wrongSecret: 'UNAUTHENTICATED',
   noCertificate: 'UNAUTHENTICATED',
   misdirected: 'FAILED_PRECONDITION',
+  noChannel: 'FAILED_PRECONDITION',
   forgedId: 'PERMISSION_DENIED',
   stepDownOff: 'PERMISSION_DENIED',
   adminOff: 'PERMISSION_DENIED',

@@ -5,14 +5,17 @@ import { type RawPacket, readPacket, writeListenRequest } from '../../wire/peer/
 import { readPayload } from '../../wire/protobuf.js';
 import { GRPC } from '../peers/addresses.js';
 import type { RemoteEnd } from '../peers/authentication.js';
+import { channelNameIn } from '../peers/open-channels.js';
 import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
 import type { Peer } from '../peers/peer-table.js';
 import type { GrpcConnection } from './connection.js';
-import { ELECTION_CHANNEL, encodeWith, explainEnd, SERVICE } from './protocol.js';
+import { ELECTION_CHANNEL, encodeWith, explainEnd, rejectionIn, SERVICE } from './protocol.js';
 
 /** A stream is given up after this many ticks of a second without data. Ticks do not count while this process is blocked. */
 const MAX_SILENT_TICKS = 3;
 const RETRIES = { firstMs: 10, maxMs: 1_000, resetAfterMs: 1_000 };
+/** The delay for a peer that has not opened the channel. When it does, it calls this node, which ends the delay. */
+const NOT_OPEN_RETRY_MS = 10_000;
 /** How long the address of a restarted peer gets to answer, since the machine that had it may be gone. */
 const RESTART_TIMEOUT_MS = 500;
 
@@ -25,7 +28,7 @@ export interface Subscriber extends PeerObserver {
   headersTo(id: NodeId): Readonly<Record<string, string>>;
   /** Whether a stream from `id` that has ended should be opened again. */
   isWanted(id: NodeId): boolean;
-  receive(from: NodeId, packet: RawPacket, sender: RemoteEnd): unknown;
+  receive(from: NodeId, packet: RawPacket, sender: RemoteEnd, name: string | undefined): unknown;
 }
 
 /** One call of `Listen`, on a connection of its own. */
@@ -44,6 +47,8 @@ interface ListenAttempt {
 export class Subscription {
   readonly peer: Peer;
   readonly #channel: string;
+  /** Set for a named peer channel. */
+  readonly #name: string | undefined;
   readonly #owner: Subscriber;
   /** Only the election's subscription reports problems, so that each is reported once. */
   readonly #health: PeerHealth | undefined;
@@ -61,6 +66,7 @@ export class Subscription {
   constructor(peer: Peer, channel: string, owner: Subscriber) {
     this.peer = peer;
     this.#channel = channel;
+    this.#name = channelNameIn(channel);
     this.#owner = owner;
     this.#address = peer.address;
     this.#health = channel === ELECTION_CHANNEL ? new PeerHealth(this, owner) : undefined;
@@ -129,19 +135,21 @@ export class Subscription {
     this.#isRunning = true;
     do {
       this.#delay = new AbortController();
-      const ranMs = await this.#listen();
-      const delayMs = this.#retries.next(ranMs);
+      const outcome = await this.#listen();
+      const ranMs = outcome === 'notOpen' ? 0 : outcome;
+      const delayMs = outcome === 'notOpen' ? NOT_OPEN_RETRY_MS : this.#retries.next(ranMs);
       // The end of a stream may be the first sign of a dead process, whose address then refuses the next connection.
       if (!this.#isClosed && ranMs < RETRIES.resetAfterMs) await pause(delayMs, this.#delay.signal);
     } while (!this.#isClosed && this.#owner.isWanted(this.id));
     this.#isRunning = false;
   }
 
-  /** Resolves with how long the stream was established. Never rejects. */
-  async #listen(): Promise<number> {
+  /** Resolves with how long the stream was established, or that the peer has not opened the channel. Never rejects. */
+  async #listen(): Promise<number | 'notOpen'> {
     const { peer } = this;
     const { answers } = peer;
     let attempt: ListenAttempt | undefined;
+    let isNotOpen = false;
     try {
       const started = await this.#dial();
       attempt = started;
@@ -154,6 +162,7 @@ export class Subscription {
           started.silentTicks = 0;
         },
       });
+      isNotOpen = this.#name !== undefined && rejectionIn(end)?.error === 'noChannel';
       const { status, reason } = explainEnd(end);
       this.#health?.rejected(status, reason);
     } catch (cause) {
@@ -164,7 +173,9 @@ export class Subscription {
     attempt?.limit?.end();
     attempt?.connection.destroy();
     if (attempt?.establishedAtMs !== undefined) return performance.now() - attempt.establishedAtMs;
-    if (attempt !== undefined) peer.failed(attempt.address, answers);
+    // Neither this rejection nor the closing of a channel says that the address is wrong.
+    if (isNotOpen) return 'notOpen';
+    if (attempt !== undefined && !this.#isClosed) peer.failed(attempt.address, answers);
     return 0;
   }
 
@@ -210,7 +221,7 @@ export class Subscription {
       this.peer.backoff.reset();
     }
     this.peer.answered(attempt.address);
-    this.#owner.receive(this.id, packet, attempt.connection);
+    this.#owner.receive(this.id, packet, attempt.connection, this.#name);
   }
 }
 

@@ -1,3 +1,4 @@
+import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe } from '../../base/names.js';
@@ -7,39 +8,51 @@ import { destinationText, type PeerObserver } from '../peers/peer-health.js';
 import { type ChannelCounts, ChannelQueue } from '../peers/queues.js';
 import { MAX_STREAM_MS, OutgoingStream, StreamPolicy } from './channel-stream.js';
 import type { PeerConnections, PeerResponse } from './peer-connections.js';
-import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './protocol.js';
+import { CHANNEL_TYPE, channelFrame, channelPathOf, REJECTION_STATUS } from './protocol.js';
 
 /** The delay after a failed request. Without it, each message to a dead peer would attempt a connection. */
 const BACKOFF_MS = 20;
+/** A peer may never open a named channel, so its delay grows. The limit is the wait after the peer has opened it. */
+const NAMED_BACKOFF = { firstMs: BACKOFF_MS, maxMs: 250, resetAfterMs: Number.POSITIVE_INFINITY };
+/** An older release has no route for named channels, and may end the connection with each rejection. */
+const NO_ROUTE_BACKOFF_MS = 1_000;
+const WITHOUT_NAMED_CHANNEL: readonly number[] = [REJECTION_STATUS.noChannel, REJECTION_STATUS.unknownRoute];
 const CLOSE_TIMEOUT_MS = 1_000;
 /** A request of up to this size takes hardly longer than a heartbeat, since a peer responds before it writes. */
 const SHORT_BYTES = 16_384;
 
-interface RequestTimeouts {
+interface ChannelOptions {
+  /** `undefined` for the channel of a replica. */
+  readonly name: string | undefined;
+  /** The timeout of a request. */
   readonly longMs: number;
   /** For short requests. Otherwise a connection that died silently would stall replication for seconds. */
   readonly shortMs: number;
 }
 
 /**
- * Sends a replica's messages to one peer. It shares neither queue nor connection with the election, so no heartbeat
- * waits behind a snapshot. One request is in flight at a time, and the next one batches what was queued meanwhile.
- * Short messages join the request in flight, if that is a stream.
+ * Sends the messages of one peer channel to one peer. It shares neither queue nor connection with the election or another
+ * channel, so no heartbeat waits behind a snapshot. One request is in flight at a time, and the next one batches what was
+ * queued meanwhile. Short messages join the request in flight, if that is a stream.
  */
 export class ChannelLink {
   readonly #connections: PeerConnections;
-  readonly #timeouts: RequestTimeouts;
+  readonly #options: ChannelOptions;
   readonly #observer: PeerObserver;
   readonly #queue = new ChannelQueue(channelFrame);
   readonly #reportedStatuses = new Set<number>();
   readonly #policy = new StreamPolicy();
+  readonly #closing = new AbortController();
+  /** Set while requests fail. */
+  #backoff: BackOff | undefined;
+  #lastStatus: number | undefined;
   #stream: OutgoingStream | undefined;
   #draining: Promise<void> | undefined;
   #failed = 0;
 
-  constructor(connections: PeerConnections, timeouts: RequestTimeouts, observer: PeerObserver) {
+  constructor(connections: PeerConnections, options: ChannelOptions, observer: PeerObserver) {
     this.#connections = connections;
-    this.#timeouts = timeouts;
+    this.#options = options;
     this.#observer = observer;
   }
 
@@ -56,6 +69,7 @@ export class ChannelLink {
 
   /** Waits briefly for the queue to drain, then ends the connection. */
   async close(): Promise<void> {
+    this.#closing.abort();
     if (this.#draining !== undefined) await within(systemClock, CLOSE_TIMEOUT_MS, this.#draining);
     this.#queue.clear();
     await this.#connections.destroy();
@@ -68,42 +82,57 @@ export class ChannelLink {
       this.#failed += 1;
       // The queued entries follow those that were lost, so the peer would reject them.
       this.#queue.clear();
-      await pause(BACKOFF_MS);
+      await pause(this.#nextDelayMs(), this.#closing.signal);
     }
     this.#draining = undefined;
   }
 
+  #nextDelayMs(): number {
+    if (this.#options.name === undefined) return BACKOFF_MS;
+    if (this.#lastStatus === REJECTION_STATUS.unknownRoute) return NO_ROUTE_BACKOFF_MS;
+    this.#backoff ??= new BackOff(NAMED_BACKOFF);
+    return this.#backoff.next(0);
+  }
+
   /** Resolves with whether the peer accepted the body. Never rejects: outages are reported by the election's link. */
   async #post(body: Buffer): Promise<boolean> {
-    const timeoutMs = body.length <= SHORT_BYTES ? this.#timeouts.shortMs : this.#timeouts.longMs;
+    const timeoutMs = body.length <= SHORT_BYTES ? this.#options.shortMs : this.#options.longMs;
     const response = await this.#request(body, timeoutMs);
     this.#policy.afterWholeBody(response);
     if (response === undefined || response.statusCode === REJECTION_STATUS.notServing) return false;
     if (response.statusCode < 300) return true;
-    this.#reportRejection(response, body.length);
+    const isNotOpen = this.#options.name !== undefined && response.statusCode === REJECTION_STATUS.noChannel;
+    if (!isNotOpen) this.#reportRejection(response, body.length);
     return false;
   }
 
   /** As {@link #post}, but reports no rejection: a gateway may refuse only streams, and whole bodies come next. */
   async #postStream(stream: OutgoingStream): Promise<boolean> {
     this.#stream = stream;
-    const response = await this.#request(stream, Math.min(MAX_TIMER_MS, this.#timeouts.shortMs + MAX_STREAM_MS));
+    const response = await this.#request(stream, Math.min(MAX_TIMER_MS, this.#options.shortMs + MAX_STREAM_MS));
     this.#stream = undefined;
     stream.end();
     this.#policy.afterStream(response, performance.now());
     return response !== undefined && response.statusCode < 300;
   }
 
-  #request(body: Buffer | OutgoingStream, timeoutMs: number): Promise<PeerResponse | undefined> {
-    const request = { path: CHANNEL_PATH, content: { type: CHANNEL_TYPE, body } };
-    return this.#connections.request(request, timeoutMs).catch(() => undefined);
+  async #request(body: Buffer | OutgoingStream, timeoutMs: number): Promise<PeerResponse | undefined> {
+    const { name } = this.#options;
+    const expectedStatuses = name === undefined ? undefined : WITHOUT_NAMED_CHANNEL;
+    const request = { path: channelPathOf(name), content: { type: CHANNEL_TYPE, body }, expectedStatuses };
+    const response = await this.#connections.request(request, timeoutMs).catch(() => undefined);
+    this.#lastStatus = response?.statusCode;
+    if (response !== undefined && response.statusCode < 300) this.#backoff = undefined;
+    return response;
   }
 
   /** Reports each status only once, since a gateway that rejects only long bodies alternates with successes. */
   #reportRejection({ statusCode, text }: PeerResponse, bytes: number): void {
     if (this.#reportedStatuses.has(statusCode)) return;
     this.#reportedStatuses.add(statusCode);
-    const what = `${destinationText(this.#connections)} has refused ${bytes} bytes of this replica`;
+    const { name } = this.#options;
+    const source = name === undefined ? 'of this replica' : `on the channel ${name}`;
+    const what = `${destinationText(this.#connections)} has refused ${bytes} bytes ${source}`;
     this.#observer.report(new GraftError('DRIVER_FAILED', `${what}: status ${statusCode}, ${describe(text.trim())}`));
   }
 }

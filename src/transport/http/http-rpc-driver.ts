@@ -1,4 +1,4 @@
-// Sending:   HttpRpcDriver -> HttpSender -> PeerLink (election) or ChannelLink (replica) -> PeerConnections
+// Sending:   HttpRpcDriver -> HttpSender -> PeerLink (election) or ChannelLink (peer channels) -> PeerConnections
 // Receiving: its own server, or the user's -> RequestHandler -> the node
 import type { Message } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
@@ -26,6 +26,8 @@ export interface HttpTransportCounts {
   readonly peers: Readonly<Record<string, PeerCounts>>;
   /** The replication messages to each peer. Absent unless a replica is served. */
   readonly replicas?: Readonly<Record<string, ChannelCounts>>;
+  /** The messages on each named channel to each peer. Absent unless one is open. */
+  readonly channels?: Readonly<Record<string, Readonly<Record<string, ChannelCounts>>>>;
 }
 
 /**
@@ -36,6 +38,8 @@ export interface HttpTransportCounts {
 export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
   /** {@inheritDoc RpcDriver.format} */
   readonly format = 2;
+  /** {@inheritDoc PeerChannelDriver.namedChannels} */
+  readonly namedChannels = true;
   readonly #node: HttpNode;
   readonly #rejections = new RejectionCounts<Rejection>();
   readonly #requests: RequestHandler;
@@ -59,8 +63,7 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
 
   /** The messages sent and the requests rejected since the driver was created. */
   get counts(): HttpTransportCounts {
-    const counts = { rejected: this.#rejections.all, peers: this.#node.links?.peerCounts ?? {} };
-    return this.#node.receiver === undefined ? counts : { ...counts, replicas: this.#node.links?.channelCounts ?? {} };
+    return { rejected: this.#rejections.all, peers: this.#node.links?.peerCounts ?? {}, ...this.#node.channelCounts };
   }
 
   /**
@@ -108,8 +111,8 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
   }
 
   /** {@inheritDoc PeerChannelDriver.openPeerChannel} A message has at most 1 MiB. */
-  openPeerChannel(receive: PeerReceiver): PeerChannel {
-    return this.#node.openChannel(receive);
+  openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
+    return this.#node.openChannel(receive, name);
   }
 
   warmUp(message: Message): void {

@@ -27,9 +27,10 @@ export class HttpSender implements PeerObserver, PeerLinks {
   readonly #deps: SenderDeps;
   readonly #table: PeerTable;
   readonly #links = new Map<NodeId, PeerLink>();
-  readonly #channelLinks = new Map<NodeId, ChannelLink>();
+  /** By the name of the channel, and then by peer. */
+  readonly #channelLinks = new Map<string | undefined, Map<NodeId, ChannelLink>>();
   readonly #targets: JoinTargets;
-  /** The links to forgotten peers, until they have closed. */
+  /** The links to forgotten peers and of closed channels, until they have closed. */
   readonly #closing = new Set<Promise<unknown>>();
   #keepAliveTimer: TimeLimit | undefined;
   #isClosed = false;
@@ -47,8 +48,8 @@ export class HttpSender implements PeerObserver, PeerLinks {
     return Object.fromEntries(others.map(([id, link]) => [id, link.counts]));
   }
 
-  get channelCounts(): Readonly<Record<string, ChannelCounts>> {
-    return Object.fromEntries([...this.#channelLinks].map(([id, link]) => [id, link.counts]));
+  channelCounts(name?: string): Readonly<Record<string, ChannelCounts>> {
+    return Object.fromEntries([...(this.#channelLinks.get(name) ?? [])].map(([id, link]) => [id, link.counts]));
   }
 
   broadcast(message: EncodedMessage): void {
@@ -61,8 +62,8 @@ export class HttpSender implements PeerObserver, PeerLinks {
     else link.send(message);
   }
 
-  sendOnChannel(to: NodeId, payload: Uint8Array): void {
-    const link = this.#channelLinkTo(to);
+  sendOnChannel(to: NodeId, payload: Uint8Array, name: string | undefined): void {
+    const link = this.#channelLinkTo(to, name);
     if (link === undefined) this.#table.reportUnknown(to);
     else link.send(payload);
   }
@@ -71,12 +72,16 @@ export class HttpSender implements PeerObserver, PeerLinks {
     this.#targets.send(address, channelFrame(payload));
   }
 
+  closeChannel(name: string): Promise<void> {
+    const links = [...(this.#channelLinks.get(name)?.values() ?? [])];
+    this.#channelLinks.delete(name);
+    return this.#retire(links);
+  }
+
   forget(id: NodeId): void {
-    const closed = Promise.all([this.#links.get(id)?.close(), this.#channelLinks.get(id)?.close()]);
-    this.#links.delete(id);
-    this.#channelLinks.delete(id);
-    this.#closing.add(closed);
-    void closed.then(() => this.#closing.delete(closed));
+    const tables = [this.#links, ...this.#channelLinks.values()];
+    void this.#retire(tables.flatMap((links) => links.get(id) ?? []));
+    for (const links of tables) links.delete(id);
   }
 
   report(error: GraftError): void {
@@ -95,9 +100,17 @@ export class HttpSender implements PeerObserver, PeerLinks {
     this.#isClosed = true;
     this.#table.links = undefined;
     this.#keepAliveTimer?.end();
-    for (const id of [...this.#links.keys(), ...this.#channelLinks.keys()]) this.#table.use(id)?.backoff.close();
-    const links = [...this.#links.values(), ...this.#channelLinks.values(), this.#targets];
+    const tables = [this.#links, ...this.#channelLinks.values()];
+    for (const id of tables.flatMap((links) => [...links.keys()])) this.#table.use(id)?.backoff.close();
+    const links = [...tables.flatMap((each) => [...each.values()]), this.#targets];
     await Promise.all([...links.map((link) => link.close()), ...this.#closing]);
+  }
+
+  async #retire(links: readonly (PeerLink | ChannelLink)[]): Promise<void> {
+    const closed = Promise.all(links.map((link) => link.close()));
+    this.#closing.add(closed);
+    await closed;
+    this.#closing.delete(closed);
   }
 
   #linkTo(id: NodeId): PeerLink | undefined {
@@ -109,14 +122,15 @@ export class HttpSender implements PeerObserver, PeerLinks {
     return link;
   }
 
-  #channelLinkTo(id: NodeId): ChannelLink | undefined {
+  #channelLinkTo(id: NodeId, name: string | undefined): ChannelLink | undefined {
     const peer = this.#table.use(id);
-    let link = this.#channelLinks.get(id);
+    const links = this.#channelLinks.get(name) ?? new Map<NodeId, ChannelLink>();
+    let link = links.get(id);
     if (link !== undefined || peer === undefined) return link;
     const longMs = longTimeoutMs(this.#deps);
     const shortMs = Math.min(longMs, this.#deps.requestTimeoutMs * TIMEOUTS_UNTIL_ABORT);
-    link = new ChannelLink(new PeerConnections(peer, 1, this.#deps), { longMs, shortMs }, this);
-    this.#channelLinks.set(id, link);
+    link = new ChannelLink(new PeerConnections(peer, 1, this.#deps), { name, longMs, shortMs }, this);
+    this.#channelLinks.set(name, links.set(id, link));
     return link;
   }
 

@@ -31,6 +31,8 @@ export interface PeerRequest {
   readonly path: string;
   /** Absent for a GET. */
   readonly content?: { readonly type: string; readonly body: Uint8Array | string | AsyncIterable<Uint8Array> };
+  /** Rejections that say nothing about whether the peer's address is right. */
+  readonly expectedStatuses?: readonly number[] | undefined;
 }
 
 export interface PeerResponse {
@@ -91,7 +93,7 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
    * It uses `dispatch`, undici's lowest layer. The promises, streams and signals above that would cost a sixth of the
    * time of a message on loopback, and a leadership transfer needs five messages.
    */
-  request({ path: route, content }: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
+  request({ path: route, content, expectedStatuses }: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
     const { peer } = this;
     const { answers = 0 } = peer;
     const { address, base, pool } = this.#currentEndpoint();
@@ -124,7 +126,7 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
         onResponseEnd() {
           timer.end();
           if (statusCode < 300 || OWN_REJECTIONS.has(statusCode)) peer.answered?.(address);
-          else peer.failed?.(address, answers);
+          else if (!expectedStatuses?.includes(statusCode)) peer.failed?.(address, answers);
           resolve({ statusCode, stream, text: Buffer.concat(chunks).toString('utf8') });
         },
         onResponseError(_controller, error) {

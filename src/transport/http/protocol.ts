@@ -1,5 +1,6 @@
 // What both ends of the HTTP driver agree on: routes, rejections, and the framing of replica messages.
 import type { MessageKind } from '../../base/messages.js';
+import { channelNameIn, wireNameOf } from '../peers/open-channels.js';
 import { MAX_CHANNEL_FRAMES } from '../peers/queues.js';
 
 /** Our own requests need less. Node's default of 16 KiB would let any client use twice the memory. */
@@ -23,9 +24,11 @@ const MESSAGE_ROUTES = {
 export interface Route {
   readonly method: 'GET' | 'POST';
   readonly use: MessageKind | 'replica' | 'id' | 'status' | 'stepDown' | 'admin';
+  /** With `replica`: the name of the peer channel, if it has one. */
+  readonly channel?: string;
 }
 
-/** By the part of the path that follows the prefix. */
+/** The fixed routes, by the part of the path that follows the prefix. */
 export const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ...(Object.keys(MESSAGE_ROUTES) as MessageKind[])
     .filter((kind) => kind !== 'presence')
@@ -37,9 +40,20 @@ export const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['admin', { method: 'POST', use: 'admin' }],
 ]);
 
+/** @param path the part of the path that follows the prefix and its slash. */
+export function routeAt(path: string): Route | undefined {
+  const channel = channelNameIn(path);
+  return channel === undefined ? ROUTES.get(path) : { method: 'POST', use: 'replica', channel };
+}
+
 /** Every node serves this, and it changes nothing, so it is used as a probe. */
 export const ID_PATH = '/id';
 export const CHANNEL_PATH = '/replica';
+
+/** Each name has a route of its own. An older release would ignore a header, and give the payloads to its replica. */
+export function channelPathOf(name: string | undefined): string {
+  return name === undefined ? CHANNEL_PATH : `/${wireNameOf(name)}`;
+}
 
 export function pathOf(kind: MessageKind): string {
   return `/${MESSAGE_ROUTES[kind]}`;
@@ -57,6 +71,8 @@ export const REJECTION_STATUS = {
   noCertificate: 401,
   unknownRoute: 404,
   wrongMethod: 405,
+  /** The node has not opened the named channel. */
+  noChannel: 409,
   /** The request is for another cluster or another node. */
   misdirected: 421,
   /** The request is in the name of an unknown node, or of one that the sender is not. */

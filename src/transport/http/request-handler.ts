@@ -27,8 +27,8 @@ import {
   PROTOBUF_TYPE,
   REJECTION_STATUS,
   type Rejection,
-  ROUTES,
   type Route,
+  routeAt,
   STREAM_HEADER,
   STREAM_OFFER,
 } from './protocol.js';
@@ -93,10 +93,8 @@ export class RequestHandler {
     if ('rejection' in route) return this.#reject(response, route);
     const from = request.headers[FROM_HEADER];
 
-    // Without a limit, one connection could leave any number of requests waiting for a body or a step-down. Replication
-    // is counted separately, so that long bodies on a slow link never crowd out a heartbeat. Nor do slow
-    // administrative requests crowd out a status request.
-    const key = `${route.use === 'replica' || route.use === 'admin' ? route.use : 'election'} ${from ?? ''}`;
+    // Without a limit, one connection could leave any number of requests waiting for a body or a step-down.
+    const key = `${this.#quotaOf(route)} ${from ?? ''}`;
     const inFlight = this.#inFlight.get(key) ?? 0;
     if (inFlight >= MAX_IN_FLIGHT_PER_SENDER) {
       const message = `${inFlight} requests of this sender are in flight`;
@@ -113,6 +111,15 @@ export class RequestHandler {
     }
   }
 
+  /**
+   * Each peer channel is counted separately, so that long bodies on a slow link never crowd out a heartbeat. Nor do slow
+   * administrative requests crowd out a status request. Names that are not open share a count, since the sender picks them.
+   */
+  #quotaOf({ use, channel }: Route): string {
+    if (channel !== undefined) return this.#node.channels.names.includes(channel) ? `channel ${channel}` : 'closed';
+    return use === 'replica' || use === 'admin' ? use : 'election';
+  }
+
   /** Checks everything that the headers tell: credentials, route, receiver, sender and origin. */
   #admit(name: string, request: IncomingMessage, { context }: ServedNode): Route | HttpRejection {
     const { authentication, table } = this.#node;
@@ -122,7 +129,7 @@ export class RequestHandler {
       const headers = rejection === 'wrongSecret' ? { 'www-authenticate': 'Bearer' } : {};
       return { rejection, message: NOT_AUTHENTICATED[rejection], headers };
     }
-    const route = ROUTES.get(name);
+    const route = routeAt(name);
     if (route === undefined) {
       return {
         rejection: 'unknownRoute',
@@ -151,8 +158,8 @@ export class RequestHandler {
     return origin !== undefined && origin !== (address ?? peers.get(id))?.origin;
   }
 
-  #serve({ use }: Route, exchange: Exchange): Promise<Outcome> | undefined {
-    if (use === 'replica') return this.#receiveFrames(exchange);
+  #serve({ use, channel }: Route, exchange: Exchange): Promise<Outcome> | undefined {
+    if (use === 'replica') return this.#receiveFrames(channel, exchange);
     if (use === 'stepDown') return this.#stepDown(exchange);
     if (use === 'admin') return this.#administer(exchange);
     if (use !== 'id' && use !== 'status') return this.#receiveMessage(use, exchange);
@@ -186,17 +193,20 @@ export class RequestHandler {
   }
 
   /** `#admit` has checked the sender's right to the id in the header. */
-  async #receiveFrames({ context, request, response }: Exchange): Promise<Outcome> {
+  async #receiveFrames(channel: string | undefined, { context, request, response }: Exchange): Promise<Outcome> {
     const from = request.headers[FROM_HEADER];
     if (!isNodeId(from)) return forgedId(from);
     const isStream = request.headers[STREAM_HEADER] !== undefined;
     const stream = new FrameSplitter();
     const body = await (isStream
-      ? this.#readBody(request, MAX_STREAM_BYTES, (part) => this.#deliverStreamed(from, stream.push(part)))
+      ? this.#readBody(request, MAX_STREAM_BYTES, (part) => this.#deliverStreamed(channel, from, stream.push(part)))
       : this.#readBody(request, MAX_CHANNEL_BODY));
     if ('rejection' in body) return body;
-    const { served, receiver } = this.#node;
-    if (served === undefined) return NOT_SERVING;
+    if (this.#node.served === undefined) return NOT_SERVING;
+    const receiver = this.#node.channels.receiverOf(channel);
+    if (receiver === undefined && channel !== undefined) {
+      return { rejection: 'noChannel', message: `node ${context.id} has not opened the channel ${channel}` };
+    }
     if (receiver === undefined) return { rejection: 'unknownRoute', message: `node ${context.id} is not a replica` };
     const payloads = channelPayloads(body);
     if (payloads === undefined || !stream.isComplete) {
@@ -209,14 +219,14 @@ export class RequestHandler {
     // A stream has no length, unless a gateway has buffered it. Streaming through that gateway would only delay messages.
     const wasBuffered = isStream && request.headers['content-length'] !== undefined;
     accept(response, wasBuffered ? {} : { [STREAM_HEADER]: STREAM_OFFER });
-    for (const payload of payloads) receiver(from, payload);
+    for (const payload of payloads) this.#node.channels.receiverOf(channel)?.(from, payload);
     return undefined;
   }
 
-  #deliverStreamed(from: NodeId, payloads: readonly Uint8Array[]): void {
-    const { served, receiver } = this.#node;
+  #deliverStreamed(channel: string | undefined, from: NodeId, payloads: readonly Uint8Array[]): void {
+    const { served, channels } = this.#node;
     try {
-      if (served !== undefined) for (const payload of payloads) receiver?.(from, payload);
+      if (served !== undefined) for (const payload of payloads) channels.receiverOf(channel)?.(from, payload);
     } catch (cause) {
       // The caller is a listener of the request, and an exception there would end the process.
       served?.context.report(new GraftError('INTERNAL', `a request was not served: ${causeText(cause)}`, { cause }));

@@ -110,7 +110,8 @@ export interface HttpRejection extends Denial<RequestRejection> {
 
 /** Also closes the connection, since the body may be unread. */
 export function rejectRequest(response: ServerResponse, { rejection, message, headers }: HttpRejection): void {
-  response.shouldKeepAlive = false;
+  // That sender is authenticated, its body has been read, and it will retry. A handshake each time would be wasted.
+  if (rejection !== 'noChannel') response.shouldKeepAlive = false;
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
   answerJson(response, { error: rejection, message }, REJECTION_STATUS[rejection]);
 }

@@ -29,10 +29,12 @@ interface ListenerOptions {
 /** The listening socket of a driver that is not mounted into another server, and its connections. */
 export class PeerListener {
   readonly #server: Server;
+  readonly #peerCount: number;
   readonly #sockets = new Set<Socket>();
 
-  private constructor(server: Server) {
+  private constructor(server: Server, peerCount: number) {
     this.#server = server;
+    this.#peerCount = peerCount;
     server.on('connection', (socket) => this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))));
   }
 
@@ -46,8 +48,8 @@ export class PeerListener {
     const { host, port } = listenAt(settings, address);
     try {
       const server = createServer(tls && { ...tls.pem, ...MUTUAL_TLS });
-      const listener = new PeerListener(server);
-      server.maxConnections = CONNECTIONS_FOR_OPERATORS + CONNECTIONS_PER_PEER * peerCount;
+      const listener = new PeerListener(server, peerCount);
+      listener.allowChannels(0);
       await new Promise<void>((resolve, reject) => {
         server.once('error', reject).listen({ host, port }, resolve);
       });
@@ -59,6 +61,11 @@ export class PeerListener {
       const why = causeText(cause);
       throw new GraftError('DRIVER_FAILED', `cannot serve at ${host}:${port}: ${why}${adviceFor(cause)}`, { cause });
     }
+  }
+
+  /** Sets the limit of connections. Each named channel adds one for every peer. */
+  allowChannels(count: number): void {
+    this.#server.maxConnections = CONNECTIONS_FOR_OPERATORS + (CONNECTIONS_PER_PEER + count) * this.#peerCount;
   }
 
   /** Uses another certificate for new connections. Those that are open stay. */

@@ -2,6 +2,7 @@
 //
 //   options, addresses, credentials   what the user has given
 //   listener, authentication          incoming connections
+//   open-channels                     who receives the payloads
 //   peer-table, join-targets          where the others are
 //   queues, peer-health, handshake-backoff   the links to them
 import type { Server } from 'node:net';
@@ -16,9 +17,10 @@ import { peersAdvice } from './addresses.js';
 import { PeerAuthentication } from './authentication.js';
 import { type CredentialOptions, Credentials, CredentialWatch } from './credentials.js';
 import { PeerListener } from './listener.js';
+import { OpenChannels } from './open-channels.js';
 import type { PeerSettings } from './options.js';
 import { PeerTable } from './peer-table.js';
-import { MAX_CHANNEL_PAYLOAD } from './queues.js';
+import { type ChannelCounts, MAX_CHANNEL_PAYLOAD } from './queues.js';
 
 /** The server of a replica has room for the largest cluster, and for as many nodes that are joining or leaving. */
 const MAX_REPLICA_PEERS = 64;
@@ -31,9 +33,15 @@ export interface PreparedTransport<Links> {
   readonly connect: () => Links;
 }
 
+type CountsByPeer = Readonly<Record<string, ChannelCounts>>;
+
 /** A transport's links to the peers, while it serves a node. */
 interface OpenLinks {
-  sendOnChannel(to: NodeId, payload: Uint8Array): void;
+  sendOnChannel(to: NodeId, payload: Uint8Array, name: string | undefined): void;
+  channelCounts(name?: string): CountsByPeer;
+  channelOpened?(): void;
+  /** Flushes what was sent on a named channel, and ends its connections. Never rejects. */
+  closeChannel(name: string): Promise<void>;
   credentialsRenewed?(): void;
   /** Flushes what was sent. Never rejects. */
   close(): Promise<void>;
@@ -50,8 +58,8 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
   readonly credentials: Credentials;
   readonly authentication: PeerAuthentication;
   readonly table: PeerTable;
+  readonly channels: OpenChannels;
   readonly #closed = new AbortController();
-  #receiver: PeerReceiver | undefined;
   #served: ServedNode | undefined;
   #links: Links | undefined;
   #listener: PeerListener | undefined;
@@ -64,6 +72,7 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
     this.credentials = new Credentials(options);
     this.authentication = new PeerAuthentication(settings, this.credentials);
     this.table = new PeerTable(settings);
+    this.channels = new OpenChannels(settings.protocol.driver);
   }
 
   /** Set from the end of `init` to the start of `close`. Receiving stops with it, even for requests in flight. */
@@ -78,7 +87,20 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
 
   /** Set while the node belongs to a replica. */
   get receiver(): PeerReceiver | undefined {
-    return this.#receiver;
+    return this.channels.receiverOf(undefined);
+  }
+
+  /** The fields of a driver's counts that tell of its open peer channels. */
+  get channelCounts(): {
+    readonly replicas?: CountsByPeer;
+    readonly channels?: Readonly<Record<string, CountsByPeer>>;
+  } {
+    const countsOf = (name?: string) => this.#links?.channelCounts(name) ?? {};
+    const named = this.channels.names.map((name) => [name, countsOf(name)] as const);
+    return {
+      ...(this.receiver && { replicas: countsOf() }),
+      ...(named.length > 0 && { channels: Object.fromEntries(named) }),
+    };
   }
 
   /** Implements `RpcDriver.init`. After a rejection it may be called again. */
@@ -102,22 +124,26 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
   }
 
   /** Implements `PeerChannelDriver.openPeerChannel`. */
-  openChannel(receive: PeerReceiver): PeerChannel {
-    if (this.#receiver !== undefined) {
-      const text = `this ${this.settings.protocol.driver} serves a replica: give each replica its own driver`;
-      throw new GraftError('DRIVER_IN_USE', text);
-    }
-    this.#receiver = receive;
-    return {
+  openChannel(receive: PeerReceiver, name: string | undefined): PeerChannel {
+    this.channels.open(name, receive);
+    this.#listener?.allowChannels(this.channels.names.length);
+    this.#links?.channelOpened?.();
+    let closing: Promise<void> | undefined;
+    const channel: PeerChannel = {
       longestPayload: MAX_CHANNEL_PAYLOAD,
       send: (to, payload) => {
-        if (this.#receiver === receive) this.#links?.sendOnChannel(to, payload);
+        if (closing === undefined) this.#links?.sendOnChannel(to, payload, name);
       },
+      close: () => {
+        closing ??= this.#closeChannel(name);
+        return closing;
+      },
+    };
+    if (name !== undefined) return channel;
+    return {
+      ...channel,
       sendToAddress: (address, payload) => {
-        if (this.#receiver === receive) this.table.sendToAddress(address, payload);
-      },
-      close: async () => {
-        if (this.#receiver === receive) this.#receiver = undefined;
+        if (closing === undefined) this.table.sendToAddress(address, payload);
       },
     };
   }
@@ -157,6 +183,7 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
       if (credentials.current.tls !== undefined) listener?.renew(credentials.current.tls);
       this.#links?.credentialsRenewed?.();
     };
+    listener?.allowChannels(this.channels.names.length);
     this.#listener = listener;
     this.#served = { context, admin: new AdminServer(context, settings) };
     this.#links = connect();
@@ -181,6 +208,11 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
       throw new GraftError('INVALID_OPTION', text);
     }
     return address;
+  }
+
+  async #closeChannel(name: string | undefined): Promise<void> {
+    this.channels.close(name);
+    if (name !== undefined) await this.#links?.closeChannel(name);
   }
 
   async #close(): Promise<void> {

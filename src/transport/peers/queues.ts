@@ -1,4 +1,4 @@
-// The bounded queues of a node's messages to one peer: one for the election, and one for a replica.
+// The bounded queues of a node's messages to one peer: one for the election, and one for each peer channel.
 import type { MessageKind } from '../../base/messages.js';
 
 /** The counts of one peer, for the node's status. */
@@ -14,7 +14,7 @@ export interface PeerCounts {
   readonly queued: number;
 }
 
-/** The traffic from a replica to one peer. */
+/** The traffic on one peer channel to one peer. */
 export interface ChannelCounts {
   /** Requests that the peer rejected, or that timed out. */
   readonly failed: number;

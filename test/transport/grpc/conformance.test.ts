@@ -19,7 +19,7 @@ import { RawClient, userServer } from './grpc-js.js';
 
 const capabilities = {
   ...{ ordered: true, unrepeated: true, injectable: true },
-  ...{ changingPeers: true, peerChannels: true, administration: true },
+  ...{ changingPeers: true, peerChannels: true, namedChannels: true, administration: true },
 } as const;
 
 /** The drivers of each cluster, by id. */

@@ -29,6 +29,7 @@ const capabilities = {
   injectable: true,
   changingPeers: true,
   peerChannels: true,
+  namedChannels: true,
   administration: true,
 } as const;
 /** Long enough for a busy machine. */

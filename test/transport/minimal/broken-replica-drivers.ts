@@ -83,15 +83,33 @@ export class AcceptsEveryCluster extends DirectDriver {
 }
 
 export class OpensTwoChannels extends DirectDriver {
-  override openPeerChannel(receive: PeerReceiver): PeerChannel {
-    this.receiver = undefined;
-    return super.openPeerChannel(receive);
+  override openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
+    this.receivers.clear();
+    return super.openPeerChannel(receive, name);
   }
 }
 
 export class NeverClosesItsChannel extends DirectDriver {
   override openPeerChannel(receive: PeerReceiver): PeerChannel {
     return { ...super.openPeerChannel(receive), close: async () => undefined };
+  }
+}
+
+export class MixesUpNames extends DirectDriver {
+  override accept(envelope: Envelope): void {
+    for (const kind of this.receivers.keys()) super.accept({ ...envelope, kind });
+  }
+}
+
+export class FallsBackToTheUnnamedChannel extends DirectDriver {
+  override accept(envelope: Envelope): void {
+    super.accept(this.receivers.has(envelope.kind) ? envelope : { ...envelope, kind: 'replication' });
+  }
+}
+
+export class ClosesAllNames extends DirectDriver {
+  override openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
+    return { ...super.openPeerChannel(receive, name), close: async () => this.receivers.clear() };
   }
 }
 

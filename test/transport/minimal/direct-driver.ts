@@ -30,17 +30,18 @@ export interface Envelope {
   readonly replyTo: string;
   /** Undefined for whichever node is at the address. */
   readonly to: NodeId | undefined;
-  readonly kind: 'election' | 'replication';
+  readonly kind: 'election' | 'replication' | `channel ${string}`;
   readonly bytes: Uint8Array;
 }
 
 export class DirectDriver implements RpcDriver, PeerChannelDriver {
   readonly format = 2;
+  readonly namedChannels = true;
   readonly address: string;
   context: DriverContext | undefined;
   control: ControlServer | undefined;
   protected readonly switchboard: Switchboard;
-  protected receiver: PeerReceiver | undefined;
+  protected readonly receivers = new Map<Envelope['kind'], PeerReceiver>();
   readonly #permissions: ControlPermissions;
   #peers: readonly DriverPeer[] = [];
   /** The address from which each node has last sent. */
@@ -75,16 +76,17 @@ export class DirectDriver implements RpcDriver, PeerChannelDriver {
     this.sendTo(to, 'election', encodeFrame(message));
   }
 
-  openPeerChannel(receive: PeerReceiver): PeerChannel {
-    if (this.receiver !== undefined) throw new GraftError('DRIVER_IN_USE', 'give each replica its own driver');
-    this.receiver = receive;
+  openPeerChannel(receive: PeerReceiver, name?: string): PeerChannel {
+    const kind = name === undefined ? 'replication' : (`channel ${name}` as const);
+    if (this.receivers.has(kind)) throw new GraftError('DRIVER_IN_USE', 'give each replica its own driver');
+    this.receivers.set(kind, receive);
     return {
       send: (to, payload) => {
-        if (this.receiver === receive) this.sendTo(to, 'replication', payload);
+        if (this.receivers.get(kind) === receive) this.sendTo(to, kind, payload);
       },
-      sendToAddress: (address, payload) => this.post(address, undefined, 'replication', payload),
+      sendToAddress: (address, payload) => this.post(address, undefined, kind, payload),
       close: async () => {
-        if (this.receiver === receive) this.receiver = undefined;
+        if (this.receivers.get(kind) === receive) this.receivers.delete(kind);
       },
     };
   }
@@ -100,7 +102,7 @@ export class DirectDriver implements RpcDriver, PeerChannelDriver {
     if (context?.cluster !== cluster || (to ?? context.id) !== context.id) return;
     this.#lastSeen.set(from, replyTo);
     if (kind === 'election') context.receive(decodeFrame(bytes));
-    else this.receiver?.(from, bytes);
+    else this.receivers.get(kind)?.(from, bytes);
   }
 
   /** Addresses are hints, so it tries all of them. A node ignores what is meant for another. */

@@ -105,6 +105,15 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     );
   });
 
+  it("ignores a host's subjects where they match the wildcards of a cluster with a longer name", () => {
+    for (const cluster of ['orders.a', 'orders.a.host']) {
+      const subjects = new ClusterSubjects(parseClusterName(cluster), { interop: false });
+      for (const subject of ['graft.orders.a.host.beats', 'graft.orders.a.host.groups']) {
+        expect([subjects.useOf(subject), subjects.covers(subject)]).toEqual([undefined, false]);
+      }
+    }
+  });
+
   it('listens only to the three subjects of nats-io/graft in interop mode, and asks for answers as it does', () => {
     const subjects = new ClusterSubjects(parseClusterName('orders'), { interop: true });
     const a = parseNodeId('a');
