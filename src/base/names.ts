@@ -9,6 +9,9 @@ export type NodeId = string & { readonly [nodeIdBrand]: true };
 export type ClusterName = string & { readonly [clusterNameBrand]: true };
 declare const clusterNameBrand: unique symbol;
 
+/** Identifies a group among those of a host: a safe integer. 0 is the catalogue. */
+export type GroupNumber = number;
+
 /** Maximum length of an id or a cluster name, in characters. */
 export const MAX_NAME_LENGTH = 128;
 

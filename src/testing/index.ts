@@ -12,6 +12,7 @@ export type { Rng } from '../base/random.js';
 export { type Clock, systemClock, type Timer } from '../runtime/clock.js';
 export { NodeClock, type NodeClockOptions } from './clock/node-clock.js';
 export { SimulatedClock, type SimulatedClockOptions } from './clock/simulated-clock.js';
+export { SimulatedHostStorage, type SimulatedHostStorageOptions } from './disk/simulated-host-storage.js';
 export type { DriverCapabilities, SuiteLimits, SuiteNetwork } from './driver-suite/bench.js';
 export { type DriverSuiteOptions, describeRpcDriver, type SuiteRunner } from './driver-suite/suite.js';
 export { type Breach, InvariantViolation } from './engine/monitor.js';

@@ -13,13 +13,13 @@ import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
 import { type EntryRange, entriesIn } from './entry-places.js';
 import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
 import { decodeWrite } from './records.js';
-import { SegmentedLog } from './segmented-log.js';
+import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.js';
 import { readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';
 
 /** The nominal file that a directory's lock is named after. */
 export const LOCKED_NAME = 'log';
-const DEFAULT_SEGMENT_BYTES = 4 * 1_048_576;
+export const DEFAULT_SEGMENT_BYTES = 4 * 1_048_576;
 
 /** Options of {@link DirectoryLogStorage}. */
 export interface DirectoryLogStorageOptions {
@@ -45,41 +45,47 @@ export class DirectoryLogStorage implements LogStorage {
 
   /** @throws GraftError `MISSING_LOG` unless `directory` is a non-empty string. */
   constructor(options: DirectoryLogStorageOptions) {
-    const { directory } = options;
-    if (typeof directory !== 'string' || directory === '') {
-      throw new GraftError('MISSING_LOG', `the directory of the log is ${describe(directory)}: give the path of one`);
-    }
     this.#options = options;
-    this.#directory = resolve(directory);
+    this.#directory = parseDirectory(options.directory);
   }
 
   /** {@inheritDoc LogStorage.open} */
   async open(ports: LogPorts): Promise<StoredLog> {
-    try {
-      return await this.#take(ports);
-    } catch (error) {
-      throw logFailure('LOG_READ_FAILED', `the log in ${this.#directory} could not be opened`, error);
-    }
-  }
-
-  async #take(ports: LogPorts): Promise<StoredLog> {
-    await makeDirectory(this.#directory);
-    const directory = await realpath(this.#directory);
-    const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
     const {
       owner,
       keepSnapshots,
       segmentBytes = DEFAULT_SEGMENT_BYTES,
       fs = directFileSystem(process.platform),
     } = this.#options;
+    return await openLocked(this.#directory, (locked) =>
+      SegmentedLog.open({ ...locked, fs, owner, segmentBytes, keepSnapshots }, ports),
+    );
+  }
+}
+
+/** @throws GraftError `MISSING_LOG` unless `directory` is a non-empty string. */
+export function parseDirectory(directory: string): string {
+  if (typeof directory === 'string' && directory !== '') return resolve(directory);
+  throw new GraftError('MISSING_LOG', `the directory of the log is ${describe(directory)}: give the path of one`);
+}
+
+/** Creates and locks a directory, and opens a log in it. The lock is released if that fails. */
+export async function openLocked<Log>(
+  path: string,
+  open: (locked: Pick<SegmentedLogOptions, 'directory' | 'release' | 'nowMs'>) => Promise<Log>,
+): Promise<Log> {
+  try {
+    await makeDirectory(path);
+    const directory = await realpath(path);
+    const lock = await FileLock.acquire(join(directory, LOCKED_NAME));
     try {
-      const release = () => lock.release();
-      const nowMs = () => performance.now();
-      return await SegmentedLog.open({ fs, directory, owner, segmentBytes, keepSnapshots, release, nowMs }, ports);
+      return await open({ directory, release: () => lock.release(), nowMs: () => performance.now() });
     } catch (error) {
       await lock.release();
       throw error;
     }
+  } catch (error) {
+    throw logFailure('LOG_READ_FAILED', `the log in ${path} could not be opened`, error);
   }
 }
 

@@ -131,7 +131,10 @@ export function indexAfter(records: readonly LogRecord[], next: LogIndex): LogIn
 }
 
 /** Returns the entries of a write that are in `range`. An entry that the same write has replaced is not among them. */
-export function entriesIn(records: readonly LogRecord[], { first, last }: EntryRange): readonly LogEntry[] {
+export function entriesIn(
+  records: readonly LogRecord[],
+  { first, last }: Pick<EntryRange, 'first' | 'last'>,
+): readonly LogEntry[] {
   const entries: LogEntry[] = [];
   for (const record of records) {
     if (record.kind !== 'entry' || record.index < first || record.index > last) continue;

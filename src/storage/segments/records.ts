@@ -9,6 +9,8 @@ import type { LogOwner } from './log-storage.js';
 
 /** The newest version of the format. A segment has it once its configuration has format 2 (rule 45, formats). */
 const VERSION = 2;
+/** The version of the records in a host's shared log. */
+const SHARED_VERSION = 1;
 const WHAT = 'log record';
 
 /** A segment's owner, and the state of the log before the segment's first write. */
@@ -19,6 +21,8 @@ export interface SegmentHeader {
   readonly nextIndex: LogIndex;
   readonly hardState: HardState;
   readonly voters: SeatList | undefined;
+  /** True in the shared log of a host. */
+  readonly isShared?: boolean;
 }
 
 /** The content of one write. */
@@ -35,8 +39,9 @@ export function encodeWrite({ storageId, header, records }: LogWrite, memory: Re
   writer.buf = memory.take(roomFor(records.filter((record) => record.kind === 'entry')));
   const all: wire.LogRecord[] = records.map(toWire);
   if (header !== undefined) {
-    const { owner, voters, ...state } = header;
-    const list = { version: formatOf(voters), voters: voters && toWireList(voters) };
+    const { owner, voters, isShared, ...state } = header;
+    const versions = isShared ? { version: 0, sharedVersion: SHARED_VERSION } : { version: formatOf(voters) };
+    const list = { ...versions, voters: voters && toWireList(voters) };
     all.unshift({ kind: 'header', cluster: owner.cluster, nodeId: owner.id, ...list, ...state });
   }
   return wire.writeLogWrite(writer, { storageId, records: all }).payload();
@@ -52,24 +57,29 @@ export function decodeWrite(payload: Uint8Array): LogWrite {
   const raw = readPayload(WHAT, bytes, wire.readLogWrite);
   const [head] = raw.records;
   // The version comes first: in a newer format, the other fields may mean something else.
-  if (head?.kind === 'header' && (head.fields.version < 1 || head.fields.version > VERSION)) {
-    refuse(WHAT, 'Version', head.fields.version, `${VERSION}, the newest that this release knows`);
-  }
+  if (head?.kind === 'header') checkVersions(head.fields);
   const { storageId, records } = wire.checkLogWrite(WHAT, raw);
   const [first] = records;
   if (first?.kind !== 'header') return { storageId, header: undefined, records: records.map(fromWire) };
   const { cluster, nodeId, firstWrite, nextIndex, hardState = { term: 0, votedFor: undefined } } = first;
   const voters = first.voters && fromWireList(WHAT, first.voters);
   const header = { owner: { cluster, id: nodeId }, firstWrite, nextIndex, hardState, voters };
-  return { storageId, header, records: records.slice(1).map(fromWire) };
+  const kind = first.sharedVersion === undefined ? undefined : { isShared: true };
+  return { storageId, header: { ...header, ...kind }, records: records.slice(1).map(fromWire) };
 }
 
-function toWire(record: LogRecord): wire.LogRecord {
+function checkVersions({ version, sharedVersion }: wire.RawSegmentHeader): void {
+  const known = 'the newest that this release knows';
+  if (sharedVersion > SHARED_VERSION) refuse(WHAT, 'SharedVersion', sharedVersion, `${SHARED_VERSION}, ${known}`);
+  if (version > VERSION || (version < 1 && sharedVersion < 1)) refuse(WHAT, 'Version', version, `${VERSION}, ${known}`);
+}
+
+export function toWire(record: LogRecord): wire.LogRecord {
   if (record.kind === 'entry') return toWireEntry(record);
   return record.kind === 'voters' ? { kind: 'voters', ...toWireList(record) } : record;
 }
 
-function fromWire(record: ReturnType<typeof wire.checkLogRecord>): LogRecord {
+export function fromWire(record: ReturnType<typeof wire.checkLogRecord>): LogRecord {
   if (record.kind === 'header') return refuse(WHAT, 'Record', 'Header', 'a header only as the first record');
   if (record.kind === 'voters') return { kind: 'voters', ...fromWireList(WHAT, record) };
   if (record.kind !== 'entry') return record;

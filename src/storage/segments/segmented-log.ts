@@ -6,10 +6,11 @@ import { logFailure } from '../files/file-system.js';
 import type { BatchFile } from '../wal/batch-file.js';
 import { BATCH_BLOCK_BYTES, blocksOf, ReusedMemory, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
-import { EntryPlaces, type EntryRange, entriesIn, indexAfter } from './entry-places.js';
-import type { LogOwner, LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
+import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
+import type { LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
 import {
+  announce,
   corruptSegment,
   readSegments,
   type Segment,
@@ -34,6 +35,12 @@ export interface SegmentedLogOptions extends SegmentDirectory, Pick<SnapshotDire
  * gives the next write a fine-grained timestamp, which makes that write much slower.
  */
 const NAME_CHECK_MS = 20;
+
+/** The payload is valid until the next write is encoded. */
+interface EncodedWrite {
+  readonly payload: Uint8Array;
+  readonly place: WritePlace;
+}
 
 interface OpenedDirectory {
   readonly directory: LogFileHandle;
@@ -100,9 +107,14 @@ export class SegmentedLog implements StoredLog {
     try {
       // The previous owner may have died before it synced the name of a segment that is read here.
       await directory.sync();
-      const stored = (await readSegments(options)) ?? newLog(options.owner, ports.createStorageId());
+      const stored = (await readSegments(options)) ?? newLog(options, ports.createStorageId());
       const snapshots = await SnapshotFiles.open(options, directory);
       const log = new SegmentedLog(options, { directory, stored, snapshots }, ports);
+      if (options.shared !== undefined) {
+        // The last write is announced at the place that it is about to get, so that a refused log is left unchanged.
+        log.#announce(log.#encodeFirstWrite(stored.lastWrite.records));
+        options.shared.replayed(log.#nextGiven);
+      }
       await log.#files.removeSpares();
       // The last write may be only in the page cache, so repeat it at the start of a new segment. Overwriting it in
       // place is unsafe: a power cut during that could destroy a write that others rely on.
@@ -218,7 +230,7 @@ export class SegmentedLog implements StoredLog {
     const payload = encodeWrite({ storageId: this.storageId, header: undefined, records }, this.#payloadMemory);
     if (file?.hasRoomFor(payload.length) !== true) {
       await file?.close();
-      return await this.#beginSegment(records);
+      return this.#announce(await this.#beginSegment(records));
     }
     const segment = this.#segments.at(-1)?.path ?? '';
     const { at, seed } = file.next;
@@ -231,6 +243,12 @@ export class SegmentedLog implements StoredLog {
     this.#places.apply(records, place);
     this.#nextWrite += 1;
     this.#isSealed = records.length === 0;
+    this.#announce({ payload, place });
+  }
+
+  #announce({ payload, place }: EncodedWrite): void {
+    const { shared } = this.#options;
+    if (shared !== undefined) announce(shared, { records: decodeWrite(payload).records, payload, place });
   }
 
   /**
@@ -244,22 +262,29 @@ export class SegmentedLog implements StoredLog {
     return isDue;
   }
 
-  /** Writes `records` as the first write of a new segment. */
-  async #beginSegment(records: readonly LogRecord[]): Promise<void> {
-    const { directory, owner } = this.#options;
+  #encodeFirstWrite(records: readonly LogRecord[]): EncodedWrite {
+    const { directory, owner, shared } = this.#options;
     const firstWrite = this.#nextWrite;
     const { nextIndex, hardState, voters } = this.#places;
-    const header = { owner, firstWrite, nextIndex, hardState, voters };
+    const header = { owner, firstWrite, nextIndex, hardState, voters, isShared: shared !== undefined };
     const payload = encodeWrite({ storageId: this.storageId, header, records }, this.#payloadMemory);
-    const path = segmentPath(directory, firstWrite);
+    return { payload, place: { at: 0, seed: 0, segment: segmentPath(directory, firstWrite), length: payload.length } };
+  }
+
+  /** Writes `records` as the first write of a new segment. */
+  async #beginSegment(records: readonly LogRecord[]): Promise<EncodedWrite> {
+    const firstWrite = this.#nextWrite;
+    const { payload, place } = this.#encodeFirstWrite(records);
+    const path = place.segment;
     const file = await this.#files.create(path, payload);
     // At startup, a last segment with a single write is replaced by an identical one.
     if (this.#segments.at(-1)?.firstWrite === firstWrite) this.#segments.pop();
     this.#segments.push({ path, firstWrite, bytes: file.length });
     this.#file = file;
-    this.#places.apply(records, { at: 0, seed: 0, segment: path, length: payload.length });
+    this.#places.apply(records, place);
     this.#nextWrite += 1;
     this.#isSealed = records.length === 0;
+    return { payload, place };
   }
 
   /** Reads ranges of one segment at once. Resolves with undefined if entries were dropped in the meantime. */
@@ -307,11 +332,12 @@ function endOf({ place }: EntryRange): number {
 }
 
 /** Returns the state of a log that does not exist yet. Its first write is an empty one. */
-function newLog(owner: LogOwner, storageId: number): StoredSegments {
+function newLog({ owner, shared }: SegmentDirectory, storageId: number): StoredSegments {
   const hardState = { term: 0, votedFor: undefined };
   return {
     owner,
     storageId,
+    isShared: shared !== undefined,
     segments: [],
     places: new EntryPlaces({ hardState, voters: undefined, nextIndex: 1 }),
     lastWrite: { number: 0, records: [] },

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
-import type { LogRecord } from '../../core/replication/log.js';
+import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
 import {
@@ -9,6 +9,7 @@ import {
   blocksOf,
   type Corruption,
   encodeFirstBatch,
+  HEADER_BYTES,
   ReusedMemory,
   readBatches,
 } from '../wal/batch-file.js';
@@ -35,6 +36,8 @@ export function segmentPath(directory: string, firstWrite: number): string {
 export interface StoredSegments {
   readonly owner: LogOwner;
   readonly storageId: number;
+  /** True for the shared log of a host. */
+  readonly isShared: boolean;
   readonly segments: readonly Segment[];
   /** The log before its last write. */
   readonly places: EntryPlaces;
@@ -42,10 +45,34 @@ export interface StoredSegments {
   readonly lastWrite: { readonly number: number; readonly records: readonly LogRecord[] };
 }
 
+/** Follows the entries of a host's shared log, which keeps its own index of them. */
+export interface EntryObserver {
+  /**
+   * Called once for each entry, in order: while the log is read, and then before each write is reported as durable. The
+   * payload is valid only during the call. `position` is its offset in the segment.
+   */
+  placed(entry: LogEntry, segment: string, position: number): void;
+  /** Called when the log has been read, before anything is written. Throws to refuse the log. */
+  replayed(nextIndex: LogIndex): void;
+}
+
+/** Tells the observer about the entries of a write. They must have been decoded from `payload`, and be views of it. */
+export function announce(
+  observer: EntryObserver,
+  { records, payload, place }: Pick<PlacedWrite, 'records' | 'payload' | 'place'>,
+): void {
+  const start = place.at + HEADER_BYTES - payload.byteOffset;
+  for (const record of records) {
+    if (record.kind === 'entry') observer.placed(record, place.segment, start + record.payload.byteOffset);
+  }
+}
+
 export interface LogDirectory {
   readonly fs: SegmentFileSystem;
   readonly directory: string;
   readonly owner: LogOwner;
+  /** Present if this is the shared log of a host. Neither kind of log can be opened as the other. */
+  readonly shared?: EntryObserver | undefined;
 }
 
 /** A {@link LogDirectory} whose owner need not be known. */
@@ -55,7 +82,8 @@ export type AnyLogDirectory = Omit<LogDirectory, 'owner'> & Partial<LogDirectory
  * Reads all segments. Returns undefined if there are none.
  * @throws GraftError `LOG_CORRUPT`, `LOG_OWNED_BY_OTHER_ID`, or the system's error.
  */
-export async function readSegments({ fs, directory, owner }: AnyLogDirectory): Promise<StoredSegments | undefined> {
+export async function readSegments(options: AnyLogDirectory): Promise<StoredSegments | undefined> {
+  const { fs, directory, owner, shared } = options;
   const names = (await fs.readdir(directory)).filter((name) => NAME.test(name)).sort();
   let log: SegmentReplay | undefined;
   for (const [at, name] of names.entries()) {
@@ -67,7 +95,8 @@ export async function readSegments({ fs, directory, owner }: AnyLogDirectory): P
       firstWrite: numberIn(name),
       end: next === undefined ? undefined : numberIn(next),
     });
-    log ??= new SegmentReplay(writes[0], path);
+    log ??= new SegmentReplay(writes[0], path, shared);
+    if (owner !== undefined) checkKind(writes[0], options);
     if (owner !== undefined) checkOwner(writes[0], owner, path);
     log.read(writes, { path, firstWrite: numberIn(name), bytes: bytes.length });
   }
@@ -87,6 +116,7 @@ interface SegmentExtent {
 
 interface PlacedWrite extends LogWrite {
   readonly place: WritePlace;
+  readonly payload: Uint8Array;
 }
 
 /**
@@ -101,7 +131,7 @@ function readWrites(
   const count = end === undefined ? batches.length : end - firstWrite;
   const [first, ...others] = batches.slice(0, count).map(({ at, seed, payload }) => {
     const place = { at, seed, segment: path, length: payload.length };
-    return { ...decode(payload, { path, at }), place };
+    return { ...decode(payload, { path, at }), place, payload };
   });
   if (first === undefined || batches.length < count) {
     const last = batches.at(-1);
@@ -122,6 +152,15 @@ function decode(payload: Uint8Array, { path, at }: { readonly path: string; read
   }
 }
 
+function checkKind({ header }: LogWrite, { directory, shared }: AnyLogDirectory): void {
+  if (header === undefined || (header.isShared === true) === (shared !== undefined)) return;
+  const owner = `${header.owner.id} of cluster ${header.owner.cluster}`;
+  const text = header.isShared
+    ? `holds the groups of the ReplicaHost ${owner}, not the log of a single replica: open it with ReplicaHost`
+    : `holds the log of the single replica ${owner}, not the groups of a ReplicaHost: open it with Replica`;
+  throw new GraftError('LOG_OWNED_BY_OTHER_ID', `directory ${directory} ${text}, or give another directory`);
+}
+
 function checkOwner({ header }: LogWrite, owner: LogOwner, path: string): void {
   if (header === undefined || (header.owner.cluster === owner.cluster && header.owner.id === owner.id)) return;
   const { cluster, id } = header.owner;
@@ -136,14 +175,18 @@ function checkOwner({ header }: LogWrite, owner: LogOwner, path: string): void {
 class SegmentReplay {
   readonly #owner: LogOwner;
   readonly #storageId: number;
+  readonly #isShared: boolean;
+  readonly #observer: EntryObserver | undefined;
   readonly #places: EntryPlaces;
   readonly #segments: Segment[] = [];
   #nextWrite: number;
   /** The last write that was read. It is not in `places` yet. */
   #last: PlacedWrite;
 
-  constructor(first: PlacedWrite, path: string) {
+  constructor(first: PlacedWrite, path: string, observer: EntryObserver | undefined) {
     const header = headerOf(first, path);
+    this.#isShared = header.isShared === true;
+    this.#observer = this.#isShared ? observer : undefined;
     this.#owner = header.owner;
     this.#storageId = first.storageId;
     this.#places = new EntryPlaces(header);
@@ -171,6 +214,7 @@ class SegmentReplay {
     return {
       owner: this.#owner,
       storageId: this.#storageId,
+      isShared: this.#isShared,
       segments: this.#segments,
       places: this.#places,
       lastWrite: { number: this.#nextWrite - 1, records: this.#last.records },
@@ -179,6 +223,7 @@ class SegmentReplay {
 
   #applyLast(): void {
     this.#places.apply(this.#last.records, this.#last.place);
+    if (this.#observer !== undefined) announce(this.#observer, this.#last);
   }
 
   #check({ storageId, header, records, place }: PlacedWrite): void {
@@ -221,6 +266,8 @@ export interface SegmentDirectory extends LogDirectory {
    * compacted sooner; long ones are created less often.
    */
   readonly segmentBytes: number;
+  /** How many files of compacted segments are kept for recycling. Default: 16. */
+  readonly maxSpares?: number | undefined;
 }
 
 /** The file of a compacted segment. */
@@ -269,9 +316,9 @@ export class SegmentFiles {
    * then be retried.
    */
   async retire(path: string): Promise<void> {
-    const { fs } = this.#log;
+    const { fs, maxSpares = MAX_SPARES } = this.#log;
     const spare = path.replace(/\.log$/, '.spare');
-    const seeds = this.#spares.length < MAX_SPARES ? this.#seeds.get(path) : undefined;
+    const seeds = this.#spares.length < maxSpares ? this.#seeds.get(path) : undefined;
     // A retry keeps no spare, and removes the file under either name.
     this.#seeds.delete(path);
     if (seeds !== undefined) await unlessMissing(fs.rename(path, spare));

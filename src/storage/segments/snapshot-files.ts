@@ -15,11 +15,15 @@ const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 /** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */
 const WRITE_BYTES = 1_048_576;
 
+type Listing = readonly string[];
+
 export interface SnapshotDirectory extends LogDirectory {
   /** How many snapshots to keep. The older ones are only for `restoreSnapshot` (rule 42, backups). Default 1. */
   readonly keepSnapshots?: number | undefined;
   /** No write of a snapshot is longer than a segment, so that the small snapshots of simulations take several too. */
   readonly segmentBytes?: number | undefined;
+  /** Begins the name of each file, so that the groups of a host can share a directory. Default: none. */
+  readonly prefix?: string | undefined;
 }
 
 /**
@@ -43,14 +47,15 @@ export class SnapshotFiles implements SnapshotStreams {
   /**
    * Finds and verifies the newest snapshot, and removes surplus and unfinished ones, which a crash may have left. It never
    * falls back to an older one, since the entries after that are gone.
+   * @param listing the names in the directory, if the caller has read them already.
    * @throws GraftError `LOG_CORRUPT`, or the system's error.
    */
-  static async open(log: SnapshotDirectory, directory: LogFileHandle): Promise<SnapshotFiles> {
-    const name = (await namesIn(log, NAME)).at(-1);
+  static async open(log: SnapshotDirectory, directory: LogFileHandle, listing?: Listing): Promise<SnapshotFiles> {
+    const name = (await namesIn(log, NAME, listing)).at(-1);
     const newest = name === undefined ? undefined : await verify(log, join(log.directory, name));
     const files = new SnapshotFiles(log, directory, newest);
-    await files.#removeSurplus();
-    for (const name of await namesIn(log, TEMPORARY_NAME))
+    await files.#removeSurplus(listing);
+    for (const name of await namesIn(log, TEMPORARY_NAME, listing))
       await discardFile(log.fs, undefined, join(log.directory, name));
     return files;
   }
@@ -87,9 +92,10 @@ export class SnapshotFiles implements SnapshotStreams {
 
   /** {@inheritDoc SnapshotStreams.create} */
   async create(last: LogPosition): Promise<SnapshotWriter> {
-    const { directory } = this.#log;
-    let path = join(directory, 'snapshot.tmp');
-    for (let number = 1; this.#unfinished.has(path); number++) path = join(directory, `snapshot.${number}.tmp`);
+    const { directory, prefix = '' } = this.#log;
+    let path = join(directory, `${prefix}snapshot.tmp`);
+    for (let number = 1; this.#unfinished.has(path); number++)
+      path = join(directory, `${prefix}snapshot.${number}.tmp`);
     this.#unfinished.add(path);
     const file = new UnfinishedFile(this.#log, path, last);
     const abort = async (): Promise<void> => {
@@ -114,18 +120,18 @@ export class SnapshotFiles implements SnapshotStreams {
     await this.#removeSurplus().catch(() => undefined);
   }
 
-  async #removeSurplus(): Promise<void> {
+  async #removeSurplus(listing?: Listing): Promise<void> {
     const { fs, directory, keepSnapshots = 1 } = this.#log;
     // A commit that failed after its rename may have left a file with a later name than the newest snapshot.
     const newest = this.#newest && this.#path(this.#newest);
-    for (const name of (await namesIn(this.#log, NAME)).slice(0, -keepSnapshots)) {
+    for (const name of (await namesIn(this.#log, NAME, listing)).slice(0, -keepSnapshots)) {
       const path = join(directory, name);
       if (path !== newest) await fs.rm(path, { force: true });
     }
   }
 
   #path({ index }: LogPosition): string {
-    return join(this.#log.directory, `${String(index).padStart(16, '0')}.snapshot`);
+    return join(this.#log.directory, `${this.#log.prefix ?? ''}${String(index).padStart(16, '0')}.snapshot`);
   }
 }
 
@@ -227,8 +233,10 @@ export async function readSnapshotPlaces(log: LogDirectory): Promise<readonly Sn
   return places;
 }
 
-async function namesIn({ fs, directory }: LogDirectory, pattern: RegExp): Promise<string[]> {
-  return (await fs.readdir(directory)).filter((name) => pattern.test(name)).sort();
+async function namesIn(log: SnapshotDirectory, pattern: RegExp, listing?: Listing): Promise<string[]> {
+  const { fs, directory, prefix = '' } = log;
+  const names = listing ?? (await fs.readdir(directory));
+  return names.filter((name) => name.startsWith(prefix) && pattern.test(name.slice(prefix.length))).sort();
 }
 
 /** A storage takes any bytes as a state, so the first chunk may be no header. */

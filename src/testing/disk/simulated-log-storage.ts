@@ -15,31 +15,29 @@ export interface SimulatedLogStorageOptions {
   readonly passage?: Passage;
 }
 
-/**
- * A replicated log on a simulated disk, which loses what was not synced when the power is cut. It writes with the same
- * code as `DirectoryLogStorage`.
- */
-export class SimulatedLogStorage implements LogStorage {
-  readonly format: 2 | undefined = 2;
+export const SIMULATED_SEGMENT_BYTES = 16_384;
+
+/** A simulated disk, and the processes that use it one after another. */
+export class SimulatedStorage<Options extends SimulatedLogStorageOptions> {
   readonly disk: SimulatedDisk;
-  readonly #options: SimulatedLogStorageOptions;
+  protected readonly options: Options;
   /** The number of processes that have ended. */
   #deaths = 0;
 
-  constructor(options: SimulatedLogStorageOptions) {
+  constructor(options: Options) {
     this.disk = new SimulatedDisk(options.rng);
-    this.#options = options;
+    this.options = options;
   }
 
-  open(ports: LogPorts): Promise<StoredLog> {
-    const { owner, segmentBytes, passage = atOnce } = this.#options;
+  /** Returns the file system as the current process sees it. */
+  protected mount(): SegmentFileSystem {
+    const { passage = atOnce } = this.options;
     const life = this.#deaths;
-    const fs = this.disk.mount((step, land) => {
+    return this.disk.mount((step, land) => {
       return passage(step, () => {
         if (life === this.#deaths) land();
       }).then(() => (life === this.#deaths ? undefined : never()));
     });
-    return openSimulatedLog({ fs, owner, segmentBytes }, ports);
   }
 
   /** Ends the process that has the log open. Nothing that it still does has an effect. */
@@ -54,6 +52,19 @@ export class SimulatedLogStorage implements LogStorage {
   }
 }
 
+/**
+ * A replicated log on a simulated disk, which loses what was not synced when the power is cut. It writes with the same
+ * code as `DirectoryLogStorage`.
+ */
+export class SimulatedLogStorage extends SimulatedStorage<SimulatedLogStorageOptions> implements LogStorage {
+  readonly format: 2 | undefined = 2;
+
+  open(ports: LogPorts): Promise<StoredLog> {
+    const { owner, segmentBytes } = this.options;
+    return openSimulatedLog({ fs: this.mount(), owner, segmentBytes }, ports);
+  }
+}
+
 async function atOnce(_step: unknown, land: () => void): Promise<void> {
   // Every step takes at least a microtask, so that a test can cut the power between two steps.
   await Promise.resolve();
@@ -65,7 +76,7 @@ export function openSimulatedLog(
   options: { readonly fs: SegmentFileSystem; readonly owner: LogOwner; readonly segmentBytes?: number | undefined },
   ports: LogPorts,
 ): Promise<StoredLog> {
-  const { fs, owner, segmentBytes = 16_384 } = options;
+  const { fs, owner, segmentBytes = SIMULATED_SEGMENT_BYTES } = options;
   // With a constant clock, appends skip the periodic check of the segment's name, as in a busy log.
   const nowMs = () => 0;
   return SegmentedLog.open({ fs, directory: '/', owner, segmentBytes, release: async () => undefined, nowMs }, ports);

@@ -85,11 +85,11 @@ export function checkLogRecord(what: string, m: RawLogRecord) {
 
 export interface SegmentHeader {
   version: number; cluster: string; nodeId: string; firstWrite: number; nextIndex: number;
-  hardState?: HardState | undefined; voters?: SeatList | undefined;
+  hardState?: HardState | undefined; voters?: SeatList | undefined; sharedVersion?: number | undefined;
 }
 export interface RawSegmentHeader {
   version: number; cluster: string; nodeId: string; firstWrite: WireInteger; nextIndex: WireInteger;
-  hardState: RawHardState | undefined; voters: RawSeatList | undefined;
+  hardState: RawHardState | undefined; voters: RawSeatList | undefined; sharedVersion: number;
 }
 export function writeSegmentHeader(w: WireWriter, m: SegmentHeader): WireWriter {
   if (m.version) w.tag(8).uint32(m.version);
@@ -99,10 +99,14 @@ export function writeSegmentHeader(w: WireWriter, m: SegmentHeader): WireWriter 
   if (m.nextIndex) w.tag(40).integer(m.nextIndex);
   if (m.hardState) writeHardState(w.begin(50), m.hardState).ldelim();
   if (m.voters) writeSeatList(w.begin(58), m.voters).ldelim();
+  if (m.sharedVersion) w.tag(64).uint32(m.sharedVersion);
   return w;
 }
 export function readSegmentHeader(r: WireReader, m?: RawSegmentHeader): RawSegmentHeader {
-  m ??= { version: 0, cluster: '', nodeId: '', firstWrite: 0, nextIndex: 0, hardState: undefined, voters: undefined };
+  m ??= {
+    version: 0, cluster: '', nodeId: '', firstWrite: 0, nextIndex: 0, hardState: undefined, voters: undefined,
+    sharedVersion: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.version = r.uint32();
@@ -112,6 +116,7 @@ export function readSegmentHeader(r: WireReader, m?: RawSegmentHeader): RawSegme
     else if (tag === 40) m.nextIndex = r.integer();
     else if (tag === 50) m.hardState = r.nested(readHardState, m.hardState);
     else if (tag === 58) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 64) m.sharedVersion = r.uint32();
     else r.skipField(tag);
   }
   return m;
@@ -124,6 +129,101 @@ export function checkSegmentHeader(what: string, m: RawSegmentHeader) {
     nextIndex: readPositive(what, 'NextIndex', m.nextIndex),
     hardState: m.hardState ? checkHardState(what, m.hardState) : undefined,
     voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+    ...(m.sharedVersion ? { sharedVersion: m.sharedVersion } : undefined),
+  };
+}
+
+export interface SharedRecord {
+  group: number; state?: CopyState | undefined; records: readonly LogRecord[]; isMoved?: boolean | undefined;
+  dropUpTo?: number | undefined; isRemoved?: boolean | undefined; mark?: number | undefined;
+  cleanedUpTo?: number | undefined;
+}
+export interface RawSharedRecord {
+  group: WireInteger; state: RawCopyState | undefined; records: RawLogRecord[]; isMoved: boolean; dropUpTo: WireInteger;
+  isRemoved: boolean; mark: WireInteger; cleanedUpTo: WireInteger;
+}
+export function writeSharedRecord(w: WireWriter, m: SharedRecord): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  if (m.state) writeCopyState(w.begin(18), m.state).ldelim();
+  for (const each of m.records) writeLogRecord(w.begin(26), each).ldelim();
+  if (m.isMoved) w.tag(32).bool(m.isMoved);
+  if (m.dropUpTo) w.tag(40).integer(m.dropUpTo);
+  if (m.isRemoved) w.tag(48).bool(m.isRemoved);
+  if (m.mark) w.tag(56).integer(m.mark);
+  if (m.cleanedUpTo) w.tag(64).integer(m.cleanedUpTo);
+  return w;
+}
+export function readSharedRecord(r: WireReader, m?: RawSharedRecord): RawSharedRecord {
+  m ??= {
+    group: 0, state: undefined, records: [], isMoved: false, dropUpTo: 0, isRemoved: false, mark: 0, cleanedUpTo: 0,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else if (tag === 18) m.state = r.nested(readCopyState, m.state);
+    else if (tag === 26) m.records.push(r.nested(readLogRecord, undefined));
+    else if (tag === 32) m.isMoved = r.bool();
+    else if (tag === 40) m.dropUpTo = r.integer();
+    else if (tag === 48) m.isRemoved = r.bool();
+    else if (tag === 56) m.mark = r.integer();
+    else if (tag === 64) m.cleanedUpTo = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSharedRecord(what: string, m: RawSharedRecord) {
+  return {
+    group: readInteger(what, 'Group', m.group), ...(m.state ? { state: checkCopyState(what, m.state) } : undefined),
+    records: m.records.map((each) => checkLogRecord(what, each)), ...(m.isMoved ? { isMoved: m.isMoved } : undefined),
+    ...(m.dropUpTo ? { dropUpTo: readInteger(what, 'DropUpTo', m.dropUpTo) } : undefined),
+    ...(m.isRemoved ? { isRemoved: m.isRemoved } : undefined),
+    ...(m.mark ? { mark: readInteger(what, 'Mark', m.mark) } : undefined),
+    ...(m.cleanedUpTo ? { cleanedUpTo: readInteger(what, 'CleanedUpTo', m.cleanedUpTo) } : undefined),
+  };
+}
+
+export interface CopyState {
+  label: string; storageId: number; generation: number; hardState: HardState; voters?: SeatList | undefined;
+  firstIndex: number; nextIndex: number;
+}
+export interface RawCopyState {
+  label: string; storageId: WireInteger; generation: WireInteger; hardState: RawHardState | undefined;
+  voters: RawSeatList | undefined; firstIndex: WireInteger; nextIndex: WireInteger;
+}
+export function writeCopyState(w: WireWriter, m: CopyState): WireWriter {
+  if (m.label) w.tag(10).string(m.label);
+  if (m.storageId) w.tag(16).integer(m.storageId);
+  if (m.generation) w.tag(24).integer(m.generation);
+  if (m.hardState) writeHardState(w.begin(34), m.hardState).ldelim();
+  if (m.voters) writeSeatList(w.begin(42), m.voters).ldelim();
+  if (m.firstIndex) w.tag(48).integer(m.firstIndex);
+  if (m.nextIndex) w.tag(56).integer(m.nextIndex);
+  return w;
+}
+export function readCopyState(r: WireReader, m?: RawCopyState): RawCopyState {
+  m ??= {
+    label: '', storageId: 0, generation: 0, hardState: undefined, voters: undefined, firstIndex: 0, nextIndex: 0,
+  };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.label = r.text();
+    else if (tag === 16) m.storageId = r.integer();
+    else if (tag === 24) m.generation = r.integer();
+    else if (tag === 34) m.hardState = r.nested(readHardState, m.hardState);
+    else if (tag === 42) m.voters = r.nested(readSeatList, m.voters);
+    else if (tag === 48) m.firstIndex = r.integer();
+    else if (tag === 56) m.nextIndex = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkCopyState(what: string, m: RawCopyState) {
+  return {
+    label: m.label, storageId: readPositive(what, 'StorageId', m.storageId),
+    generation: readPositive(what, 'Generation', m.generation),
+    hardState: checkHardState(what, m.hardState ?? refuse(what, 'HardState', undefined, 'a HardState')),
+    voters: m.voters ? checkSeatList(what, m.voters) : undefined,
+    firstIndex: readPositive(what, 'FirstIndex', m.firstIndex), nextIndex: readPositive(what, 'NextIndex', m.nextIndex),
   };
 }
 

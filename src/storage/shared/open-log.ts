@@ -1,0 +1,209 @@
+import { GraftError } from '../../base/errors.js';
+import type { GroupNumber } from '../../base/names.js';
+import type { LogIndex, LogRecord } from '../../core/replication/log.js';
+import { SegmentedLog, type SegmentedLogOptions } from '../segments/segmented-log.js';
+import { ReusedMemory } from '../wal/batch-file.js';
+import { BLANK, stateAfter } from './copy.js';
+import { RecordReader } from './record-reader.js';
+import { type Change, type CopyState, encodeChanges, sizeOf } from './records.js';
+import { SharedIndex } from './shared-index.js';
+
+export interface OpenLogOptions extends Omit<SegmentedLogOptions, 'release' | 'shared' | 'keepSnapshots'> {
+  /** Calls `callback` at the end of this turn of the event loop. */
+  readonly afterTurn: (callback: () => void) => void;
+}
+
+export interface OpenLogPorts {
+  readonly createStorageId: () => number;
+  /** Called after each durable batch. */
+  readonly written: () => void;
+  /** Called once when a write has failed, before the queued changes are told. */
+  readonly failed: (error: GraftError) => void;
+}
+
+/** Called when a change is durable, or with the error if it may not be. */
+type Settle = (error: GraftError | undefined) => void;
+
+interface QueuedChange {
+  readonly index: LogIndex;
+  readonly change: Change;
+  readonly settle: Settle | undefined;
+}
+
+/** A copy as it will be when the queued changes are durable. */
+export interface QueuedCopy {
+  readonly state: CopyState;
+  /** No queued change replaces an entry below this index. */
+  readonly unchangedBelow: LogIndex;
+}
+
+/** A shared log from one opening until it is closed or a write fails. It writes the changes of all groups in one order. */
+export class OpenLog {
+  readonly index: SharedIndex;
+  readonly reader: RecordReader;
+  readonly #options: OpenLogOptions;
+  readonly #ports: OpenLogPorts;
+  readonly #segments: SegmentedLog;
+  readonly #memory = new ReusedMemory();
+  /** The changes that have not been reported as durable. The groups bound them, by the limits on their proposals. */
+  readonly #queue: QueuedChange[] = [];
+  #nextIndex: LogIndex;
+  /** Whether a batch is being written, or about to be. */
+  #isBusy = false;
+  #failure: GraftError | undefined;
+  #closing: Promise<void> | undefined;
+
+  private constructor(options: OpenLogOptions, ports: OpenLogPorts, segments: SegmentedLog, index: SharedIndex) {
+    this.index = index;
+    this.reader = new RecordReader(options.fs, index);
+    this.#options = options;
+    this.#ports = ports;
+    this.#segments = segments;
+    this.#nextIndex = segments.nextIndex;
+  }
+
+  /**
+   * Reads the log, or creates it.
+   * @param names the files in the directory.
+   * @throws as `SegmentedLog.open`.
+   */
+  static async open(options: OpenLogOptions, ports: OpenLogPorts, names: readonly string[]): Promise<OpenLog> {
+    const index = new SharedIndex(options.directory, names);
+    const segments = await SegmentedLog.open(
+      { ...options, shared: index, release: async () => undefined },
+      {
+        createStorageId: ports.createStorageId,
+        written: (upTo) => log.#onWritten(upTo),
+        failed: (error) => log.#onFailed(error),
+      },
+    );
+    const log: OpenLog = new OpenLog(options, ports, segments, index);
+    return log;
+  }
+
+  get storageId(): number {
+    return this.#segments.storageId;
+  }
+
+  get diskBytes(): number {
+    return this.#segments.diskBytes;
+  }
+
+  /** The index that the next change gets in the shared log. */
+  get nextIndex(): LogIndex {
+    return this.#nextIndex;
+  }
+
+  /** Why no more changes are accepted; undefined while they are. */
+  get failure(): GraftError | undefined {
+    return this.#failure;
+  }
+
+  /** Queues a change. All changes of one turn of the event loop share a batch, as far as they fit. */
+  submit(change: Change, settle?: Settle): void {
+    if (this.#failure !== undefined) settle?.(this.#failure);
+    else {
+      this.#queue.push({ index: this.#nextIndex++, change, settle });
+      this.#schedule();
+    }
+  }
+
+  /** Queues a change, and resolves when it is durable, along with all before it. */
+  append(change: Change): Promise<void> {
+    return new Promise((resolve, reject) => this.submit(change, (error) => (error ? reject(error) : resolve())));
+  }
+
+  /** Resolves when the changes that are queued for a group, or for any, are durable or have failed. */
+  async settled(group?: GroupNumber): Promise<void> {
+    const at = this.#queue.findLastIndex(({ change }) => group === undefined || change.group === group);
+    const last = this.#queue[at];
+    if (last === undefined) return;
+    await new Promise<void>((resolve) => {
+      const settle: Settle = (error) => {
+        last.settle?.(error);
+        resolve();
+      };
+      this.#queue[at] = { ...last, settle };
+    });
+  }
+
+  /** Returns a copy as the next change will find it; undefined if there will be none. */
+  queued(group: GroupNumber): QueuedCopy | undefined {
+    let state = this.index.copies.get(group)?.state;
+    let unchangedBelow = Number.POSITIVE_INFINITY;
+    for (const { index, change } of this.#queue) {
+      if (change.group !== group || index <= this.index.lastIndex) continue;
+      state = change.isRemoved ? undefined : stateAfter(state ?? BLANK, change);
+      for (const record of change.records) {
+        if (record.kind === 'truncate') unchangedBelow = Math.min(unchangedBelow, record.from);
+        if (record.kind === 'restart') unchangedBelow = 0;
+      }
+    }
+    return state && { state, unchangedBelow };
+  }
+
+  /** Removes the segments that end with the entry `upTo` or before it. Nothing in them may be needed any more. */
+  async dropSegments(upTo: LogIndex): Promise<void> {
+    // A read that began before its entries were moved still uses their old place.
+    await this.reader.settled();
+    await this.#segments.dropPrefix(upTo);
+    const { segments } = this.index;
+    while (segments.length > 1 && (segments[0]?.lastIndex ?? 0) <= upTo) segments.shift();
+  }
+
+  /** Refuses further changes. Those that are queued are still written. */
+  stop(): void {
+    this.#failure ??= new GraftError('NODE_CLOSED', `the shared log in ${this.#options.directory} is closed`);
+  }
+
+  /** May be called again. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.stop();
+    await this.settled();
+    await this.reader.settled();
+    await this.#segments.close();
+  }
+
+  #schedule(): void {
+    if (this.#isBusy || this.#queue.length === 0) return;
+    this.#isBusy = true;
+    const { afterTurn } = this.#options;
+    afterTurn(() => this.#writeBatch());
+  }
+
+  /** A batch takes at most half a segment, which bounds both its memory and the unused end of a segment. */
+  #writeBatch(): void {
+    const changes: Change[] = [];
+    let bytes = 0;
+    for (const { change } of this.#queue) {
+      bytes += sizeOf(change);
+      if (changes.length > 0 && bytes > this.#options.segmentBytes / 2) break;
+      changes.push(change);
+    }
+    const first = this.#segments.nextIndex;
+    const entries = encodeChanges(changes, this.#memory).map(
+      (payload, at): LogRecord => ({ kind: 'entry', index: first + at, term: 0, payload }),
+    );
+    this.#segments.write(first + entries.length - 1, entries);
+  }
+
+  #onWritten(upTo: LogIndex): void {
+    const done = this.#queue.splice(0, upTo + 1 - (this.#queue[0]?.index ?? 0));
+    this.#isBusy = false;
+    this.#schedule();
+    for (const { settle } of done) settle?.(undefined);
+    this.#ports.written();
+  }
+
+  #onFailed(error: GraftError): void {
+    const lost = this.#queue.splice(0);
+    this.#failure = error;
+    this.#ports.failed(error);
+    for (const { settle } of lost) settle?.(error);
+  }
+}

@@ -1,0 +1,120 @@
+import { crc32 } from 'node:zlib';
+import { causeText, GraftError } from '../../base/errors.js';
+import type { GroupNumber } from '../../base/names.js';
+import type { LogEntry, LogIndex } from '../../core/replication/log.js';
+import type { EntryObserver } from '../segments/segments.js';
+import { Copy } from './copy.js';
+import { type CopyFile, parseCopyFile } from './copy-snapshots.js';
+import { type Change, decodeChange } from './records.js';
+
+/** A segment that has entries, and the addresses of its bytes. */
+export interface AddressedSegment {
+  readonly path: string;
+  /** The address of its first byte. */
+  readonly start: number;
+  /** The address after its last entry. */
+  end: number;
+  lastIndex: LogIndex;
+}
+
+/**
+ * The durable content of a shared log. It is built from the bytes on disk, by the same code while the log is read and
+ * after each write, so a restart finds the same state.
+ */
+export class SharedIndex implements EntryObserver {
+  readonly copies = new Map<GroupNumber, Copy>();
+  /** The oldest first. */
+  readonly segments: AddressedSegment[] = [];
+  mark: GroupNumber = 0;
+  /** The last entry of the shared log. */
+  lastIndex: LogIndex = 0;
+  readonly #directory: string;
+  #files: readonly CopyFile[];
+  /** The oldest entry that was read. */
+  #firstIndex: LogIndex | undefined;
+  #cleanedUpTo: LogIndex = 0;
+
+  /** @param names the files in the directory. */
+  constructor(directory: string, names: readonly string[]) {
+    this.#directory = directory;
+    this.#files = names.flatMap((name) => parseCopyFile(name) ?? []);
+  }
+
+  placed({ index, payload }: LogEntry, path: string, position: number): void {
+    const change = this.#decode(payload, path);
+    let segment = this.segments.at(-1);
+    if (segment?.path !== path) {
+      const start = segment?.end ?? 0;
+      segment = { path, start, end: start, lastIndex: index };
+      this.segments.push(segment);
+    }
+    const address = segment.start + position;
+    segment.end = address + payload.length;
+    segment.lastIndex = index;
+    this.#firstIndex ??= index;
+    this.lastIndex = index;
+    this.mark = Math.max(this.mark, change.mark ?? 0);
+    this.#cleanedUpTo = Math.max(this.#cleanedUpTo, change.cleanedUpTo ?? 0);
+    if (change.isRemoved) this.copies.delete(change.group);
+    else this.#copyOf(change.group).apply(change, { address, length: payload.length, checksum: crc32(payload) });
+  }
+
+  replayed(nextIndex: LogIndex): void {
+    // A cold group may have been in a missing segment with all its records, so that nothing else would show the loss.
+    const first = this.#firstIndex ?? nextIndex;
+    if (first > this.#cleanedUpTo + 1) {
+      throw damaged(
+        this.#directory,
+        `its oldest segment is missing, with records ${this.#cleanedUpTo + 1} to ${first - 1}`,
+      );
+    }
+    for (const [group, copy] of this.copies) {
+      if (!copy.isComplete) throw damaged(this.#directory, `records of group ${group} are missing`);
+    }
+    const stray = this.#files.find(({ generation }) => generation >= nextIndex);
+    if (stray !== undefined)
+      throw damaged(this.#directory, `segments are missing, since ${stray.name} is newer than all`);
+    this.#files = [];
+  }
+
+  /** Returns the segment that has this address. */
+  segmentAt(address: number): AddressedSegment {
+    let [low, high] = [0, this.segments.length - 1];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.segments[middle]?.end ?? 0) <= address) low = middle + 1;
+      else high = middle;
+    }
+    const segment = this.segments[low];
+    if (segment !== undefined && segment.start <= address) return segment;
+    throw new GraftError('INTERNAL', `no segment in ${this.#directory} has the address ${address}`);
+  }
+
+  #copyOf(group: GroupNumber): Copy {
+    let copy = this.copies.get(group);
+    if (copy === undefined) {
+      copy = new Copy();
+      this.copies.set(group, copy);
+    }
+    return copy;
+  }
+
+  #decode(payload: Uint8Array, path: string): Change {
+    try {
+      return decodeChange(payload);
+    } catch (cause) {
+      // The checksum was correct, so another version has written it.
+      const text = `log segment ${path} cannot be read by this version: ${causeText(cause)}`;
+      throw new GraftError('LOG_CORRUPT', `${text}. Start the version that wrote it`, { cause });
+    }
+  }
+}
+
+/** Creates the error for a damaged shared log, with instructions for recovery. */
+export function damaged(directory: string, reason: string): GraftError {
+  return new GraftError(
+    'LOG_CORRUPT',
+    `the shared log in ${directory} is damaged: ${reason}. Nothing was changed. Put missing files back if you have them. ` +
+      'Otherwise move the directory away, and start the host with an empty one: it then catches up from the other hosts',
+  );
+}

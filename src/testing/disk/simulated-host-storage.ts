@@ -1,0 +1,26 @@
+import type { CleaningLimits } from '../../storage/shared/cleaner.js';
+import type { HostStorage, HostStoragePorts, SharedLog } from '../../storage/shared/host-storage.js';
+import { SegmentedSharedLog } from '../../storage/shared/shared-log.js';
+import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.js';
+
+/** Options of {@link SimulatedHostStorage}. */
+export interface SimulatedHostStorageOptions extends SimulatedLogStorageOptions {
+  /** Default: cleaning starts at 16 segments and moves a quarter of a segment at a time, so that short tests reach it. */
+  readonly cleaning?: Partial<CleaningLimits> | undefined;
+}
+
+/**
+ * The shared log of a host on a simulated disk, which loses what was not synced when the power is cut. It writes with the
+ * same code as a host's directory, and uses no real timer.
+ */
+export class SimulatedHostStorage extends SimulatedStorage<SimulatedHostStorageOptions> implements HostStorage {
+  open(ports: HostStoragePorts): Promise<SharedLog> {
+    const { owner, segmentBytes = SIMULATED_SEGMENT_BYTES } = this.options;
+    const cleaning = { afterBytes: 16 * segmentBytes, pieceBytes: segmentBytes / 4, ...this.options.cleaning };
+    const process = { release: async () => undefined, nowMs: () => 0, afterTurn: queueMicrotask };
+    return SegmentedSharedLog.open(
+      { ...process, fs: this.mount(), directory: '/', owner, segmentBytes, cleaning },
+      ports,
+    );
+  }
+}
