@@ -19,6 +19,14 @@ export interface StreamInfo {
   readonly cluster?: { readonly leader?: string; readonly replicas?: readonly { readonly name: string }[] };
 }
 
+interface ClusterSettings {
+  readonly count: number;
+  readonly config: string;
+  readonly clocks: readonly number[];
+  /** Whether it needs a newer nats-server than the one that `npm test` may have found. */
+  readonly isRecent: boolean;
+}
+
 /** Several real nats-servers with JetStream, or a single one. They end with the test process at the latest. */
 export class JetstreamCluster implements AsyncDisposable {
   readonly servers: readonly NatsServer[];
@@ -35,12 +43,24 @@ export class JetstreamCluster implements AsyncDisposable {
    * @param config is added to the configuration of each server.
    * @param clocks the seconds by which the clock of each server is ahead. Needs what `npm run test:interop` builds.
    */
-  static async start(count: number, config = '', clocks: readonly number[] = []): Promise<JetstreamCluster> {
+  static start(count: number, config = '', clocks: readonly number[] = []): Promise<JetstreamCluster> {
+    // Of older servers, a cluster may not keep a pool's votes.
+    return JetstreamCluster.#start({ count, config, clocks, isRecent: count > 1 });
+  }
+
+  /**
+   * As {@link start}, for tests in which several members lose their bucket. Before 2.9.15, a server crashes if one client
+   * reads a stream that another is creating, so even a single server is a recent one here.
+   */
+  static startRecent(count: number): Promise<JetstreamCluster> {
+    return JetstreamCluster.#start({ count, config: '', clocks: [], isRecent: true });
+  }
+
+  static async #start({ count, config, clocks, isRecent }: ClusterSettings): Promise<JetstreamCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'graft-jetstream-'));
     await using reserved = await ReservedPorts.reserve(count);
     const ports = reserved.all;
-    // Of older servers, a cluster may not keep a pool's votes.
-    const found = count > 1 ? (await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS })).path : undefined;
+    const found = isRecent ? (await ensureNatsServer({ atLeast: FOR_JETSTREAM_CLUSTERS })).path : undefined;
     const program = clocks.length > 0 ? process.env['GRAFT_NATS_SERVER_CLOCK'] : found;
     const routes = ports.map((port) => `nats://127.0.0.1:${port}`).join(', ');
     await Promise.all(ports.map((port) => reserved.take(port)));

@@ -151,11 +151,18 @@ test('an unsafe edit stops the leader and fails graft status, until it is undone
 test.each([1, 3])(
   '%i server(s) come back with empty stores: one member leads again, with a greater token',
   async (count) => {
-    await using cluster = await JetstreamCluster.start(count);
+    await using cluster = await JetstreamCluster.startRecent(count);
     const options = { initTimeoutMs: 30_000 };
     const members = [await member({ url: cluster.urls }, options), await member({ url: cluster.urls }, options)];
     const overlaps = watchLeases(members);
     const token = () => Math.max(...members.map(({ pool }) => pool.fencingToken('nightly') ?? 0));
+    // Only a member that has read the id of the first bucket can notice its loss. One that was elected has.
+    for (const [{ tokens }, other] of [members, members.toReversed()]) {
+      await vi.waitFor(async () => {
+        if (tokens.length === 0) await other.pool.stepDown('nightly');
+        expect(tokens).not.toEqual([]);
+      }, LIMIT);
+    }
     await vi.waitFor(() => expect(token()).toBeGreaterThan(0), LIMIT);
     await Promise.all(cluster.servers.map((server) => server.kill()));
     const before = Math.max(...members.flatMap(({ tokens }) => tokens));
