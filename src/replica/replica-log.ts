@@ -155,9 +155,17 @@ export class ReplicaLog {
     open: async () => await this.#openSnapshot(await this.#whenOpen()),
   };
 
-  /** {@inheritDoc StoredLog.dropPrefix} Does nothing while the log is closing: the next snapshot removes the entries. */
-  async dropPrefix(upTo: LogIndex): Promise<void> {
-    if (!this.#isClosed) await this.#enqueue((log) => log.dropPrefix(upTo));
+  /**
+   * {@inheritDoc StoredLog.dropPrefix} Does nothing while the log is closing: the next snapshot removes the entries.
+   * @param onStart called just before the removal, so after any reopening that it has waited for. The content of a
+   *   reopened log still lists the entries.
+   */
+  async dropPrefix(upTo: LogIndex, onStart?: () => void): Promise<void> {
+    if (this.#isClosed) return;
+    await this.#enqueue((log) => {
+      onStart?.();
+      return log.dropPrefix(upTo);
+    });
   }
 
   /** Closes the log permanently, after the writes in flight. An unfinished snapshot is discarded. */

@@ -93,10 +93,7 @@ export class SnapshotTaker {
       captured.chunks.close();
     }
     const upTo = Math.min(previous, this.#retainedAfter(captured.index));
-    if (upTo > 0) {
-      loop.post({ kind: 'compact', upTo });
-      await log.dropPrefix(upTo);
-    }
+    if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
     this.#bytesBefore = log.diskBytes;
   }
 

@@ -1,5 +1,6 @@
 // Rule 28, snapshots, and rule 16, one owner.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
 import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
@@ -7,7 +8,7 @@ import { ReplicaLog } from '../../src/replica/replica-log.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { SnapshotTaker } from '../../src/replica/snapshots.js';
-import { snapshotStreamsOf } from '../../src/storage/segments/snapshot-streams.js';
+import { snapshotStreamsOf, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { encodeStateHeader } from '../../src/wire/replica/codec.js';
@@ -154,6 +155,32 @@ test.each([
   };
   await new SnapshotTaker(deps, 1_000, { neededAfter: () => 3 }).take();
   expect(dropped).toEqual([upTo]);
+});
+
+test('a compaction that waits for a failed log reaches the core after the reopened log (replica seed 16298)', async () => {
+  const [clock, rng] = [new SimulatedClock(), seededRng(1)];
+  const storage = new SimulatedLogStorage({ owner: { cluster: parseClusterName('owners'), id: A }, rng });
+  const open = vi.spyOn(storage, 'open');
+  const log = new ReplicaLog({ storage, id: A, voters: [A, B], rng, timers: clock });
+  const posted: unknown[] = [];
+  const logReopened = () => posted.push({ kind: 'logReopened' });
+  await log.open(() => ({ logWritten: nothing, logFailed: nothing, logReopened, logCorrupt: nothing }));
+  await writeSnapshot(log.snapshots, { term: 1, index: 5 }, [joinChunks([HEADER])]);
+  const deps = {
+    ...depsOf(A, clock),
+    log,
+    loop: { post: (input: unknown) => posted.push(input) },
+    state: { capture: () => Object.assign([HEADER], { close: nothing }) },
+  };
+  // Called between the end of the snapshot and the compaction.
+  const neededAfter = () => {
+    open.mock.calls[0]?.[0].failed(new GraftError('LOG_WRITE_FAILED', 'no space left'));
+    return Number.POSITIVE_INFINITY;
+  };
+  await new SnapshotTaker(deps, 1_000, { neededAfter }).take();
+  // In the other order the core would rebuild its view with entries that are then removed, and keep trying to send them.
+  expect(posted).toEqual([{ kind: 'logReopened' }, { kind: 'compact', upTo: 5 }]);
+  await log.close();
 });
 
 /** Sends a snapshot whose first reading has a wrong byte, which the leader's storage detects only at the end. */
