@@ -106,6 +106,8 @@ export class ChangeHistory<Value> {
 
   /** Continues at `version` without the changes up to it. With `differences`, readers that accept gaps can continue. */
   skipTo(version: number, differences?: readonly ChangeRecord<Value>[]): void {
+    // The snapshot has skipped only entries without a command, such as changes of members.
+    if (version === this.#version && differences?.length === 0) return;
     if (differences !== undefined && version > this.#version) {
       const bytes = differences.reduce((sum, record) => sum + record.bytes, REMOVAL_BYTES);
       this.add({ after: this.#version, version, differences, bytes });

@@ -119,7 +119,7 @@ export function openChangeFeed<Value>(store: MapStore<Value>): AsyncQueue<MapCha
   let cursor: ChangeCursor<Value> | undefined;
   const feed = new AsyncQueue<MapChange<Value>>({
     capacity: MAX_BUFFERED_CHANGES,
-    overflow: { fail: changesMissed },
+    overflow: { fail: () => changesMissed(`more than ${MAX_BUFFERED_CHANGES} changes waited to be read`) },
     onEnd: () => history.listeners.delete(pull),
   });
   function pull(): void {
@@ -130,8 +130,7 @@ export function openChangeFeed<Value>(store: MapStore<Value>): AsyncQueue<MapCha
         for (const { key, value } of batch.changes) feed.push({ key, value });
       }
     } catch {
-      // A snapshot has changed more keys than the history lists.
-      feed.fail(changesMissed());
+      feed.fail(changesMissed('a snapshot or a recovery has changed more keys than can be listed'));
     }
     if (history.isClosed) feed.end();
   }
@@ -140,7 +139,6 @@ export function openChangeFeed<Value>(store: MapStore<Value>): AsyncQueue<MapCha
   return feed;
 }
 
-function changesMissed(): GraftError {
-  const text = `more than ${MAX_BUFFERED_CHANGES} changes waited to be read: read the whole state, and then the changes again`;
-  return new GraftError('CHANGES_MISSED', text);
+function changesMissed(reason: string): GraftError {
+  return new GraftError('CHANGES_MISSED', `${reason}: read the whole state, and then the changes again`);
 }

@@ -1,6 +1,7 @@
 // Rule 50, change history.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ChangeHistory } from '../../../src/replica/map/change-history.js';
+import { openChangeFeed } from '../../../src/replica/map/change-readers.js';
 import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { Cluster, isLog } from '../members/cluster.js';
 
@@ -74,6 +75,33 @@ test('after a snapshot from the leader, a watcher fails, and changes() gets the 
   expect(await cluster.settled(watched)).toMatchObject(TOO_OLD);
   expect((await changes.next()).value).toEqual({ key: 'first', value: undefined });
   expect((await changes.next()).value?.key).toBe('key');
+});
+
+test('a snapshot that skips no command leaves the history whole (replica seed 8581)', async () => {
+  const machine = new MapMachine<number>();
+  const entry = (index: number) => ({ index, timeMs: 0, machineVersion: 2 });
+  machine.apply(pair(1), entry(1));
+  const feed = openChangeFeed({ machine, caughtUpAt: 1 });
+  const watcher = machine.history.cursor({ after: 0, prefixes: ['p/1'] });
+  // A command that changes nothing wakes no reader, so both stay behind the version of the snapshot.
+  machine.apply({ key: 'absent', value: undefined }, entry(2));
+  async function* chunks() {
+    yield* machine.snapshot();
+  }
+  await machine.restoreStream(chunks(), entry(2));
+  machine.apply(pair(3), entry(3));
+  expect((await feed.next()).value).toEqual({ key: 'p/1', value: 3 });
+  expect([watcher.next()?.version, watcher.next()?.version]).toEqual([1, 3]);
+});
+
+test('changes() says so when a snapshot has changed too many keys to list', async () => {
+  const machine = new MapMachine<number>();
+  const feed = openChangeFeed({ machine, caughtUpAt: 0 });
+  machine.history.skipTo(7);
+  await expect(feed.next()).rejects.toMatchObject({
+    code: 'CHANGES_MISSED',
+    message: expect.stringMatching(/^a snapshot or a recovery has changed more keys than can be listed/),
+  });
 });
 
 describe('a history that has dropped a part of a transaction', () => {

@@ -65,7 +65,7 @@ export class MapWorld extends ReplicaWorld<StringMap> implements FeatureWorld {
     const limits = release === ReplicatedMap ? this.plan.features?.limits : undefined;
     const map = await release.start<string>({ ...options, ...limits, storage });
     map.replica.election.on('stateChange', ({ to, term }) => to === 'LEADER' && this.#onLeader(options.id, term));
-    void this.#watchChanges(map);
+    this.#watchChanges(map).catch((cause) => this.abort(cause));
     return map;
   }
 
