@@ -1,7 +1,8 @@
 // The settings of a bucket's stream, and the options that say where the bucket is.
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Pool } from '../../../src/pool/index.js';
-import { BucketCreation } from '../../../src/transport/nats/jetstream/bucket-setup.js';
+import { Attempt } from '../../../src/runtime/timeouts.js';
+import { BucketCreation, BucketSetup } from '../../../src/transport/nats/jetstream/bucket-setup.js';
 import { BucketSubjects } from '../../../src/transport/nats/jetstream/jetstream-api.js';
 import { bucketSettings, findMisfit, isInCluster } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import { graftHere } from '../../cli/graft-here.js';
@@ -74,6 +75,28 @@ test('a cluster that lacks a third server for a moment still gets three replicas
   const creation = new BucketCreation();
   const replicas = Array.from({ length: 7 }, () => creation.adapt(10_005) && creation.replicas);
   expect(replicas).toEqual([false, false, false, false, false, 2, false]);
+});
+
+test.each([
+  ['another member is creating the bucket is not reported', true, []],
+  ['another stream has the subjects is reported', false, [expect.stringContaining('cannot be created: overlap')]],
+])('an overlap of subjects because %s', async (_cause, isRace, expected) => {
+  const subjects = new BucketSubjects('b');
+  const error = (code: number, text = '') => ({ kind: 'error', code, text });
+  let creations = 0;
+  // nats-server 2.9 answers in this way to the later of two simultaneous creations.
+  const request = async (subject: string) => {
+    if (subject !== subjects.create) {
+      return creations >= (isRace ? 1 : 2) ? { kind: 'ok', body: { config: bucketSettings('b', 1) } } : error(10_059);
+    }
+    return ++creations === 1 ? error(10_065, 'overlap') : { kind: 'ok', body: {} };
+  };
+  const bucket = { subjects, channel: { isOpen: true }, request, tryToWrite: async () => error(10_071) };
+  const reported: string[] = [];
+  const context = { id: 'm1', bucket: 'b', scope: 'orders', report: ({ message }) => reported.push(message) };
+  const attempt = new Attempt({ limitMs: LIMIT.timeout, expired: () => new Error('the bucket was not opened') });
+  await new BucketSetup(bucket, context).run(attempt).finally(() => attempt.end());
+  expect(reported).toEqual(expected);
 });
 
 test.each([

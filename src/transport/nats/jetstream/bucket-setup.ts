@@ -129,6 +129,8 @@ export class BucketSetup implements ChannelSetup {
     const settings = bucketSettings(this.#context.bucket, creation.replicas, creation.maxBytes);
     const created = await this.#bucket.request(this.#bucket.subjects.create, settings);
     if (created?.kind === 'ok' || created?.code === JETSTREAM_ERROR.nameInUse) return true;
+    // With nats-server 2.9, the bucket that another client is creating at the same moment counts as an overlap.
+    if (created?.code === JETSTREAM_ERROR.subjectsOverlap && (await this.#recheck()) !== undefined) return true;
     if (created !== undefined && creation.adapt(created.code)) return await this.#create();
     this.#noteObstacle('cannot be created', created, this.#remedy());
     return false;

@@ -17,6 +17,7 @@ export const JETSTREAM_ERROR = {
   insufficientStorage: 10_047,
   /** Another client has just created the stream, with other settings. */
   nameInUse: 10_058,
+  subjectsOverlap: 10_065,
   maxBytesRequired: 10_113,
   /** The account has no limits for streams with this number of replicas. */
   noTier: 10_120,
