@@ -11,11 +11,11 @@ const CHECKPOINT_ENTRIES = 256;
 /** How many of the recent entries one comparison covers. */
 const SAMPLES = 32;
 
-/** The checksums at the last {@link KEPT} multiples of `step`. Recording one allocates nothing. */
+/** The checksums at the last {@link KEPT} multiples of `step`. It grows on demand, since a host has thousands of small logs. */
 class ChecksumRing {
   readonly #step: number;
   /** Index, outcomes and state of each slot. */
-  readonly #numbers = new Float64Array(3 * KEPT);
+  #numbers = new Float64Array(0);
 
   constructor(step: number) {
     this.#step = step;
@@ -24,6 +24,7 @@ class ChecksumRing {
   put(index: LogIndex, outcomes: number, state: number): void {
     if (index % this.#step !== 0) return;
     const at = 3 * ((index / this.#step) % KEPT);
+    if (at >= this.#numbers.length) this.#grow(at + 3);
     this.#numbers[at] = index;
     this.#numbers[at + 1] = outcomes;
     this.#numbers[at + 2] = state;
@@ -33,6 +34,12 @@ class ChecksumRing {
     const at = 3 * (Math.floor(index / this.#step) % KEPT);
     if (index === 0 || this.#numbers[at] !== index) return undefined;
     return { index, outcomes: this.#numbers[at + 1] ?? 0, state: this.#numbers[at + 2] ?? 0 };
+  }
+
+  #grow(length: number): void {
+    const grown = new Float64Array(Math.min(3 * KEPT, 2 * length));
+    grown.set(this.#numbers);
+    this.#numbers = grown;
   }
 }
 
