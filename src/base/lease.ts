@@ -60,6 +60,16 @@ export class SentRounds {
     return this.#newest;
   }
 
+  /** Skips rounds that were never sent. */
+  skip(count: number): void {
+    for (let step = 1; step <= Math.min(count, this.#atMs.length); step++) {
+      const slot = (this.#newest + step) % this.#atMs.length;
+      this.#atMs[slot] = Number.NEGATIVE_INFINITY;
+      this.#atWallMs[slot] = Number.NEGATIVE_INFINITY;
+    }
+    this.#newest += count;
+  }
+
   /** When `round` was sent, by the monotonic clock; `-Infinity` if it was dropped or never sent. */
   sentAtMs(round: number): number {
     return this.#read(this.#atMs, round);

@@ -28,7 +28,9 @@ import { WarmUp } from './warm-up.js';
 /** An input of the election as it is posted. The subclass adds the time and the application's answers. */
 export type ElectionInput =
   | { readonly kind: 'message'; readonly message: Message }
-  | WithoutContext<Exclude<Input, { kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' }>>;
+  | WithoutContext<
+      Exclude<Input, { kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' | 'covers' }>
+    >;
 type WithoutContext<T> = T extends Input ? Omit<T, keyof InputContext> : never;
 
 /** Makes the state of a node in a worker thread visible to the user's thread. */

@@ -2,7 +2,15 @@
 import { describe, expect, test } from 'vitest';
 import { readSource, readSources, type SourceFile } from './source-file.js';
 
-const CORES = ['core/membership', 'core/election', 'core/replication', 'core/raft', 'core/pool', 'core/tuning'];
+const CORES = [
+  'core/membership',
+  'core/election',
+  'core/replication',
+  'core/raft',
+  'core/covers',
+  'core/pool',
+  'core/tuning',
+];
 const SHARED = [...CORES, 'wire', 'runtime', 'storage', 'transport'];
 const PRODUCTS = ['node', 'pool', 'replica', 'thread', 'client', 'metrics'];
 
@@ -13,6 +21,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'core/election': ['core/membership'],
   'core/replication': ['core/membership'],
   'core/raft': ['core/membership', 'core/election', 'core/replication'],
+  'core/covers': ['core/membership', 'core/election'],
   'core/pool': [],
   'core/tuning': ['core/election'],
   wire: CORES,

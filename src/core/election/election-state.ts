@@ -7,6 +7,7 @@ import type { Electorate } from '../membership/electorate.js';
 import type { Seats } from '../membership/seats.js';
 import type { Candidacy } from './candidacy.js';
 import { VoteTally } from './candidacy.js';
+import type { CoverPort } from './cover-port.js';
 import { DeadlineTable, DUE, Outbox } from './effects.js';
 import type { TransferRequest } from './leader-state.js';
 import { LeaderState } from './leader-state.js';
@@ -22,6 +23,8 @@ export interface ElectorOptions {
   readonly location?: ProcessLocation;
   /** The hard state read from the vote file (rule 1, term and vote). */
   readonly recovered: Recovered;
+  /** Given if this is a group of a host, whose beats can stand for its heartbeats (rule G5, beats). */
+  readonly covers?: CoverPort | undefined;
 }
 
 /** Creates the stateful parts of an election. Mutation tests replace a part to remove a rule. */
@@ -78,6 +81,8 @@ export class ElectionState {
   transfer: TransferRequest | undefined;
   /** False while the application cannot do a leader's work (rule 10, heir). */
   canLead = true;
+  /** Replaces the priority of the settings, in a hosted group (rule G13, balance). */
+  preference: number | undefined;
   /** The storage ids of the voters, if this node belongs to a replica (rule 22, lost disk). */
   seats: Seats | undefined;
   /** Number of the latest vote or pre-vote round. */
@@ -124,7 +129,7 @@ export class ElectionState {
 
   /** This node's priority as a successor; 0 while the application cannot lead (rule 10, heir). */
   get priority(): number {
-    return this.canLead ? this.settings.priority : 0;
+    return this.canLead ? (this.preference ?? this.settings.priority) : 0;
   }
 
   /** A timeout in [electionTimeoutMinMs, electionTimeoutMaxMs) (rule 5, election timeout). */

@@ -14,6 +14,8 @@ import { type State, shownAs } from '../../base/states.js';
 import type { Electorate } from '../membership/electorate.js';
 import { isSeatTaken, type Seats } from '../membership/seats.js';
 import { CandidateRole } from './candidate-role.js';
+import type { CoverPort } from './cover-port.js';
+import { CoverRole } from './cover-role.js';
 import type { Effect, Outcome } from './effects.js';
 import { DUE } from './effects.js';
 import { ElectionState, type ElectorOptions, STATE_FACTORIES, type StateFactories } from './election-state.js';
@@ -34,6 +36,7 @@ export interface ElectorParts extends StateFactories {
   readonly candidate: (state: ElectionState, leader: LeaderRole) => CandidateRole;
   readonly voter: (state: ElectionState, leader: LeaderRole) => VoterRole;
   readonly follower: (state: ElectionState, candidate: CandidateRole) => FollowerRole;
+  readonly covers: (state: ElectionState, leader: LeaderRole, port: CoverPort) => CoverRole;
 }
 
 export const ELECTOR_PARTS = Object.freeze<ElectorParts>({
@@ -43,6 +46,7 @@ export const ELECTOR_PARTS = Object.freeze<ElectorParts>({
   candidate: (state, leader) => new CandidateRole(state, leader),
   voter: (state, leader) => new VoterRole(state, leader),
   follower: (state, candidate) => new FollowerRole(state, candidate),
+  covers: (state, leader, port) => new CoverRole(state, leader, port),
 });
 
 /**
@@ -56,6 +60,7 @@ export const ELECTOR_PARTS = Object.freeze<ElectorParts>({
  *      ├────── FollowerRole   tracks the leader and grants it a lease
  *      ├────── CandidateRole  requests votes and counts them
  *      ├────── LeaderRole     heartbeats, lease, leadership transfer
+ *      ├────── CoverRole      in a group of a host: rests on the host's beats
  *      └────── ElectionState  all state, and the role transitions
  *                 └─ Outbox   effects, in the order in which they must be performed
  * ```
@@ -69,6 +74,7 @@ export class Elector {
   readonly #candidate: CandidateRole;
   readonly #voter: VoterRole;
   readonly #follower: FollowerRole;
+  readonly #covers: CoverRole | undefined;
   #closed = false;
 
   constructor(start: ElectorOptions, parts: ElectorParts = ELECTOR_PARTS) {
@@ -79,6 +85,7 @@ export class Elector {
     this.#candidate = parts.candidate(election, this.#leader);
     this.#voter = parts.voter(election, this.#leader);
     this.#follower = parts.follower(election, this.#candidate);
+    this.#covers = start.covers && parts.covers(election, this.#leader, start.covers);
   }
 
   // ------------------------------------------------------------------ queries
@@ -128,6 +135,21 @@ export class Elector {
     return this.#election.leaderState?.heir;
   }
 
+  /** Whether the last leader has named this node as its successor. */
+  get isHeir(): boolean {
+    return this.#election.campaignDelay.isOwn;
+  }
+
+  /** This node's priority as a successor. */
+  get priority(): number {
+    return this.#election.priority;
+  }
+
+  /** Whether this follower's lease grant is renewed by beats (rule G5, beats). */
+  get isCovering(): boolean {
+    return this.#covers?.isCovering === true;
+  }
+
   /** When the election timeout fires unless a message arrives first (rule 5); `Infinity` for a leader. */
   get electionTimeoutAtMs(): number {
     return this.#election.deadlines.at(DUE.election);
@@ -145,7 +167,7 @@ export class Elector {
     const { leaderState, leading, settings } = this.#election;
     if (!leading || leaderState === undefined) return undefined;
     if (settings.interop) return ENDLESS_LEASE;
-    return { endMs: leaderState.leaseEndMs, endWallMs: leaderState.leaseEndWallMs };
+    return leaderState.leaseEnd;
   }
 
   /** The remaining lease by both clocks; 0 without a lease, `Infinity` in interop mode. */
@@ -200,7 +222,9 @@ export class Elector {
     // An expired lease is lost for good, because isLeader() may already have returned false. So check it before
     // processing the input, which could be a response that would renew the lease.
     if (leading && !this.#leader.leaseHolds(input)) election.loseLeadership('leaseExpired', input);
+    this.#covers?.before(input);
     this.#take(input);
+    this.#covers?.after(input);
     const nextDeadlineMs = election.deadlines.next();
     const isUnchanged =
       role === election.role && leading === election.leading && isLed === election.isLed && !this.#closed;
@@ -262,6 +286,8 @@ export class Elector {
         break;
       case 'pauseRenewal':
         this.#election.leaderState?.pauseRenewal(input.untilMs);
+        break;
+      case 'covers':
         break;
       case 'close':
         this.#onClose(input);

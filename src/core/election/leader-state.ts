@@ -1,11 +1,12 @@
 import { type Instant, isPast } from '../../base/instants.js';
-import { SentRounds } from '../../base/lease.js';
+import { type LeaseEnd, SentRounds } from '../../base/lease.js';
 import type { HeartbeatResponse, Incarnation, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Electorate } from '../membership/electorate.js';
 import type { RosterMember, StorageId } from '../membership/seats.js';
 import type { Candidacy } from './candidacy.js';
 import type { Settings } from './options.js';
+import type { Sleep } from './sleep.js';
 
 /** A leader's state for one term: heartbeats sent, responses received, its lease and its designated successor. */
 export class LeaderState {
@@ -17,6 +18,8 @@ export class LeaderState {
   heir: NodeId | undefined;
   /** The latest round acknowledged by a quorum, counting this leader. */
   quorumRound = 0;
+  /** Set while the beats of its host stand for this leader's heartbeats (rule G8, idle groups). */
+  sleep: Sleep | undefined;
 
   readonly rounds: SentRounds;
   /** The other voters, and among replicas also the members without a vote. */
@@ -72,6 +75,7 @@ export class LeaderState {
 
   /** Whether a member has acknowledged none of the heartbeats of the last `electionTimeoutMaxMs`. */
   isSilent(id: NodeId): boolean {
+    if (this.sleep !== undefined) return this.sleep.coverOf(id)?.isOver !== false;
     return this.rounds.newest - this.roundOf(id) > this.#doubtRounds;
   }
 
@@ -83,6 +87,8 @@ export class LeaderState {
   /** The age of the latest heartbeat that a member has acknowledged. Beyond a lease, it is estimated from the interval. */
   lastHeardMs(id: NodeId, nowMs: number): number | undefined {
     const { rounds } = this;
+    const cover = this.sleep?.coverOf(id);
+    if (cover !== undefined) return nowMs - cover.sent.nowMs;
     const round = this.roundOf(id);
     if (round === 0) return undefined;
     const estimateMs =
@@ -92,7 +98,45 @@ export class LeaderState {
 
   /** Whether the lease is valid at this instant, by both clocks. */
   holds({ nowMs, wallMs }: Instant): boolean {
-    return nowMs < this.leaseEndMs && wallMs < this.leaseEndWallMs;
+    if (this.sleep === undefined) return nowMs < this.leaseEndMs && wallMs < this.leaseEndWallMs;
+    const { endMs, endWallMs } = this.leaseEnd;
+    return nowMs < endMs && wallMs < endWallMs;
+  }
+
+  /** The end of the lease. While this leader sleeps, it advances without any input (rule G7, leases). */
+  get leaseEnd(): LeaseEnd {
+    const { leaseMs } = this.#settings;
+    const beat = this.sleep?.quorumBeat;
+    return beat === undefined || beat.nowMs + leaseMs <= this.leaseEndMs
+      ? { endMs: this.leaseEndMs, endWallMs: this.leaseEndWallMs }
+      : { endMs: beat.nowMs + leaseMs, endWallMs: beat.wallMs + leaseMs };
+  }
+
+  /**
+   * Ends the sleep, and keeps its lease. The answered beats become heartbeat rounds, numbered as if one had been sent in
+   * every interval, so no other rule has to know of beats.
+   */
+  wake(): void {
+    const { sleep, rounds, leaseEnd } = this;
+    if (sleep === undefined) return;
+    const { quorumBeat } = sleep;
+    // A beat from before the last heartbeat counts as that one. A later round asks more of a change of members (rule 35).
+    let quorumRound = rounds.newest;
+    for (const { voter, sent } of [...sleep.covers].sort((one, other) => one.sent.nowMs - other.sent.nowMs)) {
+      const elapsedMs = sent.nowMs - rounds.sentAtMs(rounds.newest);
+      if (elapsedMs > 0) {
+        rounds.skip(Math.max(0, Math.floor(elapsedMs / this.#settings.timings.heartbeatIntervalMs) - 1));
+        rounds.add(sent);
+      }
+      const peer = this.#known(voter);
+      if (peer !== undefined && elapsedMs >= 0) peer.ackedRound = rounds.newest;
+      if (sent.nowMs <= quorumBeat.nowMs) quorumRound = rounds.newest;
+    }
+    this.sleep = undefined;
+    if (leaseEnd.endMs <= this.leaseEndMs) return;
+    this.quorumRound = quorumRound;
+    this.leaseEndMs = leaseEnd.endMs;
+    this.leaseEndWallMs = leaseEnd.endWallMs;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { isPast } from '../../base/instants.js';
 import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from '../../base/messages.js';
 import type { Timings } from '../../base/timings.js';
+import type { GivenCover } from './cover-port.js';
 import type { Persist } from './effects.js';
 import type { Settings } from './options.js';
 
@@ -13,6 +14,11 @@ export interface Recovered {
    * is over and the node has entered a term in which no lost file can have voted.
    */
   readonly isNew: boolean;
+  /**
+   * Since when this voter is known to have granted nothing, by the monotonic clock. The startup wait counts from then. A
+   * host knows that for its groups (rule G3, new groups). Default: the start.
+   */
+  readonly stoppedAtMs?: number | undefined;
 }
 
 /** The request that received this voter's vote. `standsBy` is true if a lease was granted too (rule 8, lease). */
@@ -48,8 +54,13 @@ export class VoterState {
   protected waitUntilMs = Number.NEGATIVE_INFINITY;
   /** When any lease granted by a duplicate process expires; undefined if there was none. */
   protected duplicateUntilMs: number | undefined;
+  /** The grant that the beats of the leader's host renew (rule G5, beats). */
+  #cover: GivenCover | undefined;
+  readonly #stoppedAtMs: number | undefined;
 
-  constructor({ timings, firstTerm }: Pick<Settings, 'timings' | 'firstTerm'>, { term, votedFor, isNew }: Recovered) {
+  constructor({ timings, firstTerm }: Pick<Settings, 'timings' | 'firstTerm'>, recovered: Recovered) {
+    const { term, votedFor, isNew } = recovered;
+    this.#stoppedAtMs = recovered.stoppedAtMs;
     this.#timings = timings;
     this.#term = term;
     this.#votedFor = votedFor;
@@ -105,10 +116,25 @@ export class VoterState {
 
   /** When all of this voter's lease grants have expired, so that it may vote again. */
   get freeAtMs(): number {
-    return Math.max(this.stickyUntilMs, this.waitUntilMs, this.duplicateUntilMs ?? Number.NEGATIVE_INFINITY);
+    return Math.max(this.grantedUntilMs, this.waitUntilMs, this.duplicateUntilMs ?? Number.NEGATIVE_INFINITY);
   }
 
   // ---------------------------------------------------------------- lease grants
+
+  /** When the lease granted to the last leader expires, whether by a heartbeat or by a beat. */
+  protected get grantedUntilMs(): number {
+    return this.#cover === undefined ? this.stickyUntilMs : Math.max(this.stickyUntilMs, this.#cover.untilMs);
+  }
+
+  beginCover(cover: GivenCover): void {
+    this.#cover = cover;
+  }
+
+  /** What the last beat has granted still runs its full time. */
+  endCover(): void {
+    this.stickyUntilMs = this.grantedUntilMs;
+    this.#cover = undefined;
+  }
 
   /**
    * Starts the startup wait: the node may have granted a lease before it crashed. The wait is longer with a new vote
@@ -116,7 +142,8 @@ export class VoterState {
    */
   awaitFormerGrants(nowMs: number): number {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.#timings;
-    this.waitUntilMs = nowMs + (this.#isNew ? electionTimeoutMaxMs : electionTimeoutMinMs);
+    const waitMs = this.#isNew ? electionTimeoutMaxMs : electionTimeoutMinMs;
+    this.waitUntilMs = Math.max(nowMs, (this.#stoppedAtMs ?? nowMs) + waitMs);
     return this.waitUntilMs;
   }
 
@@ -226,7 +253,7 @@ export class VoterState {
   blockedForMs(request: VoteRequest | PreVoteRequest, nowMs: number): number {
     const transfer = request.kind === 'voteRequest' && this.isReleasedBy(request);
     const waitMs = transfer && !this.#isNew ? 0 : this.waitUntilMs - nowMs;
-    const stickyMs = transfer || this.grantOf(request) !== undefined ? 0 : this.stickyUntilMs - nowMs;
+    const stickyMs = transfer || this.grantOf(request) !== undefined ? 0 : this.grantedUntilMs - nowMs;
     const duplicateMs = this.duplicateUntilMs === undefined ? 0 : this.duplicateUntilMs - nowMs;
     return Math.max(0, waitMs, stickyMs, duplicateMs);
   }

@@ -82,6 +82,16 @@ export class Admission {
     this.#servedAtMs = nowMs;
   }
 
+  /**
+   * Records that this replica covers the leader of `term`, which confirms it as a member (rule G6, epochs). No hello is due
+   * until that has been over for a while.
+   */
+  onCovered(term: Term, { configuration }: OwnLog, nowMs: number): void {
+    this.#admittedVersion ||= configuration.saved?.version ?? 0;
+    this.#servedInTerm = term;
+    this.#notBeforeMs = nowMs + UNSERVED_MS;
+  }
+
   /** Returns a hello if one is due. */
   tick(log: OwnLog, leads: boolean, nowMs: number): AdmissionEffect | undefined {
     const { configuration } = log;

@@ -44,6 +44,7 @@ export class ClusterMembership {
   #changes: MemberChanges | undefined;
   /** The last term whose leader has said that it can change members. */
   #termWithRoles: Term | undefined;
+  #wasCovering = false;
 
   constructor(deps: MembershipDeps, { membership, incarnation }: RaftGroupOptions, parts: MembershipParts) {
     this.#state = deps.state;
@@ -64,8 +65,18 @@ export class ClusterMembership {
     return this.#termWithRoles === this.#state.elector.term;
   }
 
+  get isRemoved(): boolean {
+    return this.#admission?.isRemoved === true;
+  }
+
+  /** Whether this replica leads, and has requests, hellos or promotions to decide on. */
+  get hasChanges(): boolean {
+    const list = this.#state.configuration.saved;
+    return list !== undefined && this.#changes?.hasWork(list) === true;
+  }
+
   get nextDeadlineMs(): number {
-    if (this.#state.replicator === undefined) return Number.POSITIVE_INFINITY;
+    if (this.#state.replicator === undefined || this.#state.elector.isCovering) return Number.POSITIVE_INFINITY;
     return Math.min(this.#admission?.nextDeadlineMs ?? Number.POSITIVE_INFINITY, this.#succession.nextDeadlineMs);
   }
 
@@ -199,6 +210,10 @@ export class ClusterMembership {
     const replicator = this.#state.replicator;
     if (replicator === undefined) return;
     const leads = this.#state.leadsSinceMs !== undefined;
+    const { isCovering, term } = this.#state.elector;
+    // A leader refuses the cover of a replica that is not a member, so one that covers has nothing to ask.
+    if (isCovering || this.#wasCovering) admission.onCovered(term, replicator, at.nowMs);
+    this.#wasCovering = isCovering;
     const hello = admission.tick(replicator, leads, at.nowMs);
     if (hello !== undefined) this.#state.emit([hello]);
     if (!leads) this.#changes = undefined;

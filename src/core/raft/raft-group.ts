@@ -14,6 +14,7 @@ import { RaftLeadership } from './leadership.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
 import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-state.js';
+import { RaftRest, type RestDeps } from './rest.js';
 import { Succession } from './succession.js';
 
 /** Factories for the parts of a {@link RaftGroup}. Tests replace them with mutants. */
@@ -21,6 +22,7 @@ export interface RaftParts extends RaftStateParts, MembershipParts {
   readonly state: (options: RaftGroupOptions, parts: RaftStateParts) => RaftState;
   readonly leadership: (state: RaftState, succession: Succession) => RaftLeadership;
   readonly succession: (waitMs: number) => Succession;
+  readonly rest: (deps: RestDeps) => RaftRest;
 }
 
 export const RAFT_PARTS = Object.freeze<RaftParts>({
@@ -32,6 +34,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
   state: (options, parts) => new RaftState(options, parts),
   leadership: (state, succession) => new RaftLeadership(state, succession),
   succession: (waitMs) => new Succession(waitMs),
+  rest: (deps) => new RaftRest(deps),
 });
 
 /**
@@ -44,6 +47,7 @@ export const RAFT_PARTS = Object.freeze<RaftParts>({
  *      │            ├── Replicator       the log, commits and the sequence of writes; recreated when the log is reopened
  *      │            └── Configuration    the members and their storage ids, which both of them read
  *      ├──────── RaftLeadership       whether this replica may lead, and transfers that wait for the successor
+ *      ├──────── RaftRest             in a group of a host: whether the election may rest on beats
  *      └──────── ClusterMembership    hellos, notices and requests for changes
  *                   ├── ClusterFilter    tells this cluster's messages from those of another with the same name
  *                   ├── Admission        asks the leader whether this replica is a member
@@ -60,6 +64,7 @@ export class RaftGroup {
   readonly #leadership: RaftLeadership;
   readonly #succession: Succession;
   readonly #membership: ClusterMembership;
+  readonly #rest: RaftRest | undefined;
 
   constructor(options: RaftGroupOptions, parts: RaftParts = RAFT_PARTS) {
     const state = parts.state(options, parts);
@@ -70,6 +75,7 @@ export class RaftGroup {
     this.#leadership = leadership;
     this.#succession = succession;
     this.#membership = new ClusterMembership({ state, leadership, succession }, options, parts);
+    this.#rest = options.covers && parts.rest({ state, leadership, membership: this.#membership });
   }
 
   // ---------------------------------------------------------------- queries
@@ -82,6 +88,16 @@ export class RaftGroup {
   /** Whether a transfer waits for its successor. New proposals must wait too, or the successor might never catch up. */
   get isTransferring(): boolean {
     return this.#leadership.isTransferring;
+  }
+
+  /** {@inheritDoc RaftRest.isSettled} Always false outside a host. */
+  get isSettled(): boolean {
+    return this.#rest?.isSettled === true;
+  }
+
+  /** Whether the leader has said that this replica is not a member. */
+  get isRemoved(): boolean {
+    return this.#membership.isRemoved;
   }
 
   /** {@link Replicator.readIndex}, if the lease holds at this instant (rule 24, reads). */
@@ -136,6 +152,7 @@ export class RaftGroup {
 
   handle(input: RaftInput): RaftOutcome {
     const state = this.#state;
+    this.#rest?.before(input);
     this.#dispatch(input);
     // Each half may have changed something that the other one depends on.
     state.syncConfiguration(input);
@@ -144,6 +161,7 @@ export class RaftGroup {
     if (input.kind !== 'message') this.#leadership.reviewNeed(input);
     this.#leadership.advance(input);
     state.finishPersist(input);
+    this.#rest?.advance(input);
     const nextDeadlineMs = Math.min(
       state.nextDeadlineMs,
       this.#leadership.nextDeadlineMs(input),
@@ -191,6 +209,8 @@ export class RaftGroup {
       case 'close':
         if (this.isTransferring) state.stepElector({ kind: 'stepDown', nowMs, wallMs });
         state.stepElector(input);
+        return;
+      case 'covers':
         return;
       case 'logFailed':
         state.closeLog();

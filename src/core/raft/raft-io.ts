@@ -14,7 +14,7 @@ import type { ChangeEffect } from './member-changes.js';
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &
   (
-    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' }>
+    | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' | 'covers' }>
     | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
@@ -22,6 +22,8 @@ export type RaftInput = Instant &
     | { readonly kind: 'foreignMessage'; readonly message: ReplicaMessage }
     /** A message of the election. */
     | { readonly kind: 'message'; readonly message: Message }
+    /** The covers of a hosted group may have changed (rule G6, epochs). */
+    | { readonly kind: 'covers' }
     /** A write has failed, and the log is closed. No pending write will finish (rule 18, a write that failed). */
     | { readonly kind: 'logFailed' }
     /** The log has been opened again after a failure. Write numbers start again at 1. */

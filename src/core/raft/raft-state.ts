@@ -19,6 +19,8 @@ export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;
   /** Without it, the voters are those of `settings`, and the configuration keeps format 1 (rule 45, formats). */
   readonly membership?: MembershipOptions | undefined;
+  /** {@inheritDoc Recovered.stoppedAtMs} */
+  readonly stoppedAtMs?: number | undefined;
 }
 
 /** Factories for the parts of a {@link RaftState}. */
@@ -32,6 +34,8 @@ export interface RaftStateParts {
 export const RESEND_AFTER_MS = 100;
 /** Stands in for a log that is closed after a failure. Nobody votes for it. */
 const NO_CANDIDATE: Candidate = Object.freeze({ position: { term: 0, index: 0 }, storageIds: [] });
+/** The cache of durable entries in a group of a host, which has thousands of them (rule G12, bounds). */
+const HOSTED_RECENT_BYTES = 1_048_576;
 const NO_EFFECTS: readonly RaftEffect[] = Object.freeze([]);
 
 /**
@@ -43,6 +47,7 @@ export class RaftState {
   readonly elector: Elector;
   readonly #parts: RaftStateParts;
   readonly #membership: MembershipOptions | undefined;
+  readonly #recentBytes: number | undefined;
   #replicator: Replicator | undefined;
   #configuration: Configuration;
   #leadsSinceMs: number | undefined;
@@ -57,14 +62,15 @@ export class RaftState {
   /** The configuration that the elector was last given. */
   #synced: { readonly newest: SeatList | undefined; readonly isSeated: boolean } | undefined;
 
-  constructor({ log, membership, ...options }: RaftGroupOptions, parts: RaftStateParts) {
+  constructor({ log, membership, stoppedAtMs, ...options }: RaftGroupOptions, parts: RaftStateParts) {
     const { hardState, voters, storageId } = log;
     const wasListed = voters?.isInForce && memberAt(voters, { voter: options.settings.id, storageId }) !== undefined;
     // A learner may have adopted a term from a heartbeat before the wait of a new log was over (rule 7, stickiness).
-    const recovered = { ...hardState, isNew: hardState.term === 0 || !wasListed };
+    const recovered = { ...hardState, isNew: hardState.term === 0 || !wasListed, stoppedAtMs };
     this.elector = new Elector({ ...options, recovered }, parts.elector);
     this.#parts = parts;
     this.#membership = membership;
+    this.#recentBytes = options.covers && HOSTED_RECENT_BYTES;
     this.#replicator = this.#createReplicator(log);
     this.#configuration = this.#replicator.configuration;
   }
@@ -120,7 +126,8 @@ export class RaftState {
     const leads = this.elector.isLeader(at);
     this.#leadsSinceMs = leads ? (this.#leadsSinceMs ?? at.nowMs) : undefined;
     if (this.#replicator === undefined) return;
-    const election = { term, votedFor: isNodeId(votedFor) ? votedFor : undefined, leads };
+    const covered = this.elector.heartbeats?.sleep?.covered;
+    const election = { term, votedFor: isNodeId(votedFor) ? votedFor : undefined, leads, covered };
     const { effects, nextDeadlineMs } = this.#replicator.handle(input, election);
     this.#logDeadlineMs = nextDeadlineMs;
     this.emit(effects);
@@ -206,7 +213,7 @@ export class RaftState {
     // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
     const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : 0;
     const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, recovered: log };
-    return new Replicator(options, this.#parts.replicator);
+    return new Replicator({ recentBytes: this.#recentBytes, ...options }, this.#parts.replicator);
   }
 
   // ---------------------------------------------------------------- term and vote

@@ -26,9 +26,15 @@ interface FollowedLeader {
 export class EntryReceiver {
   protected readonly state: ReplicationState;
   #leader: FollowedLeader | undefined;
+  #servedIn: Term | undefined;
 
   constructor(state: ReplicationState) {
     this.state = state;
+  }
+
+  /** Whether this follower has caught up, at least once, with what the leader of `term` has committed. */
+  isServedIn(term: Term): boolean {
+    return this.#servedIn === term;
   }
 
   /** A request of a newer term is dropped: the election learns that term from a heartbeat, and the leader retries. */
@@ -63,6 +69,7 @@ export class EntryReceiver {
     leader.proved = Math.max(leader.proved, previous.index + entries.length);
     leader.committed = Math.max(leader.committed, request.commitIndex);
     this.state.commitIndex = Math.max(this.state.commitIndex, this.committedUpTo(leader));
+    if (leader.proved >= leader.committed) this.#servedIn = term;
     // Even without new entries: an acknowledgement needs a durable term.
     this.state.saveHardState();
     if (this.state.flushed.last >= leader.proved) this.acknowledge();

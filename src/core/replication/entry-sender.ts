@@ -30,6 +30,8 @@ export class EntrySender {
   /** The sizes in bytes of this leader's uncommitted entries. */
   readonly #uncommitted: number[] = [];
   #uncommittedBytes = 0;
+  /** The covered members, as of the last {@link feed}; undefined unless the leader was asleep then. */
+  #covered: readonly NodeId[] | undefined;
 
   constructor(state: ReplicationState) {
     this.state = state;
@@ -63,9 +65,12 @@ export class EntrySender {
     return this.#departing;
   }
 
-  /** The last entry that all followers have; `Infinity` if there is no follower. */
+  /** The last entry that all followers have, except those that get nothing; `Infinity` if there is no follower. */
   get minMatchIndex(): LogIndex {
-    return this.#followers.reduce((least, { matchIndex }) => Math.min(least, matchIndex), Infinity);
+    let least = Number.POSITIVE_INFINITY;
+    for (const follower of this.#followers)
+      if (!this.#isLeftOut(follower)) least = Math.min(least, follower.matchIndex);
+    return least;
   }
 
   get nextDeadlineMs(): number {
@@ -149,7 +154,31 @@ export class EntrySender {
     if (!hasAdvanced && follower.inFlight > 0) return;
     const isComplete = matchIndex >= this.lastIndexFor(follower) && commitIndex >= this.state.commitIndex;
     // A follower that is up to date may restart and lose its commit index, and nobody would tell the leader.
-    follower.resendAtMs = nowMs + (isComplete ? this.state.resendAfterMs * IDLE_INTERVALS : follower.timeoutMs);
+    follower.resendAtMs = nowMs + (isComplete ? this.#idleMs : follower.timeoutMs);
+  }
+
+  /** A sleeping leader sends no idle probes, since a restart ends the follower's cover (rule G8, idle groups). */
+  get #idleMs(): number {
+    return this.#covered === undefined ? this.state.resendAfterMs * IDLE_INTERVALS : Number.POSITIVE_INFINITY;
+  }
+
+  /** A sleeping leader sends nothing to a member that is not covered. Any message from that one wakes it. */
+  #isLeftOut({ id }: Progress): boolean {
+    return this.#covered !== undefined && !this.#covered.includes(id);
+  }
+
+  /**
+   * A leader that falls asleep probes its followers once more, in case one has restarted since its last acknowledgement. One
+   * that wakes resumes the probes.
+   */
+  #onSleepChanged(covered: readonly NodeId[] | undefined, nowMs: number): void {
+    const wasCovered = this.#covered ?? NOBODY;
+    this.#covered = covered;
+    for (const follower of this.#followers) {
+      const mayWait = covered === undefined && wasCovered.includes(follower.id);
+      if (!follower.isLoading)
+        follower.resendAtMs = Math.min(follower.resendAtMs, nowMs + (mayWait ? this.#idleMs : 0));
+    }
   }
 
   onMismatch({ voter, previousIndex, lastIndex, storageId }: Mismatch, nowMs: number): void {
@@ -201,9 +230,11 @@ export class EntrySender {
   /** Sends to each follower what it lacks, as far as the bounds allow. */
   feed(nowMs: number): void {
     if ((this.#departures[0]?.atMs ?? Infinity) <= nowMs) this.#setDepartures(this.#departures.slice(1));
+    const { covered } = this.state.election;
+    if (covered !== this.#covered) this.#onSleepChanged(covered, nowMs);
     for (const follower of this.#followers) {
       if (follower.resendAtMs <= nowMs) follower.timedOut();
-      this.#feed(follower, nowMs);
+      if (!this.#isLeftOut(follower)) this.#feed(follower, nowMs);
     }
   }
 

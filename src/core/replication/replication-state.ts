@@ -12,6 +12,8 @@ export interface ElectionFacts {
   readonly votedFor: NodeId | undefined;
   /** Whether this replica leads `term` and its lease holds. Once it has turned false, it stays false for that term. */
   readonly leads: boolean;
+  /** The covered members while this leader sleeps (rule G8, idle groups). It is the same array for one sleep. */
+  readonly covered?: readonly NodeId[] | undefined;
 }
 
 /** What the runtime has to do after an input, in this order. */
@@ -39,6 +41,8 @@ export interface ReplicatorOptions {
   readonly resendAfterMs: number;
   /** How long to ask whether the cluster exists before founding it (rule 40, founding). Default 0. */
   readonly foundAfterMs?: number | undefined;
+  /** The size limit of the cache for entries that are already durable. Default 8 MiB. */
+  readonly recentBytes?: number | undefined;
   readonly recovered: Pick<RecoveredLog, 'hardState' | 'log' | 'snapshotIndex' | 'snapshotVoters'>;
 }
 
@@ -93,7 +97,6 @@ export class FlushedEntries {
   }
 }
 
-/** The size limit of the cache for entries that are already durable. */
 const RECENT_BYTES = 8 * 1_048_576;
 /** The disk is considered stalled when no pending write has finished for this long. */
 const STALLED_AFTER_MS = 1_000;
@@ -107,6 +110,7 @@ export class ReplicationState {
   readonly configuration: Configuration;
   commitIndex: LogIndex;
   election: ElectionFacts;
+  readonly #recentBytes: number;
   #saved: HardState;
   /** The newest write that included term and vote. */
   #hardStateWrite: WriteNumber = 0;
@@ -117,13 +121,14 @@ export class ReplicationState {
   #stallsAtMs = Number.POSITIVE_INFINITY;
   #effects: ReplicatorEffect[] = [];
 
-  constructor({ configuration, resendAfterMs, recovered }: ReplicatorOptions, flushed: FlushedEntries) {
+  constructor({ configuration, resendAfterMs, recentBytes, recovered }: ReplicatorOptions, flushed: FlushedEntries) {
     const { hardState, log, snapshotIndex, snapshotVoters } = recovered;
     this.id = configuration.own.voter;
     this.configuration = configuration;
     this.resendAfterMs = resendAfterMs;
     this.log = new LogView(log);
     this.flushed = flushed;
+    this.#recentBytes = recentBytes ?? RECENT_BYTES;
     this.commitIndex = Math.max(snapshotIndex, log.base.index);
     this.election = { ...hardState, leads: false };
     this.#saved = hardState;
@@ -231,7 +236,7 @@ export class ReplicationState {
     this.#stallsAtMs = upTo < this.#newestWrite ? this.#nowMs + STALLED_AFTER_MS : Number.POSITIVE_INFINITY;
     this.flushed.written(upTo);
     this.configuration.onWritten(upTo);
-    this.log.evict(this.flushed.last, RECENT_BYTES);
+    this.log.evict(this.flushed.last, this.#recentBytes);
   }
 
   send(to: NodeId, message: LogMessage): void {

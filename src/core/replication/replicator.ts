@@ -137,6 +137,11 @@ export class Replicator {
     return this.#sender?.isCaughtUp(voter) === true;
   }
 
+  /** {@inheritDoc EntryReceiver.isServedIn} */
+  isServedIn(term: Term): boolean {
+    return this.#receiver.isServedIn(term);
+  }
+
   /** Whether this replica leads, and may append a configuration (rule 34, one voter at a time). */
   get mayChangeConfiguration(): boolean {
     return this.#sender?.isReadyForChange === true;

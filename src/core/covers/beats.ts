@@ -1,0 +1,288 @@
+import type { Instant } from '../../base/instants.js';
+import { leaseDurationMs, SentRounds } from '../../base/lease.js';
+import type { Incarnation } from '../../base/messages.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { Timings } from '../../base/timings.js';
+import type { BeatSupport, ReceivedCover } from '../election/cover-port.js';
+import { MAX_MEMBERS } from '../membership/roster.js';
+import { CoverEpoch, type EpochOptions } from './epoch.js';
+import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.js';
+import { type BeatState, GroupCovers } from './group-covers.js';
+import { type Beat, type BeatAnswer, type EpochName, isSameEpoch, MAX_NOTICES } from './messages.js';
+
+export type BeatsInput =
+  | { readonly kind: 'beat'; readonly from: NodeId; readonly beat: Beat }
+  | { readonly kind: 'answer'; readonly from: NodeId; readonly answer: BeatAnswer }
+  /** The other hosts. Beats begin with the first of these inputs. */
+  | { readonly kind: 'peers'; readonly ids: readonly NodeId[] }
+  | { readonly kind: 'deadline' };
+
+export type BeatsEffect =
+  | { readonly kind: 'sendBeat'; readonly to: NodeId; readonly beat: Beat }
+  | { readonly kind: 'sendAnswer'; readonly to: NodeId; readonly answer: BeatAnswer }
+  /** Give these groups a `covers` input. That is needed only for liveness, so it may be late. */
+  | { readonly kind: 'changed'; readonly groups: readonly GroupNumber[] }
+  /** Likewise, for groups that have relied on a record which has run out. Some of them may have lost their lease. */
+  | { readonly kind: 'ranOut'; readonly groups: readonly GroupNumber[] }
+  /** A host has begun or stopped to answer. */
+  | { readonly kind: 'reachability' };
+
+export interface BeatsOutcome {
+  readonly effects: readonly BeatsEffect[];
+  readonly nextDeadlineMs: number;
+}
+
+export interface BeatsOptions {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly timings: Timings;
+  /** Default {@link MAX_NOTICES}. */
+  readonly maxNotices?: number | undefined;
+}
+
+/** Another host, to which this one sends beats. */
+interface BeatPeer {
+  record: EpochRecord | undefined;
+  /** The newest beat whose answer was considered. */
+  answered: number;
+  /** When its last answer arrived; undefined while it is unreachable. */
+  heardAtMs: number | undefined;
+}
+
+/** Beats of further senders are ignored. */
+const MAX_EPOCHS = 2 * MAX_MEMBERS;
+
+/**
+ * The beats of one host, in both directions (docs/internals/groups.md, rules G5 to G7): a state machine without a clock, a
+ * timer or I/O of its own. The electors of the host's groups use it through a {@link GroupCovers} each.
+ *
+ * ```text
+ *   leader's host                                        follower's host
+ *   Elector ── GroupCovers ── EpochRecord  ── beat ──>  CoverEpoch ── GroupCovers ── Elector
+ *                              (per peer)  <─ answer ─  (per peer)
+ * ```
+ *
+ * Tests override the protected methods to remove a rule.
+ */
+export class Beats implements BeatState, CoverHolders {
+  readonly id: NodeId;
+  protected readonly incarnation: Incarnation;
+  protected readonly leaseMs: number;
+  readonly #timings: Timings;
+  readonly #maxNotices: number;
+  readonly #sent: SentRounds;
+  readonly #groups = new Map<GroupNumber, GroupCovers>();
+  readonly #peers = new Map<NodeId, BeatPeer>();
+  readonly #epochs = new Map<NodeId, CoverEpoch>();
+  #epochCount = 0;
+  #own = new BeatRecord({ nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY });
+  #beatAtMs = Number.POSITIVE_INFINITY;
+  #effects: BeatsEffect[] = [];
+  readonly #changed = new Set<GroupNumber>();
+  readonly #ranOut = new Set<GroupNumber>();
+
+  constructor({ id, incarnation, timings, maxNotices = MAX_NOTICES }: BeatsOptions) {
+    this.id = id;
+    this.incarnation = incarnation;
+    this.leaseMs = leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift);
+    this.#timings = timings;
+    this.#maxNotices = maxNotices;
+    this.#sent = new SentRounds(Math.ceil(this.leaseMs / timings.heartbeatIntervalMs) + 2);
+  }
+
+  // ---------------------------------------------------------------- the groups
+
+  get ownSupport(): BeatSupport {
+    return this.#own;
+  }
+
+  /** When the first promise of this host expires. Beats that have arrived unread must be handled before that. */
+  get promisesEndAtMs(): number {
+    let atMs = Number.POSITIVE_INFINITY;
+    for (const { untilMs } of this.#epochs.values()) atMs = Math.min(atMs, untilMs);
+    return atMs;
+  }
+
+  epochFor(leader: NodeId): CoverEpoch | undefined {
+    return this.#epochs.get(leader);
+  }
+
+  isReachable(id: NodeId): boolean {
+    return this.#peers.get(id)?.heardAtMs !== undefined;
+  }
+
+  /** Call {@link detach} before the group is attached again. */
+  attach(group: GroupNumber, turn: number): GroupCovers {
+    const covers = new GroupCovers(this, group, turn);
+    this.#groups.set(group, covers);
+    return covers;
+  }
+
+  detach(group: GroupNumber): void {
+    this.#groups.get(group)?.close();
+    this.#groups.delete(group);
+  }
+
+  add(group: GroupNumber, cover: ReceivedCover): boolean {
+    const covers = this.#groups.get(group);
+    if (covers !== undefined) covers.received = covers.received.concat(cover);
+    return covers !== undefined;
+  }
+
+  remove(group: GroupNumber, cover: ReceivedCover): void {
+    const covers = this.#groups.get(group);
+    if (covers !== undefined) covers.received = covers.received.filter((other) => other !== cover);
+  }
+
+  // ---------------------------------------------------------------- inputs
+
+  handle(input: BeatsInput & Instant): BeatsOutcome {
+    this.dropRecordsThatRanOut(input);
+    if (input.kind === 'beat') this.#onBeat(input.from, input.beat, input.nowMs);
+    else if (input.kind === 'answer') this.#onAnswer(input.from, input.answer, input);
+    else if (input.kind === 'peers') this.#setPeers(input.ids, input.nowMs);
+    else this.#onDeadline(input);
+    const effects = this.#effects;
+    this.#effects = [];
+    if (this.#ranOut.size > 0) effects.push({ kind: 'ranOut', groups: takeAll(this.#ranOut) });
+    if (this.#changed.size > 0) effects.push({ kind: 'changed', groups: takeAll(this.#changed) });
+    let nextDeadlineMs = Math.min(this.#beatAtMs, this.promisesEndAtMs);
+    for (const { record } of this.#peers.values()) {
+      if (record !== undefined) nextDeadlineMs = Math.min(nextDeadlineMs, record.sent.nowMs + this.leaseMs);
+    }
+    return { effects, nextDeadlineMs };
+  }
+
+  #setPeers(ids: readonly NodeId[], nowMs: number): void {
+    for (const [id, peer] of this.#peers) {
+      if (ids.includes(id)) continue;
+      peer.record?.drop(this.#changed);
+      this.#peers.delete(id);
+    }
+    for (const id of ids) {
+      if (!this.#peers.has(id)) this.#peers.set(id, { record: undefined, answered: 0, heardAtMs: undefined });
+    }
+    if (this.#beatAtMs === Number.POSITIVE_INFINITY) this.#beatAtMs = nowMs;
+  }
+
+  #onDeadline(at: Instant): void {
+    for (const [leader, epoch] of this.#epochs) if (at.nowMs >= epoch.untilMs) this.#endEpoch(leader);
+    if (at.nowMs >= this.#beatAtMs) this.#sendBeats({ nowMs: at.nowMs, wallMs: at.wallMs });
+  }
+
+  // ---------------------------------------------------------------- as a follower
+
+  #onBeat(from: NodeId, beat: Beat, nowMs: number): void {
+    const known = this.#epochs.get(from);
+    if (known !== undefined && nowMs < known.untilMs) {
+      // A late beat of a former process must not end the epoch. A restarted leader has to wait for its promise anyway.
+      if (beat.incarnation !== known.options.leader || beat.number <= known.beat) return;
+      if (!known.survives(beat)) this.#endEpoch(from);
+    } else this.#endEpoch(from);
+    if (!this.#epochs.has(from) && this.#epochs.size < MAX_EPOCHS) {
+      this.#epochCount += 1;
+      const name = { incarnation: this.incarnation, number: this.#epochCount };
+      const promiseMs = this.#timings.electionTimeoutMinMs;
+      const options = { name, leader: beat.incarnation, promiseMs, maxNotices: this.#maxNotices };
+      this.#epochs.set(from, this.createEpoch(options));
+    }
+    const answer = this.#epochs.get(from)?.answer(beat, nowMs, this.#changed);
+    if (answer !== undefined) this.#effects.push({ kind: 'sendAnswer', to: from, answer });
+  }
+
+  protected createEpoch(options: EpochOptions): CoverEpoch {
+    return new CoverEpoch(options);
+  }
+
+  #endEpoch(leader: NodeId): void {
+    this.#epochs.get(leader)?.end(this.#changed);
+    this.#epochs.delete(leader);
+  }
+
+  // ---------------------------------------------------------------- as a leader
+
+  #sendBeats(sent: Instant): void {
+    const { heartbeatIntervalMs, electionTimeoutMinMs } = this.#timings;
+    const number = this.#sent.add(sent);
+    this.#beatAtMs = sent.nowMs + heartbeatIntervalMs;
+    if (this.#own.hasRunOut(sent, this.leaseMs)) {
+      this.#own.isOver = true;
+      this.#own = new BeatRecord(sent);
+      for (const group of this.#groups.keys()) this.#ranOut.add(group);
+    } else this.#own.sent = sent;
+    for (const [to, peer] of this.#peers) {
+      const { record, heardAtMs } = peer;
+      if (heardAtMs !== undefined && sent.nowMs - heardAtMs >= electionTimeoutMinMs) {
+        peer.heardAtMs = undefined;
+        this.#effects.push({ kind: 'reachability' });
+      }
+      const refusals = record?.refusals(this.#maxNotices) ?? [];
+      const beat = {
+        incarnation: this.incarnation,
+        number,
+        epoch: record?.name,
+        applied: record?.applied ?? 0,
+        refusals,
+      };
+      this.#effects.push({ kind: 'sendBeat', to, beat });
+    }
+  }
+
+  /** Rule G7: `isLeader()` may have returned false meanwhile, so such a record is never renewed. */
+  protected dropRecordsThatRanOut(at: Instant): void {
+    for (const peer of this.#peers.values()) {
+      if (peer.record?.hasRunOut(at, this.leaseMs) !== true) continue;
+      peer.record.drop(this.#ranOut);
+      peer.record = undefined;
+    }
+  }
+
+  #onAnswer(from: NodeId, answer: BeatAnswer, at: Instant): void {
+    const peer = this.#peers.get(from);
+    if (peer === undefined || !this.isForThisProcess(answer)) return;
+    if (peer.heardAtMs === undefined) this.#effects.push({ kind: 'reachability' });
+    peer.heardAtMs = at.nowMs;
+    const sent = this.countsFrom(answer, at);
+    if (!this.isNewer(answer, peer.answered) || new BeatRecord(sent).hasRunOut(at, this.leaseMs)) return;
+    // Two processes with one id must not take turns. A restarted one is accepted when the record has run out.
+    if (peer.record !== undefined && peer.record.name.incarnation !== answer.epoch.incarnation) return;
+    peer.answered = answer.beatNumber;
+    if (peer.record !== undefined && !this.continues(peer.record, answer)) {
+      peer.record.drop(this.#changed);
+      peer.record = undefined;
+    }
+    // Without the first notices, a follower could cover a group unknown to this host. The next beat ends such an epoch.
+    if (answer.acknowledged === 0) peer.record ??= this.createRecord(from, answer.epoch, sent);
+    peer.record?.count(answer, sent, this.#changed);
+  }
+
+  /** Rule G6: a former process has numbered its beats from 1 too. */
+  protected isForThisProcess({ beatIncarnation }: BeatAnswer): boolean {
+    return beatIncarnation === this.incarnation;
+  }
+
+  /** Rule G6: an older answer may come from an epoch that has ended, and would shorten the lease. */
+  protected isNewer({ beatNumber }: BeatAnswer, answered: number): boolean {
+    return beatNumber > answered;
+  }
+
+  /** Rule G6: a new epoch starts with no covers. */
+  protected continues(record: EpochRecord, { epoch, acknowledged }: BeatAnswer): boolean {
+    return isSameEpoch(epoch, record.name) && acknowledged <= record.applied;
+  }
+
+  /** Rule G7: a lease counts from when the beat was sent. */
+  protected countsFrom({ beatNumber }: BeatAnswer, _arrived: Instant): Instant {
+    return { nowMs: this.#sent.sentAtMs(beatNumber), wallMs: this.#sent.sentAtWallMs(beatNumber) };
+  }
+
+  protected createRecord(voter: NodeId, name: EpochName, sent: Instant): EpochRecord {
+    return new EpochRecord(voter, name, sent, this);
+  }
+}
+
+function takeAll(groups: Set<GroupNumber>): readonly GroupNumber[] {
+  const all = [...groups];
+  groups.clear();
+  return all;
+}

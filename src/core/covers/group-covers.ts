@@ -1,0 +1,69 @@
+import type { Incarnation, Term } from '../../base/messages.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { BeatSupport, CoverPort, GivenCover, ReceivedCover } from '../election/cover-port.js';
+import type { CoverEpoch } from './epoch.js';
+
+/** The beats of a host, as far as its groups read them. */
+export interface BeatState {
+  readonly id: NodeId;
+  readonly ownSupport: BeatSupport;
+  epochFor(leader: NodeId): CoverEpoch | undefined;
+  isReachable(id: NodeId): boolean;
+}
+
+const NO_COVERS: readonly ReceivedCover[] = Object.freeze([]);
+/** The priority of the preferred leader. */
+export const FIRST_PRIORITY = 255;
+
+/** Connects one running replica to the beats of its host. */
+export class GroupCovers implements CoverPort {
+  received = NO_COVERS;
+  readonly #beats: BeatState;
+  readonly #group: GroupNumber;
+  readonly #turn: number;
+  #given: GivenCover | undefined;
+  #isClosed = false;
+
+  /** @param turn the group's place in the rotation of preferred leaders. */
+  constructor(beats: BeatState, group: GroupNumber, turn: number) {
+    this.#beats = beats;
+    this.#group = group;
+    this.#turn = turn;
+  }
+
+  get ownSupport(): BeatSupport {
+    return this.#beats.ownSupport;
+  }
+
+  give(leader: NodeId, term: Term, incarnation: Incarnation): GivenCover | undefined {
+    this.#given = this.#isClosed ? undefined : this.#beats.epochFor(leader)?.give(this.#group, term, incarnation);
+    return this.#given;
+  }
+
+  isReachable(id: NodeId): boolean {
+    return this.#beats.isReachable(id);
+  }
+
+  priorityAmong(voters: readonly NodeId[]): number {
+    const place = preferenceOrder(voters, this.#turn).indexOf(this.#beats.id);
+    return place < 0 ? 1 : FIRST_PRIORITY - place;
+  }
+
+  /** Ends the covers in both directions, even if the replica has failed and cannot do that itself. */
+  close(): void {
+    this.#isClosed = true;
+    this.#given?.end();
+    for (const cover of this.received) cover.refuse();
+  }
+}
+
+/**
+ * Orders the voters of a group, the preferred leader first (docs/internals/groups.md, rule G13, balance). The second place
+ * rotates too, so that the groups of a dead host divide evenly among the others.
+ */
+export function preferenceOrder(voters: readonly NodeId[], turn: number): readonly NodeId[] {
+  const others = [...voters].sort();
+  const first = others.splice(turn % voters.length, 1);
+  const second = Math.floor(turn / voters.length) % Math.max(1, others.length);
+  return [...first, ...others.slice(second), ...others.slice(0, second)];
+}
