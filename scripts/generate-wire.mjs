@@ -19,6 +19,7 @@ const target = process.argv[2] ?? fileURLToPath(new URL('../src', import.meta.ur
 
 const SOURCES = [
   { proto: 'proto/graft.proto', file: 'wire/election/graft.pb.ts' },
+  { proto: 'proto/host.proto', file: 'wire/host/host.pb.ts' },
   { proto: 'proto/peer.proto', file: 'wire/peer/peer.pb.ts' },
   { proto: 'proto/pool.proto', file: 'wire/pool/pool.pb.ts' },
   { proto: 'proto/replica.proto', file: 'wire/replica/replica.pb.ts' },

@@ -1,0 +1,206 @@
+// Generated from proto/host.proto by `npm run generate`. Do not edit.
+import { readId, readInteger, readPositive, refuse } from '../fields.js';
+import type { WireInteger, WireReader, WireWriter } from '../protobuf.js';
+
+export interface Bundle {
+  from: string; clusterId: number; frames: readonly GroupFrame[]; beat?: Beat | undefined;
+  answer?: BeatAnswer | undefined;
+}
+export interface RawBundle {
+  from: string; clusterId: WireInteger; frames: RawGroupFrame[]; beat: RawBeat | undefined;
+  answer: RawBeatAnswer | undefined;
+}
+export function writeBundle(w: WireWriter, m: Bundle): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.clusterId) w.tag(16).integer(m.clusterId);
+  for (const each of m.frames) writeGroupFrame(w.begin(26), each).ldelim();
+  if (m.beat) writeBeat(w.begin(34), m.beat).ldelim();
+  if (m.answer) writeBeatAnswer(w.begin(42), m.answer).ldelim();
+  return w;
+}
+export function readBundle(r: WireReader, m?: RawBundle): RawBundle {
+  m ??= { from: '', clusterId: 0, frames: [], beat: undefined, answer: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 16) m.clusterId = r.integer();
+    else if (tag === 26) m.frames.push(r.nested(readGroupFrame, undefined));
+    else if (tag === 34) m.beat = r.nested(readBeat, m.beat);
+    else if (tag === 42) m.answer = r.nested(readBeatAnswer, m.answer);
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkBundle(what: string, m: RawBundle) {
+  return {
+    from: readId(what, 'From', m.from), clusterId: readInteger(what, 'ClusterId', m.clusterId),
+    frames: m.frames.map((each) => checkGroupFrame(what, each)), beat: m.beat ? checkBeat(what, m.beat) : undefined,
+    answer: m.answer ? checkBeatAnswer(what, m.answer) : undefined,
+  };
+}
+
+export interface GroupFrame { group: number; payload: Uint8Array }
+export interface RawGroupFrame { group: WireInteger; payload: Uint8Array | undefined }
+export function writeGroupFrame(w: WireWriter, m: GroupFrame): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  if (m.payload?.length) w.tag(18).bytes(m.payload);
+  return w;
+}
+export function readGroupFrame(r: WireReader, m?: RawGroupFrame): RawGroupFrame {
+  m ??= { group: 0, payload: undefined };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else if (tag === 18) m.payload = r.bytes();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkGroupFrame(what: string, m: RawGroupFrame) {
+  return { group: readPositive(what, 'Group', m.group), payload: m.payload ?? new Uint8Array() };
+}
+
+export interface Beat {
+  incarnation: number; number: number; epoch?: EpochName | undefined; applied: number;
+  refusals: readonly CoverRefusal[];
+}
+export interface RawBeat {
+  incarnation: WireInteger; number: WireInteger; epoch: RawEpochName | undefined; applied: WireInteger;
+  refusals: RawCoverRefusal[];
+}
+export function writeBeat(w: WireWriter, m: Beat): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.number) w.tag(16).integer(m.number);
+  if (m.epoch) writeEpochName(w.begin(26), m.epoch).ldelim();
+  if (m.applied) w.tag(32).integer(m.applied);
+  for (const each of m.refusals) writeCoverRefusal(w.begin(42), each).ldelim();
+  return w;
+}
+export function readBeat(r: WireReader, m?: RawBeat): RawBeat {
+  m ??= { incarnation: 0, number: 0, epoch: undefined, applied: 0, refusals: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.number = r.integer();
+    else if (tag === 26) m.epoch = r.nested(readEpochName, m.epoch);
+    else if (tag === 32) m.applied = r.integer();
+    else if (tag === 42) m.refusals.push(r.nested(readCoverRefusal, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkBeat(what: string, m: RawBeat) {
+  return {
+    incarnation: readPositive(what, 'Incarnation', m.incarnation), number: readPositive(what, 'Number', m.number),
+    epoch: m.epoch ? checkEpochName(what, m.epoch) : undefined, applied: readInteger(what, 'Applied', m.applied),
+    refusals: m.refusals.map((each) => checkCoverRefusal(what, each)),
+  };
+}
+
+export interface EpochName { incarnation: number; number: number }
+export interface RawEpochName { incarnation: WireInteger; number: WireInteger }
+export function writeEpochName(w: WireWriter, m: EpochName): WireWriter {
+  if (m.incarnation) w.tag(8).integer(m.incarnation);
+  if (m.number) w.tag(16).integer(m.number);
+  return w;
+}
+export function readEpochName(r: WireReader, m?: RawEpochName): RawEpochName {
+  m ??= { incarnation: 0, number: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.incarnation = r.integer();
+    else if (tag === 16) m.number = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkEpochName(what: string, m: RawEpochName) {
+  return {
+    incarnation: readPositive(what, 'Incarnation', m.incarnation), number: readPositive(what, 'Number', m.number),
+  };
+}
+
+export interface CoverRefusal { group: number; term: number }
+export interface RawCoverRefusal { group: WireInteger; term: WireInteger }
+export function writeCoverRefusal(w: WireWriter, m: CoverRefusal): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  if (m.term) w.tag(16).integer(m.term);
+  return w;
+}
+export function readCoverRefusal(r: WireReader, m?: RawCoverRefusal): RawCoverRefusal {
+  m ??= { group: 0, term: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else if (tag === 16) m.term = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkCoverRefusal(what: string, m: RawCoverRefusal) {
+  return { group: readPositive(what, 'Group', m.group), term: readInteger(what, 'Term', m.term) };
+}
+
+export interface BeatAnswer {
+  beatIncarnation: number; beatNumber: number; epoch: EpochName; acknowledged: number; notices: readonly CoverNotice[];
+}
+export interface RawBeatAnswer {
+  beatIncarnation: WireInteger; beatNumber: WireInteger; epoch: RawEpochName | undefined; acknowledged: WireInteger;
+  notices: RawCoverNotice[];
+}
+export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
+  if (m.beatIncarnation) w.tag(8).integer(m.beatIncarnation);
+  if (m.beatNumber) w.tag(16).integer(m.beatNumber);
+  if (m.epoch) writeEpochName(w.begin(26), m.epoch).ldelim();
+  if (m.acknowledged) w.tag(32).integer(m.acknowledged);
+  for (const each of m.notices) writeCoverNotice(w.begin(42), each).ldelim();
+  return w;
+}
+export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer {
+  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [] };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.beatIncarnation = r.integer();
+    else if (tag === 16) m.beatNumber = r.integer();
+    else if (tag === 26) m.epoch = r.nested(readEpochName, m.epoch);
+    else if (tag === 32) m.acknowledged = r.integer();
+    else if (tag === 42) m.notices.push(r.nested(readCoverNotice, undefined));
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkBeatAnswer(what: string, m: RawBeatAnswer) {
+  return {
+    beatIncarnation: readPositive(what, 'BeatIncarnation', m.beatIncarnation),
+    beatNumber: readPositive(what, 'BeatNumber', m.beatNumber),
+    epoch: checkEpochName(what, m.epoch ?? refuse(what, 'Epoch', undefined, 'a EpochName')),
+    acknowledged: readInteger(what, 'Acknowledged', m.acknowledged),
+    notices: m.notices.map((each) => checkCoverNotice(what, each)),
+  };
+}
+
+export interface CoverNotice { group: number; term: number; incarnation: number }
+export interface RawCoverNotice { group: WireInteger; term: WireInteger; incarnation: WireInteger }
+export function writeCoverNotice(w: WireWriter, m: CoverNotice): WireWriter {
+  if (m.group) w.tag(8).integer(m.group);
+  if (m.term) w.tag(16).integer(m.term);
+  if (m.incarnation) w.tag(24).integer(m.incarnation);
+  return w;
+}
+export function readCoverNotice(r: WireReader, m?: RawCoverNotice): RawCoverNotice {
+  m ??= { group: 0, term: 0, incarnation: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.group = r.integer();
+    else if (tag === 16) m.term = r.integer();
+    else if (tag === 24) m.incarnation = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkCoverNotice(what: string, m: RawCoverNotice) {
+  return {
+    group: readPositive(what, 'Group', m.group), term: readInteger(what, 'Term', m.term),
+    incarnation: readInteger(what, 'Incarnation', m.incarnation),
+  };
+}
