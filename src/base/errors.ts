@@ -49,6 +49,11 @@ export type GraftErrorCode =
   | 'UPGRADE_NEEDED'
   | 'MEMBER_REMOVED'
   | 'CLUSTER_MISMATCH'
+  // The groups of a host.
+  | 'NOT_HERE'
+  | 'UNKNOWN_GROUP'
+  | 'GROUP_EXISTS'
+  | 'TOO_MANY_GROUPS'
   // Backups and recovery.
   | 'BACKUP_CORRUPT'
   | 'DIRECTORY_NOT_EMPTY'

@@ -115,6 +115,50 @@ export interface ReplicaStatus {
   readonly divergedAtIndex?: number | undefined;
 }
 
+/** Why a group on a host is not healthy. With several reasons, the earliest in this list is reported. */
+export const GROUP_PROBLEMS = [
+  /** Its replica has closed with an error, or could not start. */
+  'failed',
+  /** It has not started yet. */
+  'starting',
+  'noLeader',
+  /** This copy is not a full member yet, or lacks committed entries. */
+  'catchingUp',
+  /** This host leads it, and one of its voters does not answer. */
+  'voterSilent',
+] as const;
+
+export type GroupProblem = (typeof GROUP_PROBLEMS)[number];
+
+export interface UnhealthyGroup {
+  readonly name: string;
+  readonly problem: GroupProblem;
+  /** The code of the error, if it has failed. */
+  readonly code?: string | undefined;
+}
+
+/** A summary of the groups of one host. */
+export interface GroupsStatus {
+  /** The groups in the catalogue, as far as this host has applied it, and the limit for that number. */
+  readonly listed: number;
+  readonly maxGroups: number;
+  /** The groups of which this host has a copy. The following numbers count among these. */
+  readonly local: number;
+  readonly leading: number;
+  /** Those whose election rests on the host's beats, and so costs nothing. */
+  readonly resting: number;
+  /** Those that wait for their turn to start, campaign, or change their members. */
+  readonly queued: number;
+  /** How many have each problem. */
+  readonly problems: Readonly<Record<GroupProblem, number>>;
+  /** The first 20 of them, the worst problems first. */
+  readonly unhealthy: readonly UnhealthyGroup[];
+  /** The hosts that are being removed, and still have groups. */
+  readonly retiring: readonly NodeId[];
+  /** The size of the shared log, without snapshots. */
+  readonly diskBytes: number;
+}
+
 /** The states of the work under `lead()`. With several `lead()` calls, the earliest state in this list is reported. */
 export const WORK_STATES = [
   /** It threw. The node leaves leadership to healthy ones until `lead()` is called again. */

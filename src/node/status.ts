@@ -4,7 +4,7 @@ import { leaseLeftMs } from '../base/lease.js';
 import type { Incarnation, ProcessLocation, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { ScheduleStatus } from '../base/schedule.js';
-import type { ReplicaStatus, State, WorkState } from '../base/states.js';
+import type { GroupsStatus, ReplicaStatus, State, WorkState } from '../base/states.js';
 import type { Timings } from '../base/timings.js';
 import type { Elector } from '../core/election/elector.js';
 import { judgeTimings, type TimingsAdvice } from '../core/tuning/advise-timings.js';
@@ -62,6 +62,8 @@ export interface NodeStatus {
   readonly tuning: Pick<TimingsAdvice, 'verdict' | 'recommended'>;
   /** The state of the replicated log. Absent unless this node is the election of a replica. */
   readonly replica?: ReplicaStatus;
+  /** A summary of the groups. Absent unless this node is the election of a `ReplicaHost`'s catalogue. */
+  readonly groups?: GroupsStatus;
   /** The pending calls of `schedule()`. Absent if there are none. */
   readonly schedules?: readonly ScheduleStatus[];
   /** How often each error has occurred. */

@@ -7,7 +7,7 @@ import type { Backups } from './backups.js';
 import type { ReplicaMembers } from './members.js';
 
 /** The parts of a replica that requests from outside can use. */
-interface Administered {
+export interface Administered {
   readonly settings: { readonly id: NodeId };
   readonly backups: Backups;
   readonly members: ReplicaMembers;

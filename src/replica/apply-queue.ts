@@ -3,6 +3,7 @@ import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
 import { untilAborted } from '../runtime/timeouts.js';
+import { APPLY_TURN_MS, type HostLimits } from './host-limits.js';
 import { READ_BYTES, type ReplicaLog } from './replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';
 
@@ -10,6 +11,8 @@ export interface ApplyQueueDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;
   readonly group: RaftGroup;
   readonly log: ReplicaLog;
+  /** Given in a group of a host. */
+  readonly limits?: Pick<HostLimits, 'turns'> | undefined;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'apply'>;
   /** Called after each entry and each restored snapshot, before the state changes again. Must not throw. */
   readonly onApplied?: (index: LogIndex) => void;
@@ -34,9 +37,6 @@ interface PendingRestore {
   readonly restore: () => Promise<unknown> | undefined;
   readonly done: () => void;
 }
-
-/** How long entries are applied before the event loop gets a turn. */
-const TURN_MS = 5;
 
 /** Applies committed entries in order, each once (docs/internals/replication.md, rule 27, applying). */
 export class ApplyQueue {
@@ -141,7 +141,7 @@ export class ApplyQueue {
   async #run(): Promise<void> {
     const { clock, group, log } = this.#deps;
     this.#isBusy = true;
-    this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
+    this.#turnEndsAtMs = clock.nowMs() + APPLY_TURN_MS;
     try {
       while (this.#restores.length > 0 || this.#applied < this.#committed) {
         const pending = this.#restores.shift();
@@ -157,10 +157,10 @@ export class ApplyQueue {
         const from = this.#applied + 1;
         // Most entries are cached, and need no await.
         const read = group.replicator?.recent(from, READ_BYTES) ?? (await log.read(from, READ_BYTES));
-        while (!this.#applyInTurn(read, upTo)) {
+        for (let turn = this.#applyOrWait(read, upTo); turn !== undefined; turn = this.#applyOrWait(read, upTo)) {
           this.#wake();
-          await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
-          this.#turnEndsAtMs = clock.nowMs() + TURN_MS;
+          await turn;
+          this.#turnEndsAtMs = clock.nowMs() + APPLY_TURN_MS;
         }
         this.#wake();
       }
@@ -185,6 +185,18 @@ export class ApplyQueue {
       this.#wake();
     }
     done();
+  }
+
+  /** @returns undefined if all is applied, and otherwise the wait for the next turn. */
+  #applyOrWait(read: readonly LogEntry[], upTo: LogIndex): Promise<void> | undefined {
+    const { clock, limits } = this.#deps;
+    if (limits === undefined) {
+      return this.#applyInTurn(read, upTo) ? undefined : new Promise((resolve) => clock.afterPendingInput(resolve));
+    }
+    return limits.turns.use((endsAtMs) => {
+      this.#turnEndsAtMs = endsAtMs;
+      return this.#applyInTurn(read, upTo);
+    });
   }
 
   /**

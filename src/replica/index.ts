@@ -4,6 +4,7 @@
  *
  * - `ReplicatedMap` is a map, ready to use.
  * - `Replica` holds a state of your own: a `StateMachine`.
+ * - `ReplicaHost` runs thousands of either in one process, each with its own log.
  *
  * docs/guide/replicas.md is for users, and docs/internals/replication.md has the rules.
  */
@@ -12,7 +13,15 @@ export type { BackupProgress, SnapshotStream } from '../base/backups.js';
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { ClusterName, NodeId } from '../base/names.js';
 export type { RunState, RunStatus, ScheduleStatus } from '../base/schedule.js';
-export type { ReplicaMember, ReplicaRole, ReplicaStatus, TransferProgress } from '../base/states.js';
+export type {
+  GroupProblem,
+  GroupsStatus,
+  ReplicaMember,
+  ReplicaRole,
+  ReplicaStatus,
+  TransferProgress,
+  UnhealthyGroup,
+} from '../base/states.js';
 export type { Timings, TimingsName } from '../base/timings.js';
 export type { ReplicaSeat, Roster, RosterMember, SeatList, StorageId } from '../core/membership/seats.js';
 export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
@@ -38,6 +47,8 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { SnapshotOptions } from './backups.js';
+export type { GroupOptions, HostOptions, MoveOptions, OpenOptions, RestoreGroupOptions } from './host/options.js';
+export { ReplicaHost } from './host/replica-host.js';
 export type { MapChange, MapChanges, VersionedChange } from './map/change-history.js';
 export type { MapWatcher } from './map/change-readers.js';
 export type { KeyVersion } from './map/commands.js';

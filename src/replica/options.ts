@@ -141,7 +141,7 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
 export const MAX_KEPT_SNAPSHOTS = 1_000;
 
 /** The options without a rule are checked by {@link parseReplicaOptions}, or like those of a node. */
-const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
+export const REPLICATION_OPTIONS: OptionTable<ReplicationOptions> = {
   cluster: true,
   id: true,
   join: true,
@@ -170,7 +170,7 @@ const REPLICA_OPTIONS: OptionTable<ReplicaOptions<unknown, unknown>> = {
   machine: true,
   codec: true,
 };
-const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
+export const REPLICA_CLUSTER: OptionGroup = { prefix: 'cluster.', names: { name: true, voters: true } };
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOT_BYTES = 32 * 1_048_576;

@@ -10,6 +10,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
+import type { HostLimits } from './host-limits.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
@@ -20,6 +21,8 @@ export interface ProposalDeps extends RequestDeps {
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
+  /** Given in a group of a host. */
+  readonly limits?: Pick<HostLimits, 'pending' | 'unapplied'> | undefined;
 }
 
 /** Commands that share a proposal, and their callers in the same order. */
@@ -61,10 +64,13 @@ export class Proposals<Result> {
   #isFlushQueued = false;
   #turn: Timer | undefined;
   #pendingBytes = 0;
+  /** The same count for all groups of the host. */
+  readonly #allPending: { bytes: number };
   #isClosed = false;
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
+    this.#allPending = deps.limits?.pending ?? { bytes: 0 };
     this.#appender = new ProposalAppender(deps);
     this.#requests = new LeaderRequests(deps, {
       name: 'proposal',
@@ -72,6 +78,10 @@ export class Proposals<Result> {
       unansweredCode: 'OUTCOME_UNKNOWN',
       deliver: (proposal, isRetry) => this.#deliverOwn(proposal, isRetry),
     });
+  }
+
+  get isIdle(): boolean {
+    return this.#pendingBytes === 0;
   }
 
   /**
@@ -88,7 +98,8 @@ export class Proposals<Result> {
       const { maxDataBytes } = this.#deps.channel;
       if (command.length > maxDataBytes) return Promise.reject(tooLarge(command.length, maxDataBytes));
     }
-    if (this.#pendingBytes >= MAX_PENDING_BYTES) {
+    // A group with nothing pending may always propose, so that a busy one cannot starve it (rule G12, bounds).
+    if (this.#allPending.bytes >= MAX_PENDING_BYTES && !this.isIdle) {
       return Promise.reject(busy('too many proposals of this replica are pending'));
     }
     if (signal?.aborted) return Promise.reject(signal.reason);
@@ -97,6 +108,7 @@ export class Proposals<Result> {
     batch.freeBytes -= bytes;
     batch.pendingBytes += command.length + PENDING_COMMAND_BYTES;
     this.#pendingBytes += command.length + PENDING_COMMAND_BYTES;
+    this.#allPending.bytes += command.length + PENDING_COMMAND_BYTES;
     if (batch.commands.length === MAX_BATCH_COMMANDS) this.#scheduleFlush({ isUrgent: true });
     return batch.callers.add(signal);
   }
@@ -122,8 +134,14 @@ export class Proposals<Result> {
     this.#requests.settle(id, outcome);
   }
 
+  /** Called after each entry, whatever it holds. */
+  entryApplied(index: LogIndex): void {
+    this.#appender.unapplied.release(index);
+  }
+
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
+    this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
     void Promise.resolve().then(() => this.#requests.retryAll());
   }
 
@@ -131,6 +149,7 @@ export class Proposals<Result> {
     this.#isClosed = true;
     this.#flush();
     this.#requests.close();
+    this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
   }
 
   #openBatch(): Batch<Result> {
@@ -191,6 +210,7 @@ export class Proposals<Result> {
       callers.rejectAll(error);
     } finally {
       this.#pendingBytes -= batch.pendingBytes;
+      this.#allPending.bytes -= batch.pendingBytes;
     }
   }
 
@@ -257,7 +277,8 @@ class ProposalAppender {
   #term: Term = 0;
   /** The proposals that were accepted in that term, including those in the group. */
   #accepted = new ProposalQueue<RequestId>();
-  #unapplied = new UnappliedBytes();
+  /** Emptied when the leader changes. */
+  readonly unapplied: UnappliedBytes;
   #group: CommandBatch[] = [];
   #groupBytes = 0;
   /** The replicas whose proposals are in the group. */
@@ -265,6 +286,7 @@ class ProposalAppender {
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
+    this.unapplied = new UnappliedBytes(deps.limits?.unapplied);
   }
 
   /** Adds a proposal to the group. Call {@link flush} soon afterwards. */
@@ -273,13 +295,12 @@ class ProposalAppender {
     if (group.elector.term !== this.#term) {
       this.#term = group.elector.term;
       this.#accepted = new ProposalQueue();
-      this.#unapplied = new UnappliedBytes();
     }
     if (this.#accepted.has(batch)) return 'sent';
     // The command waits for the next leader (rule 25, transfer).
     if (group.isTransferring) return 'noLeader';
     if (this.#deps.comparison.awaitsVersions) return 'noLeader';
-    if (group.replicator?.isFull || this.#unapplied.isFull(queue.applied)) return busy();
+    if (group.replicator?.isFull || this.unapplied.isFull(queue.applied)) return busy();
     this.#accepted.add({ origin: batch.origin, serial: batch.serial });
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
     this.#group.push(batch);
@@ -306,7 +327,7 @@ class ProposalAppender {
       this.#accepted = new ProposalQueue();
       return;
     }
-    this.#unapplied.add(position, bytes);
+    this.unapplied.add(position, bytes);
     for (const proposer of proposers) channel.expedite(proposer, position.index);
   }
 }
@@ -321,10 +342,15 @@ const RUN_BYTES = 65_536;
  */
 export class UnappliedBytes {
   readonly #runs: { lastIndex: LogIndex; bytes: number }[] = [];
-  #bytes = 0;
+  readonly #total: { bytes: number };
+
+  /** @param total the count for all groups of a host. */
+  constructor(total = { bytes: 0 }) {
+    this.#total = total;
+  }
 
   add({ index }: LogPosition, bytes: number): void {
-    this.#bytes += bytes;
+    this.#total.bytes += bytes;
     const newest = this.#runs.at(-1);
     if (newest === undefined || newest.bytes >= RUN_BYTES) this.#runs.push({ lastIndex: index, bytes });
     else {
@@ -333,10 +359,17 @@ export class UnappliedBytes {
     }
   }
 
-  /** Whether too many bytes are left after the entry `applied`. */
+  /** Stops counting the entries up to `applied`. */
+  release(applied: LogIndex): void {
+    while (this.#runs[0] !== undefined && this.#runs[0].lastIndex <= applied) {
+      this.#total.bytes -= this.#runs.shift()?.bytes ?? 0;
+    }
+  }
+
+  /** Whether too many bytes are left after the entry `applied`. A log that has none of them is never full. */
   isFull(applied: LogIndex): boolean {
-    while ((this.#runs[0]?.lastIndex ?? Infinity) <= applied) this.#bytes -= this.#runs.shift()?.bytes ?? 0;
-    return this.#bytes >= MAX_UNAPPLIED_BYTES;
+    this.release(applied);
+    return this.#runs.length > 0 && this.#total.bytes >= MAX_UNAPPLIED_BYTES;
   }
 }
 

@@ -36,6 +36,10 @@ export class Reads {
     });
   }
 
+  get isIdle(): boolean {
+    return this.#requests.isIdle;
+  }
+
   /** Whether a read needs no wait: this replica holds the lease, and has applied everything that is committed. */
   canReadAtOnce(): boolean {
     const index = this.#byQuorum ? undefined : this.#leaseIndex();

@@ -12,10 +12,11 @@ import { CLOSE_TIMEOUT_MS, closeSafely, Shell } from '../node/shell.js';
 import type { NodeStatus } from '../node/status.js';
 import { drawIncarnation, ownLocation } from '../runtime/host.js';
 import { untilAborted, within } from '../runtime/timeouts.js';
-import { administer } from './admin.js';
+import { type Administered, administer } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
 import { ReplicaComparison } from './comparison.js';
+import { HostedDriver, type HostFront, type Hosting } from './hosting.js';
 import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
 import { ReplicaPeers } from './peers.js';
@@ -52,7 +53,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly snapshotTaker: SnapshotTaker;
   readonly backups: Backups;
   readonly members: MemberRequests;
-  readonly #group: RaftGroup;
+  readonly group: RaftGroup;
+  /** Set in a group of a host. */
+  readonly hosting: Hosting | undefined;
+  readonly #front: HostFront | undefined;
   readonly #peers: ReplicaPeers;
   readonly #drainTimeoutMs: number;
   readonly #log: ReplicaLog;
@@ -71,15 +75,19 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   #isLeaving = false;
   #isHandingOver = false;
 
-  /** See `Replica.start`. */
+  /**
+   * See `Replica.start`.
+   * @param front given for the catalogue of a host.
+   */
   static async start<Command, Result>(
     options: ReplicaSettings<Command, Result>,
+    front?: HostFront,
   ): Promise<ReplicaShell<Command, Result>> {
     const { storage, settings, membership, rng, clock, signal } = options;
     const voters = membership?.join ? undefined : options.voters;
     signal?.throwIfAborted();
     const log = new ReplicaLog({ storage, id: settings.id, voters, rng, timers: clock });
-    const shell = await log.open((content) => new ReplicaShell(options, log, content));
+    const shell = await log.open((content) => new ReplicaShell(options, log, content, front));
     try {
       // A replica that joined before its snapshot is restored could be elected, and would apply nothing.
       await untilAborted(
@@ -88,7 +96,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       );
       shell.#peers.update();
       await shell.#channel.open();
-      await shell.join((op, args, aborted) => administer(shell, op, args, aborted));
+      await shell.join((op, args, aborted) => administer(shell.#administered, op, args, aborted));
     } catch (error) {
       await closeSafely(() => shell.#stopServing());
       await within(
@@ -108,10 +116,17 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return shell;
   }
 
-  private constructor(options: ReplicaSettings<Command, Result>, log: ReplicaLog, content: LogContent) {
+  private constructor(
+    options: ReplicaSettings<Command, Result>,
+    log: ReplicaLog,
+    content: LogContent,
+    front: HostFront | undefined,
+  ) {
     const { settings, rpc, clock, rng, signal, timeoutMs } = options;
     checkFormat(options, content);
     const incarnation = drawIncarnation(rng);
+    const hosting = rpc instanceof HostedDriver ? rpc.hosting : undefined;
+    const limits = hosting?.limits;
     const group = new RaftGroup({
       settings,
       rng,
@@ -119,6 +134,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       location: ownLocation(clock),
       log: content,
       membership: options.membership,
+      covers: hosting?.covers,
+      stoppedAtMs: hosting?.stoppedAtMs,
     });
     super(options, group.elector);
     const { loop, reporter } = this;
@@ -142,10 +159,16 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       log,
       state,
       onFailure,
-      onApplied: (index) => this.#comparison.applied(index),
+      limits,
+      onApplied: (index) => {
+        this.#comparison.applied(index);
+        this.proposals.entryApplied(index);
+      },
     });
-    const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs };
-    this.#group = group;
+    const deps = { clock, group, loop, log, channel, queue, state, reporter, origin: incarnation, timeoutMs, limits };
+    this.group = group;
+    this.hosting = hosting;
+    this.#front = front;
     this.#peers = new ReplicaPeers({ ...deps, rpc, joinAddresses: options.joinAddresses });
     this.#drainTimeoutMs = options.drainTimeoutMs;
     this.members = new MemberRequests({ ...deps, rpc });
@@ -170,21 +193,35 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       this.#failure ??= error;
     });
     this.#restore(content);
+    hosting?.attach(this);
+  }
+
+  get #administered(): Administered {
+    return { settings: this.settings, backups: this.backups, members: this.#front?.members() ?? this.members };
+  }
+
+  get hasCallers(): boolean {
+    return !this.proposals.isIdle || !this.reads.isIdle;
+  }
+
+  get failure(): GraftError | undefined {
+    return this.#failure;
   }
 
   override status(): NodeStatus {
-    const replicator = this.#phase === 'stopped' ? undefined : this.#group.replicator;
+    const replicator = this.#phase === 'stopped' ? undefined : this.group.replicator;
     const appliedIndex = this.queue.applied;
     const replica = {
       counts: replicator?.configuration.isVoter === true,
       lastIndex: replicator?.position.index ?? appliedIndex,
       commitIndex: replicator?.commitIndex ?? appliedIndex,
       appliedIndex,
-      ...this.#group.membership(this.now()),
+      ...this.group.membership(this.now()),
       ...this.#comparison.status,
     };
     const { voters, size } = this.elector.electorate;
-    return { ...super.status(), voters, size, replica };
+    const groups = this.#front?.groups();
+    return { ...super.status(), voters, size, replica, ...(groups && { groups }) };
   }
 
   /** See `Replica.leave`. */
@@ -205,7 +242,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   protected override noLeaderAdvice(): string {
-    const hasEntries = (this.#group.replicator?.position.index ?? 0) > 0;
+    const hasEntries = (this.group.replicator?.position.index ?? 0) > 0;
     return hasEntries ? `. If a majority is lost for good, ${RECOVERY_ADVICE}` : '';
   }
 
@@ -214,7 +251,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   /** Accepts messages until the channel closes: a leader that is closing serves the others until its work has ended. */
   #receive(message: ReplicaMessage): void {
     if (this.#phase !== 'running') return;
-    if (!this.#group.admits(message)) {
+    if (!this.group.admits(message)) {
       this.loop.post({ kind: 'foreignMessage', message });
       return;
     }
@@ -284,11 +321,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     // The spread comes last, since V8 is slow to add properties after one.
     const input = { nowMs, wallMs, ...posted };
     if (input.kind === 'deadline') this.observe(input);
-    else if (input.kind === 'message') this.observe({ grantVote: this.#group.grantsVote(input.message), ...input });
-    const outcome = this.#group.handle(input);
+    else if (input.kind === 'message') this.observe({ grantVote: this.group.grantsVote(input.message), ...input });
+    const outcome = this.group.handle(input);
     // The effects may be for a member that has just been added.
     if (this.#phase !== 'stopped') this.#peers.update();
-    return outcome;
+    return this.hosting?.stepped() === false ? { ...outcome, nextDeadlineMs: Number.POSITIVE_INFINITY } : outcome;
   }
 
   // ---------------------------------------------------------------- effects

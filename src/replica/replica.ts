@@ -44,6 +44,18 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     return new Replica(settings, options.machine, await ReplicaShell.start(settings));
   }
 
+  /**
+   * Returns the public face of a shell that has already joined.
+   * @internal
+   */
+  static over<Command, Result, Machine extends StateMachine<Command, Result>>(
+    settings: ReplicaSettings<Command, Result>,
+    machine: Machine,
+    shell: ReplicaShell<Command, Result>,
+  ): Replica<Command, Result, Machine> {
+    return new Replica(settings, machine, shell);
+  }
+
   private constructor(
     settings: ReplicaSettings<Command, Result>,
     machine: Machine,
@@ -91,6 +103,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     try {
       if (options !== undefined) checkWaiting('propose', options);
       this.#assertServing('propose');
+      this.#shell.hosting?.called();
       return this.#shell.proposals.propose(this.#encode(command), options?.signal);
     } catch (error) {
       return Promise.reject(error);
@@ -112,6 +125,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
     signal?.throwIfAborted();
     const { reads, queue } = this.#shell;
     if (reads.canReadAtOnce() && queue.restoring === undefined) return query(this.#machine);
+    this.#shell.hosting?.called();
     const { clock, timeoutMs } = this.#settings;
     const endsAtMs = clock.nowMs() + timeoutMs;
     let index: number | undefined = await reads.readIndex(signal);

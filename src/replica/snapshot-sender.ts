@@ -17,6 +17,8 @@ interface OutgoingSnapshot {
   readonly snapshot: SnapshotReader;
   readonly parts: PartReader;
   readonly transfer: SnapshotTransfer;
+  /** Lets another group of the host send its snapshot. */
+  readonly release: (() => void) | undefined;
   /** Undefined while a part is being read. */
   timer: Timer | undefined;
 }
@@ -41,16 +43,19 @@ export class SnapshotSender implements CatchingUp {
 
   /** Sends the newest snapshot. The result is posted as the input `snapshotSent`. */
   async begin(to: NodeId): Promise<void> {
-    const { clock, group, log, loop } = this.#deps;
+    const { clock, group, log, loop, limits } = this.#deps;
     const { term } = group.elector;
     this.#cancel(to);
+    const release = limits && (await limits.sending.acquire());
     const snapshot = await log.snapshots.open().catch((cause) => this.#report(cause));
     // In a later term, another transfer may have begun meanwhile.
-    if (this.#isClosed || term !== group.elector.term) return await snapshot?.close();
+    const isObsolete = this.#isClosed || term !== group.elector.term;
+    if (isObsolete || snapshot === undefined) release?.();
+    if (isObsolete) return await snapshot?.close();
     if (snapshot === undefined) return loop.post({ kind: 'snapshotSent', to, index: undefined });
     this.#cancel(to);
     const transfer = new SnapshotTransfer(snapshot.bytes, RESEND_AFTER_MS, clock.nowMs());
-    const outgoing = { to, term, snapshot, parts: new PartReader(snapshot), transfer, timer: undefined };
+    const outgoing = { to, term, snapshot, parts: new PartReader(snapshot), transfer, release, timer: undefined };
     this.#outgoing.set(to, outgoing);
     // The first part has no data, and only probes whether the follower is reachable.
     this.#send(outgoing, 0, new Uint8Array());
@@ -128,6 +133,7 @@ export class SnapshotSender implements CatchingUp {
     const outgoing = this.#outgoing.get(to);
     this.#outgoing.delete(to);
     outgoing?.timer?.cancel();
+    outgoing?.release?.();
     void outgoing?.snapshot.close();
   }
 

@@ -7,6 +7,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import type { SnapshotReader } from '../storage/segments/log-storage.js';
 import { writeSnapshot } from '../storage/segments/snapshot-streams.js';
 import type { ApplyQueue } from './apply-queue.js';
+import type { HostLimits } from './host-limits.js';
 import type { Capture } from './machine-snapshots.js';
 import type { ReplicaChannel } from './replica-channel.js';
 import { type ReplicaLog, toGraftError } from './replica-log.js';
@@ -25,6 +26,8 @@ export interface SnapshotDeps {
   readonly queue: ApplyQueue;
   readonly state: Pick<ReplicatedState<unknown, unknown>, 'capture' | 'isCaptureRepeatable' | 'restore'>;
   readonly reporter: { report(error: GraftError): void };
+  /** Given in a group of a host. */
+  readonly limits?: Pick<HostLimits, 'taking' | 'sending'> | undefined;
 }
 
 /** The followers that are catching up from a snapshot. */
@@ -60,10 +63,14 @@ export class SnapshotTaker {
 
   /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
   takeIfDue(): void {
-    const { log, clock, reporter } = this.#deps;
-    if (this.#taking !== undefined) return;
-    if (log.diskBytes - this.#bytesBefore < Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0)) return;
-    if (clock.nowMs() < this.#notBeforeMs) return;
+    const { log } = this.#deps;
+    if (log.diskBytes - this.#bytesBefore >= Math.max(this.#afterBytes, log.snapshot?.bytes ?? 0)) this.takeSoon();
+  }
+
+  /** Takes a snapshot unless one is in progress, or the last one has just failed. Reports a failure. */
+  takeSoon(): void {
+    const { clock, reporter } = this.#deps;
+    if (this.#taking !== undefined || clock.nowMs() < this.#notBeforeMs) return;
     this.take().catch((cause) => {
       this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
       const error = toGraftError(cause, 'no snapshot could be written');
@@ -75,7 +82,8 @@ export class SnapshotTaker {
   /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
   async take(): Promise<void> {
     while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
-    this.#taking = this.#take().finally(() => {
+    const permit = this.#deps.limits?.taking.acquire();
+    this.#taking = (permit?.then((release) => this.#take().finally(release)) ?? this.#take()).finally(() => {
       this.#taking = undefined;
     });
     await this.#taking;

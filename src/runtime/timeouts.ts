@@ -111,6 +111,11 @@ export async function within(timers: Timers, timeoutMs: number, done: Promise<un
   });
 }
 
+/** Resolves after `ms` on these timers. */
+export function timePassed(timers: Timers, ms: number): Promise<void> {
+  return new Promise((resolve) => timers.setTimer(ms, resolve));
+}
+
 /** Calls `expired` after `timeoutMs`, unless {@link end} is called first. */
 export class TimeLimit {
   readonly #timer: NodeJS.Timeout;

@@ -189,8 +189,3 @@ function inMicrotask(callback: () => void): void {
 }
 
 const SETTLED = Promise.resolve();
-
-/** Resolves when `ms` milliseconds have passed by `clock`. */
-export function timePassed(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => void clock.setTimer(ms, resolve));
-}

@@ -1,9 +1,9 @@
 import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
 import type { Rng } from '../../base/random.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
+import { timePassed } from '../../runtime/timeouts.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { NodeClock } from '../clock/node-clock.js';
-import { timePassed } from '../clock/simulated-clock.js';
 import { type Passage, SimulatedDisk, type WriteStep } from '../disk/simulated-disk.js';
 import { WriteFaults } from '../disk/write-faults.js';
 import type { MemoryNetwork } from '../network/memory-network.js';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { MemoryLog, Node, type ScheduledJob, type ScheduleOptions } from '../../../src/index.js';
 import { mapScheduleStore } from '../../../src/replica/index.js';
 import { MAX_SCHEDULES } from '../../../src/runtime/schedule/schedules.js';
-import { timePassed } from '../../../src/testing/clock/simulated-clock.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
 import { MockRpcDriver } from '../../../src/testing/index.js';
 import { PoolSim } from '../../pool/pool-sim.js';
 import { SimulatedMaps } from '../../replica/map/simulated-maps.js';

@@ -3,7 +3,7 @@ import { GraftError } from '../../../src/base/errors.js';
 import type { ScheduleStore } from '../../../src/index.js';
 import { calendarMs, steplessClock, systemClock } from '../../../src/runtime/clock.js';
 import { RunInterrupted } from '../../../src/runtime/schedule/options.js';
-import { timePassed } from '../../../src/testing/clock/simulated-clock.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
 import { seededRng } from '../../../src/testing/random.js';
 import { rounds } from '../../support/rounds.js';
 import { EPOCH_MS, every, type InstanceOptions, range, Stage, secondOf } from './stage.js';

@@ -3,10 +3,11 @@ import type { ScheduleRecord } from '../../../src/base/schedule.js';
 import type { CronLike, ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../../../src/index.js';
 import { Reporter } from '../../../src/runtime/reporter.js';
 import { Schedules } from '../../../src/runtime/schedule/schedules.js';
+import { timePassed } from '../../../src/runtime/timeouts.js';
 import { parseLead } from '../../../src/runtime/work/lead-options.js';
 import { LeaderTasks } from '../../../src/runtime/work/leader-tasks.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { SimulatedClock, timePassed } from '../../../src/testing/clock/simulated-clock.js';
+import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
 
 /** The wall time at which a simulated clock starts. */
 export const EPOCH_MS = Date.UTC(2024, 0, 1);

@@ -1,6 +1,6 @@
 import type { Pool } from '../../../../src/pool/member/pool.js';
 import type { Clock } from '../../../../src/runtime/clock.js';
-import { timePassed } from '../../../../src/testing/clock/simulated-clock.js';
+import { timePassed } from '../../../../src/runtime/timeouts.js';
 import { drainingWork } from '../../../../src/testing/engine/machine.js';
 import {
   Playback,

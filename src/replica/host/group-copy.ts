@@ -1,0 +1,238 @@
+import { causeText, GraftError } from '../../base/errors.js';
+import { describe, type GroupNumber } from '../../base/names.js';
+import type { GroupProblem } from '../../base/states.js';
+import { untilAborted } from '../../runtime/timeouts.js';
+import type { SharedLog } from '../../storage/shared/host-storage.js';
+import type { HostedReplica } from '../hosting.js';
+import { ALL_HOSTS } from './group-driver.js';
+import { GroupRun, type RunContext, type RunListener } from './group-run.js';
+import type { GroupOptions } from './options.js';
+import { RANK, type Rank } from './rationed-queue.js';
+import { type HostTask, Upkeep, type UpkeepContext } from './upkeep.js';
+
+/** What a host stores with each copy, so that it can start the group without the catalogue. */
+export interface CopyLabel {
+  readonly name: string;
+  readonly turn: number;
+  /** Set in a copy that was filled from a backup. It may run only once the catalogue lists it. */
+  readonly isRestored?: true | undefined;
+}
+
+/** What all copies of a host share. */
+export interface CopyContext<Group> extends RunContext, UpkeepContext {
+  readonly log: SharedLog;
+  /** The options that are the same for all groups. */
+  readonly options: Pick<GroupOptions, 'cluster' | 'id'> & Partial<GroupOptions>;
+  start(options: GroupOptions, name: string): Promise<Group>;
+  report(name: string, error: GraftError): void;
+  /** How a copy asks to become a member, if it is none. */
+  joiningOf(copy: GroupCopy<Group>): Pick<GroupOptions, 'role' | 'rejoin'>;
+  /** The copy could not be read, perhaps because the shared log was being reopened. */
+  retryLater(copy: GroupCopy<Group>): void;
+  /** The leader of a group has said that this host is not a member. The replica has closed. */
+  onRemoved(): void;
+}
+
+/** A catch-up keeps its slot this long at most, since one that never ends must not block the others. */
+const CATCH_UP_MS = 60_000;
+
+/** A host's copy of one group. It keeps a replica running on that copy, until the host stops it. */
+export class GroupCopy<Group> implements HostTask, RunListener {
+  readonly number: GroupNumber;
+  readonly name: string;
+  readonly turn: number;
+  /** Set from the start of a replica until it has closed. */
+  run: GroupRun | undefined;
+  /** Set while this host leads the group. */
+  upkeep: Upkeep | undefined;
+  /** Why the replica does not run. It is started again only on request. */
+  failure: unknown;
+  /** Set when the leader has said that this copy is not a member. */
+  isRemoved = false;
+  /** When this host's last replica of this name has stopped (rule G3, new groups). */
+  stoppedAtMs: number;
+  readonly #context: CopyContext<Group>;
+  #running: { readonly handle: Group } | undefined;
+  /** Settles when the replica has started, or could not. Exists only while somebody waits. */
+  #started: Deferred<Group> | undefined;
+  /** Resolves when the last start or close has ended. */
+  #busy: Promise<void> | undefined;
+  #abortStart: AbortController | undefined;
+  #catchUpEndsAtMs: number | undefined;
+  #isStopped = false;
+
+  constructor(context: CopyContext<Group>, number: GroupNumber, { name, turn }: CopyLabel, stoppedAtMs: number) {
+    this.#context = context;
+    this.number = number;
+    this.name = name;
+    this.turn = turn;
+    this.stoppedAtMs = stoppedAtMs;
+  }
+
+  /** The user's object, while the replica runs. */
+  get handle(): Group | undefined {
+    return this.replica?.isOpen === true ? this.#running?.handle : undefined;
+  }
+
+  get replica(): HostedReplica | undefined {
+    return this.#running === undefined ? undefined : this.run?.replica;
+  }
+
+  get problem(): GroupProblem | undefined {
+    const { replica } = this;
+    if (replica === undefined) return this.failure === undefined ? 'starting' : 'failed';
+    if (replica.leader === undefined) return 'noLeader';
+    const { elector, isSettled } = replica.group;
+    const { heartbeats, electorate, settings } = elector;
+    if (heartbeats === undefined) return isSettled ? undefined : 'catchingUp';
+    return electorate.voters?.some((id) => id !== settings.id && heartbeats.isSilent(id)) ? 'voterSilent' : undefined;
+  }
+
+  /** Starts the replica when its turn has come, unless it runs. */
+  queueStart(rank: Rank): void {
+    if (this.run !== undefined || this.#isStopped) return;
+    this.failure = undefined;
+    this.#context.work.request(this, rank);
+  }
+
+  /** Resolves when the replica runs. One that has failed is started again. */
+  async open(signal: AbortSignal | undefined): Promise<Group> {
+    if (this.#running !== undefined && this.replica?.isOpen === true) return this.#running.handle;
+    if (this.#isStopped) throw stopped(this.name);
+    this.#started ??= deferred();
+    this.queueStart(RANK.awaited);
+    return await untilAborted(this.#started.promise, signal);
+  }
+
+  /** Closes the replica for good. Never rejects. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#context.work.release(this);
+    this.#started?.reject(stopped(this.name));
+    // Only an abort ends a restore() of the state machine that never returns.
+    this.#abortStart?.abort();
+    await this.#busy;
+    await this.replica?.close();
+    await this.#busy;
+  }
+
+  // ---------------------------------------------------------------- HostTask
+
+  begin(): void {
+    this.#catchUpEndsAtMs = this.#context.clock.nowMs() + CATCH_UP_MS;
+    this.#busy = this.#start();
+  }
+
+  get isAdvancing(): boolean {
+    const isLed = this.replica === undefined || this.replica.elector.leader !== undefined;
+    return isLed && this.#context.clock.nowMs() < (this.#catchUpEndsAtMs ?? 0);
+  }
+
+  async #start(): Promise<void> {
+    const context = this.#context;
+    const run = new GroupRun(context, this, this.stoppedAtMs);
+    const aborts = new AbortController();
+    const storage = context.log.storageOf(this.number);
+    const handler = { asyncError: (error: GraftError) => context.report(this.name, error) };
+    // Without `cluster.voters` no copy can found a cluster. One that has no seat joins (rule G3, new groups).
+    const joining = { join: ALL_HOSTS, ...context.joiningOf(this) };
+    this.run = run;
+    this.isRemoved = false;
+    this.#abortStart = aborts;
+    try {
+      const options = { ...context.options, ...joining, rpc: run.driver, storage, handler, signal: aborts.signal };
+      const handle = await context.start(options, this.name);
+      if (run.replica === undefined) throw notStarted();
+      this.#running = { handle };
+      run.isServing = true;
+      if (run.replica.isOpen) this.#started?.resolve(handle);
+      this.#started = run.replica.isOpen ? undefined : this.#started;
+    } catch (cause) {
+      if (!this.#isStopped) this.#fail(cause);
+      await run.replica?.close();
+      await run.driver.close();
+    }
+    this.#abortStart = undefined;
+  }
+
+  #fail(cause: unknown): void {
+    const text = `it could not be started: ${causeText(cause)}`;
+    this.failure = cause ?? new GraftError('HANDLER_FAILED', text);
+    this.#started?.reject(this.failure);
+    this.#started = undefined;
+    this.#context.report(
+      this.name,
+      cause instanceof GraftError ? cause : new GraftError('HANDLER_FAILED', text, { cause }),
+    );
+  }
+
+  // ---------------------------------------------------------------- RunListener
+
+  onStep(replica: HostedReplica): void {
+    const { elector, isSettled, isRemoved } = replica.group;
+    if (isSettled && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
+    if (isRemoved && !this.isRemoved) {
+      this.isRemoved = true;
+      void Promise.resolve().then(() => replica.close());
+    }
+    if (elector.state === 'LEADER') {
+      this.upkeep ??= new Upkeep(this.#context, this, replica);
+      this.upkeep.onStep();
+    } else if (this.upkeep !== undefined) this.#endUpkeep();
+  }
+
+  onClosing(run: GroupRun): void {
+    this.stoppedAtMs = this.#context.clock.nowMs();
+    this.#endCatchUp();
+    this.#endUpkeep();
+    this.#busy = this.#afterClose(run, this.#busy);
+  }
+
+  /** A replica that the user has closed is started again, since the group would otherwise lack a copy unnoticed. */
+  async #afterClose({ replica }: GroupRun, starting: Promise<void> | undefined): Promise<void> {
+    const context = this.#context;
+    await starting;
+    await replica?.close();
+    this.run = undefined;
+    this.#running = undefined;
+    this.failure ??= replica?.failure;
+    if (this.#isStopped) return;
+    if (this.isRemoved) context.onRemoved();
+    if (this.#started !== undefined) this.queueStart(RANK.awaited);
+    else if (this.failure === undefined && !this.isRemoved) this.queueStart(RANK.normal);
+    else if (this.failure instanceof GraftError && this.failure.code === 'LOG_READ_FAILED') context.retryLater(this);
+  }
+
+  #endCatchUp(): void {
+    this.#catchUpEndsAtMs = undefined;
+    this.#context.work.release(this);
+  }
+
+  #endUpkeep(): void {
+    this.upkeep?.stop();
+    this.upkeep = undefined;
+  }
+}
+
+interface Deferred<Value> {
+  readonly promise: Promise<Value>;
+  resolve(value: Value): void;
+  reject(reason: unknown): void;
+}
+
+function deferred<Value>(): Deferred<Value> {
+  const settle: Omit<Deferred<Value>, 'promise'> = { resolve: () => undefined, reject: () => undefined };
+  const promise = new Promise<Value>((resolve, reject) => Object.assign(settle, { resolve, reject }));
+  // Every caller may have been aborted.
+  promise.catch(() => undefined);
+  return { promise, ...settle };
+}
+
+function stopped(name: string): GraftError {
+  return new GraftError('NODE_CLOSED', `group ${describe(name)} was removed from this host, or the host has closed`);
+}
+
+function notStarted(): GraftError {
+  const text = 'start() has returned without starting a replica on its options';
+  return new GraftError('INVALID_OPTION', `${text}: write (options) => Replica.start({ ...options, machine })`);
+}

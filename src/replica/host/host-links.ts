@@ -1,0 +1,96 @@
+import type { GraftError } from '../../base/errors.js';
+import type { Incarnation } from '../../base/messages.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { Timings } from '../../base/timings.js';
+import { Beats, type BeatsEffect, type BeatsInput } from '../../core/covers/beats.js';
+import { type Clock, instantOf } from '../../runtime/clock.js';
+import { StepLoop } from '../../runtime/step-loop.js';
+import type { Bundle } from '../../wire/host/codec.js';
+import { toGraftError } from '../replica-log.js';
+import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
+
+/** Receives what the other hosts mean for this one's groups. */
+export interface LinkListener {
+  /** `payload` is valid only during the call. */
+  onFrame(lane: LaneName, from: NodeId, group: GroupNumber, payload: Uint8Array): void;
+  onCovers(change: Extract<BeatsEffect, { readonly groups: unknown }>): void;
+  onReachability(): void;
+  /** Called at least once in every heartbeat interval. */
+  onTick(): void;
+}
+
+export interface HostLinksOptions extends Omit<BundleLaneOptions, 'name' | 'receive'> {
+  readonly clock: Clock;
+  readonly incarnation: Incarnation;
+  readonly timings: Timings;
+  readonly listener: LinkListener;
+}
+
+/** A host's connections to the others: runs its {@link Beats}, and carries the frames of its groups. */
+export class HostLinks {
+  readonly beats: Beats;
+  readonly lanes: Readonly<Record<LaneName, BundleLane>>;
+  /** The other hosts. */
+  peers: readonly NodeId[] = [];
+  readonly #options: HostLinksOptions;
+  readonly #loop: StepLoop<BeatsInput, BeatsEffect>;
+
+  constructor(options: HostLinksOptions) {
+    const { id, clock, incarnation, timings, listener, ended } = options;
+    const beats = new Beats({ id, incarnation, timings });
+    const lane = (name: LaneName): BundleLane =>
+      new BundleLane({ ...options, name, receive: (bundle) => this.#receive(name, bundle) });
+    this.#options = options;
+    this.beats = beats;
+    this.lanes = { beats: lane('beats'), groups: lane('groups') };
+    this.#loop = new StepLoop<BeatsInput, BeatsEffect>(clock, {
+      handle: (input) => beats.handle({ ...instantOf(clock), ...input }),
+      perform: (effect) => this.#perform(effect),
+      timeoutAtMs: () => beats.promisesEndAtMs,
+      delayed: () => listener.onTick(),
+      failureText: `the beats of host ${id} have failed, and the host closes`,
+      failed: (error: GraftError) => ended(error),
+    });
+  }
+
+  /** Rejects as the driver does. */
+  async open(signal: AbortSignal | undefined): Promise<void> {
+    await this.lanes.beats.open(signal);
+    await this.lanes.groups.open(signal);
+  }
+
+  setPeers(ids: readonly NodeId[]): void {
+    this.peers = ids;
+    this.#loop.post({ kind: 'peers', ids });
+  }
+
+  /** Groups send nothing to a host that answers no beats, so a dead host costs nothing (rule G8, idle groups). */
+  send(lane: LaneName, to: NodeId, group: GroupNumber, payload: Uint8Array): void {
+    if (this.beats.isReachable(to)) this.lanes[lane].send(to, group, payload);
+  }
+
+  async close(): Promise<void> {
+    this.#loop.stop();
+    await Promise.all([this.lanes.beats.close(), this.lanes.groups.close()]);
+  }
+
+  #receive(lane: LaneName, { from, frames, beat, answer }: Bundle): void {
+    if (beat !== undefined) this.#loop.post({ kind: 'beat', from, beat });
+    if (answer !== undefined) this.#loop.post({ kind: 'answer', from, answer });
+    const { listener, report } = this.#options;
+    for (const { group, payload } of frames) {
+      try {
+        listener.onFrame(lane, from, group, payload);
+      } catch (cause) {
+        report(toGraftError(cause, `a message from host ${from} could not be handled`));
+      }
+    }
+  }
+
+  #perform(effect: BeatsEffect): void {
+    const { listener } = this.#options;
+    if (effect.kind === 'sendBeat' || effect.kind === 'sendAnswer') this.lanes.beats.sendNow(effect.to, effect);
+    else if (effect.kind === 'reachability') listener.onReachability();
+    else listener.onCovers(effect);
+  }
+}
