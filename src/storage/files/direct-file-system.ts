@@ -1,13 +1,15 @@
-/// <reference lib="es2024.arraybuffer" />
 import { constants, write } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { errnoOf, type LogFileHandle, type SegmentFileSystem } from './file-system.js';
 import { LOCAL_FILE_SYSTEMS, type NodeCalls, type NodeFile, nodeFileSystem } from './node-file-system.js';
+import { allocatePages } from './reused-memory.js';
 
 /** The offset and the length of a direct write are multiples of this. */
 const BLOCK_BYTES = 4096;
 /** The longest direct write. It bounds the memory that is kept for them. */
 const MAX_WRITE_BYTES = 4 * 1_048_576;
+/** The memory for writes up to this length is all that a quiet log keeps. */
+const SMALL_WRITE_BYTES = 64 * 1024;
 /** The file systems that drop a cached page after a direct write to it, so that an ordinary read finds the new bytes. */
 const COHERENT: ReadonlySet<string | undefined> = new Set(['ext', 'xfs']);
 
@@ -67,7 +69,7 @@ function withDirectWrites(file: LogFileHandle, { direct, memory, write }: Direct
     const { length } = bytes;
     if (isUnsupported || length > MAX_WRITE_BYTES || length % BLOCK_BYTES !== 0 || position % BLOCK_BYTES !== 0)
       return false;
-    const aligned = memory.take();
+    const aligned = memory.take(length);
     aligned.set(bytes);
     return new Promise((resolve, reject) => {
       write(direct.fd, aligned, 0, length, position, (error, written) => {
@@ -99,18 +101,19 @@ function withDirectWrites(file: LogFileHandle, { direct, memory, write }: Direct
   };
 }
 
-/** Lends the page-aligned memory that a direct write needs. */
+/** Lends the page-aligned memory that a direct write needs. It has at most as many buffers as writes were in flight. */
 class AlignedMemory {
-  /** At most as many as writes were in flight at once: one of a segment, and one of a snapshot. */
-  readonly #spares: Uint8Array[] = [];
+  readonly #small: Uint8Array[] = [];
+  /** Held weakly, for the same reason as in `ReusedMemory`. */
+  readonly #large: WeakRef<Uint8Array>[] = [];
 
-  take(): Uint8Array {
-    const spare = this.#spares.pop();
-    // V8 gives a resizable buffer pages of its own. Other buffers are not aligned.
-    return spare ?? new Uint8Array(new ArrayBuffer(MAX_WRITE_BYTES, { maxByteLength: MAX_WRITE_BYTES }));
+  take(length: number): Uint8Array {
+    if (length <= SMALL_WRITE_BYTES) return this.#small.pop() ?? allocatePages(SMALL_WRITE_BYTES);
+    return this.#large.pop()?.deref() ?? allocatePages(MAX_WRITE_BYTES);
   }
 
   giveBack(memory: Uint8Array): void {
-    this.#spares.push(memory);
+    if (memory.length === SMALL_WRITE_BYTES) this.#small.push(memory);
+    else this.#large.push(new WeakRef(memory));
   }
 }

@@ -4,7 +4,7 @@ import { refuse } from '../../wire/fields.js';
 import { readPayload, WireWriter } from '../../wire/protobuf.js';
 import { formatOf, fromWireEntry, fromWireList, roomFor, toWireEntry, toWireList } from '../../wire/replica/codec.js';
 import * as wire from '../../wire/replica/replica.pb.js';
-import type { ReusedMemory } from '../wal/batch-file.js';
+import type { ReusedMemory } from '../files/reused-memory.js';
 import type { LogOwner } from './log-storage.js';
 
 /** The newest version of the format. A segment has it once its configuration has format 2 (rule 45, formats). */

@@ -4,7 +4,8 @@ import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../.
 import type { LogFileHandle } from '../files/file-system.js';
 import { logFailure } from '../files/file-system.js';
 import type { BatchFile } from '../wal/batch-file.js';
-import { BATCH_BLOCK_BYTES, blocksOf, ReusedMemory, readBatch } from '../wal/batch-file.js';
+import { ReusedMemory } from '../files/reused-memory.js';
+import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';

@@ -3,16 +3,8 @@ import { causeText, GraftError } from '../../base/errors.js';
 import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
-import {
-  BATCH_BLOCK_BYTES,
-  BatchFile,
-  blocksOf,
-  type Corruption,
-  encodeFirstBatch,
-  HEADER_BYTES,
-  ReusedMemory,
-  readBatches,
-} from '../wal/batch-file.js';
+import { ReusedMemory } from '../files/reused-memory.js';
+import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, type Corruption, encodeFirstBatch, HEADER_BYTES, readBatches } from '../wal/batch-file.js';
 import { EntryPlaces, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogOwner } from './log-storage.js';
 import { decodeWrite, type LogWrite, type SegmentHeader } from './records.js';

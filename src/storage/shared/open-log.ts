@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
 import { SegmentedLog, type SegmentedLogOptions } from '../segments/segmented-log.js';
-import { ReusedMemory } from '../wal/batch-file.js';
+import { ReusedMemory } from '../files/reused-memory.js';
 import { BLANK, stateAfter } from './copy.js';
 import { RecordReader } from './record-reader.js';
 import { type Change, type CopyState, encodeChanges, sizeOf } from './records.js';

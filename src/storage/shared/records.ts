@@ -5,7 +5,7 @@ import { readPayload, WireWriter } from '../../wire/protobuf.js';
 import { fromWireList, toWireList } from '../../wire/replica/codec.js';
 import * as wire from '../../wire/replica/replica.pb.js';
 import { fromWire, toWire } from '../segments/records.js';
-import type { ReusedMemory } from '../wal/batch-file.js';
+import type { ReusedMemory } from '../files/reused-memory.js';
 
 const WHAT = 'record of a shared log';
 /** Generous for the fields of a record. The writer grows its buffer if a configuration needs more. */

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { OverwrittenFile, replaceFile } from '../files/durable-writes.js';
 import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
+import { ReusedMemory } from '../files/reused-memory.js';
 
 /**
  * A batch file is a sequence of batches, one per durable write. A pool voter's journal is such a file, and so is a
@@ -130,7 +131,7 @@ export interface BatchFileImage {
 /** Encodes a file that begins with `payload` and has room for at least `roomBytes` of further batches. */
 export function encodeBatchFile(payload: Uint8Array, roomBytes: number, memory = new ReusedMemory()): BatchFileImage {
   const first = encodeFirstBatch(payload, blocksOf(payload.length) + Math.ceil(roomBytes / BATCH_BLOCK_BYTES));
-  const bytes = memory.take(first.fileBlocks * BATCH_BLOCK_BYTES).fill(0, first.bytes.length);
+  const bytes = memory.takeZeros(first.fileBlocks * BATCH_BLOCK_BYTES);
   bytes.set(first.bytes);
   return { ...first, bytes };
 }
@@ -322,24 +323,5 @@ export class BatchFile {
 
   async close(): Promise<void> {
     await this.#file.close();
-  }
-}
-
-/** Larger buffers are not kept, so that a rare large write does not hold its memory forever. */
-const MAX_KEPT_BYTES = 4 * 1_048_576;
-
-/**
- * A buffer that consecutive writes reuse. V8 counts each new buffer toward its next full garbage collection, so a busy
- * log would otherwise trigger several per second.
- */
-export class ReusedMemory {
-  #kept = Buffer.alloc(0);
-
-  /** Returns `length` bytes, which may contain old data. They are valid until the next call. */
-  take(length: number): Buffer {
-    if (length <= this.#kept.length) return this.#kept.subarray(0, length);
-    const bytes = Buffer.alloc(length);
-    if (length <= MAX_KEPT_BYTES) this.#kept = bytes;
-    return bytes;
   }
 }

@@ -1,5 +1,8 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { encodeBatch, encodeBatchFile, ReusedMemory } from '../../../src/storage/wal/batch-file.js';
+import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
+import { encodeBatch, encodeBatchFile } from '../../../src/storage/wal/batch-file.js';
 
 test('the next write gets the same memory', () => {
   const memory = new ReusedMemory();
@@ -20,4 +23,24 @@ test('the memory of a very long write is not kept', () => {
   const memory = new ReusedMemory();
   memory.take(5 * 1_048_576);
   expect(memory.take(100).buffer.byteLength).toBe(100);
+});
+
+test('a large buffer is reused until a full garbage collection, and a small one for good', async () => {
+  setFlagsFromString('--expose-gc');
+  const collect: () => void = runInNewContext('gc');
+  const memory = new ReusedMemory();
+  memory.take(1_048_576).fill(7);
+  memory.take(100).fill(7);
+  expect(memory.take(1_000_000)[0]).toBe(7);
+  // A weak reference holds its target until the current task ends.
+  await new Promise((resolve) => setImmediate(resolve));
+  collect();
+  expect([memory.take(1_000_000)[0], memory.take(100)[0]]).toEqual([0, 7]);
+});
+
+test('a large new file has no byte of the one before', () => {
+  const memory = new ReusedMemory();
+  const first = memory.takeZeros(200_000).fill(7);
+  const second = memory.takeZeros(100_000);
+  expect([second.buffer === first.buffer, second.length, second.includes(7)]).toEqual([true, 100_000, false]);
 });
