@@ -4,6 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import { nodeFileSystem } from '../../storage/files/node-file-system.js';
 import { describeSelf, lifeOf, parseOwner } from '../../storage/lock/lock-owner.js';
 import { inspectLog, LOCKED_NAME, type LogInspection } from '../../storage/segments/directory-log-storage.js';
+import { type HostInspection, inspectHostLog } from '../../storage/shared/inspect.js';
 import { decodeLog } from '../../storage/vote-file/format.js';
 import type { Command } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
@@ -14,7 +15,7 @@ export const logCommand: Command = {
   usage: 'PATH [options]',
   details: [
     'Reads and verifies the file in which a node of this library or of Go graft stores its term and vote, or the log',
-    'directory of a replica. It takes no lock and changes nothing, so the node can keep running.',
+    'directory of a replica or a host. It takes no lock and changes nothing, so the node can keep running.',
   ],
   examples: [
     'graft log /var/lib/reports/graft.json',
@@ -83,21 +84,15 @@ async function readLogFile(path: string, file: string): Promise<ShownLog> {
 const MAX_READ_ATTEMPTS = 10;
 
 /**
- * Reads a replica's log directory.
+ * Reads the log directory of a replica or a host.
  * @param directory the real path of `path`.
  * @throws GraftError `LOG_CORRUPT`, `LOG_READ_FAILED`.
  */
 async function readLogDirectory(path: string, directory: string): Promise<ShownLog> {
-  const {
-    owner: of,
-    storageId,
-    hardState,
-    isSeated,
-    entries,
-    snapshots,
-    segments,
-  } = await inspect(directory).catch(unreadable(path));
+  const found = await inspect(directory).catch(unreadable(path));
   const owner = await lockHolderOf(join(directory, LOCKED_NAME));
+  if ('groups' in found) return showHostLog(path, found, owner);
+  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments } = found;
   const { term, votedFor: vote } = hardState;
   const snapshot = snapshots.at(-1);
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
@@ -122,11 +117,30 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
   };
 }
 
+function showHostLog(path: string, { owner: of, ...found }: HostInspection, owner: LockHolder | undefined): ShownLog {
+  const { storageId, groups, liveBytes, snapshots, segments } = found;
+  const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
+  return {
+    content: { directory: path, ...of, ...found, owner },
+    rows: [
+      ['directory', path],
+      ['host', `${of.id} of cluster ${of.cluster}`],
+      ['storage id', String(storageId)],
+      ['groups', `${groups}, with ${liveBytes} bytes of entries`],
+      ['snapshots', `${snapshots.files}, with ${snapshots.bytes} bytes`],
+      ['segments', `${segments.length}, with ${bytes} bytes`],
+      ['in use', lockText(owner)],
+    ],
+    checked: 'all segments and snapshots are intact',
+  };
+}
+
 /** Retries while the replica is running: a file that is written or removed between two reads looks like corruption. */
-async function inspect(directory: string): Promise<LogInspection> {
+async function inspect(directory: string): Promise<LogInspection | HostInspection> {
+  const fs = nodeFileSystem(process.platform);
   for (let attempt = 1; ; attempt++) {
     try {
-      return await inspectLog(nodeFileSystem(process.platform), directory);
+      return (await inspectHostLog(fs, directory)) ?? (await inspectLog(fs, directory));
     } catch (error) {
       const isCorrupt = error instanceof GraftError && error.code === 'LOG_CORRUPT';
       const isInUse = (await lockHolderOf(join(directory, LOCKED_NAME))) !== undefined;

@@ -14,7 +14,7 @@ import { type EntryRange, entriesIn } from './entry-places.js';
 import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
 import { decodeWrite } from './records.js';
 import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.js';
-import { readSegments, type Segment } from './segments.js';
+import { otherKindError, readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';
 
 /** The nominal file that a directory's lock is named after. */
@@ -110,7 +110,8 @@ const IN_MEMORY = { at: 0, seed: 0, segment: '', length: 0 };
 
 /**
  * Reads and checks a log as the next start of its node will, and changes nothing.
- * @throws GraftError `LOG_CORRUPT`; `LOG_READ_FAILED` if the directory has no log; or the system's error.
+ * @throws GraftError `LOG_CORRUPT`; `LOG_READ_FAILED` if the directory has no log; `LOG_OWNED_BY_OTHER_ID` if it is a
+ *   host's; or the system's error.
  */
 export async function inspectLog(fs: SegmentFileSystem, directory: string): Promise<LogInspection> {
   const stored = await readSegments({ fs, directory });
@@ -119,6 +120,7 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
     throw new GraftError('LOG_READ_FAILED', text);
   }
   const { owner, storageId, segments, places, lastWrite } = stored;
+  if (stored.isShared) throw otherKindError(directory, owner, true);
   const snapshots = await readSnapshotPlaces({ fs, directory, owner });
   places.apply(lastWrite.records, IN_MEMORY);
   const { hardState, voters, firstIndex, nextIndex } = places;

@@ -4,7 +4,15 @@ import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.j
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
-import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, type Corruption, encodeFirstBatch, HEADER_BYTES, readBatches } from '../wal/batch-file.js';
+import {
+  BATCH_BLOCK_BYTES,
+  BatchFile,
+  blocksOf,
+  type Corruption,
+  encodeFirstBatch,
+  HEADER_BYTES,
+  readBatches,
+} from '../wal/batch-file.js';
 import { EntryPlaces, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogOwner } from './log-storage.js';
 import { decodeWrite, type LogWrite, type SegmentHeader } from './records.js';
@@ -34,7 +42,12 @@ export interface StoredSegments {
   /** The log before its last write. */
   readonly places: EntryPlaces;
   /** The last write, which may be readable without being durable (docs/internals/replication.md, rule 18). */
-  readonly lastWrite: { readonly number: number; readonly records: readonly LogRecord[] };
+  readonly lastWrite: {
+    readonly number: number;
+    readonly records: readonly LogRecord[];
+    /** The write as it was found; undefined in a new log. */
+    readonly read?: PlacedWrite;
+  };
 }
 
 /** Follows the entries of a host's shared log, which keeps its own index of them. */
@@ -146,11 +159,16 @@ function decode(payload: Uint8Array, { path, at }: { readonly path: string; read
 
 function checkKind({ header }: LogWrite, { directory, shared }: AnyLogDirectory): void {
   if (header === undefined || (header.isShared === true) === (shared !== undefined)) return;
-  const owner = `${header.owner.id} of cluster ${header.owner.cluster}`;
-  const text = header.isShared
+  throw otherKindError(directory, header.owner, header.isShared === true);
+}
+
+/** Creates the error for a host's directory that is taken for a replica's, or the reverse. */
+export function otherKindError(directory: string, { id, cluster }: LogOwner, isShared: boolean): GraftError {
+  const owner = `${id} of cluster ${cluster}`;
+  const text = isShared
     ? `holds the groups of the ReplicaHost ${owner}, not the log of a single replica: open it with ReplicaHost`
     : `holds the log of the single replica ${owner}, not the groups of a ReplicaHost: open it with Replica`;
-  throw new GraftError('LOG_OWNED_BY_OTHER_ID', `directory ${directory} ${text}, or give another directory`);
+  return new GraftError('LOG_OWNED_BY_OTHER_ID', `directory ${directory} ${text}, or give another directory`);
 }
 
 function checkOwner({ header }: LogWrite, owner: LogOwner, path: string): void {
@@ -209,7 +227,7 @@ class SegmentReplay {
       isShared: this.#isShared,
       segments: this.#segments,
       places: this.#places,
-      lastWrite: { number: this.#nextWrite - 1, records: this.#last.records },
+      lastWrite: { number: this.#nextWrite - 1, records: this.#last.records, read: this.#last },
     };
   }
 

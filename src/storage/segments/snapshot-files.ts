@@ -227,9 +227,9 @@ class UnfinishedFile {
  * Reads and checks all snapshots, the oldest first, and changes nothing.
  * @throws GraftError `LOG_CORRUPT`, or the system's error.
  */
-export async function readSnapshotPlaces(log: LogDirectory): Promise<readonly SnapshotPlace[]> {
+export async function readSnapshotPlaces(log: SnapshotDirectory, listing?: Listing): Promise<readonly SnapshotPlace[]> {
   const places: SnapshotPlace[] = [];
-  for (const name of await namesIn(log, NAME)) places.push(await verify(log, join(log.directory, name)));
+  for (const name of await namesIn(log, NAME, listing)) places.push(await verify(log, join(log.directory, name)));
   return places;
 }
 

@@ -1,11 +1,13 @@
 import type { GroupNumber } from '../../base/names.js';
-import type { LogEntry, LogRecord } from '../../core/replication/log.js';
+import type { LogRecord } from '../../core/replication/log.js';
 import { logFailure } from '../files/file-system.js';
 import type { Copy } from './copy.js';
 import type { CopySnapshots } from './copy-snapshots.js';
 import type { HostStoragePorts } from './host-storage.js';
 import type { OpenLog } from './open-log.js';
-import { sizeOf } from './records.js';
+import { entriesAt, type LoadedBytes } from './record-reader.js';
+import { type Change, sizeOf } from './records.js';
+import type { AddressedSegment } from './shared-index.js';
 
 /** The thresholds of cleaning, in bytes. */
 export interface CleaningLimits {
@@ -13,7 +15,7 @@ export interface CleaningLimits {
   readonly afterBytes: number;
   /** A group is asked for a snapshot if its entries exceed both this and its last snapshot. Default: 64 KiB. */
   readonly snapshotBytes: number;
-  /** How much is moved in one record, and how much may wait for the disk. Default: 256 KiB. */
+  /** How much is moved in one record. Default: 256 KiB. */
   readonly pieceBytes: number;
 }
 
@@ -23,6 +25,8 @@ export const DEFAULT_CLEANING: CleaningLimits = {
   pieceBytes: 256 * 1024,
 };
 
+/** On a quiet host, bounds the time for which cleaning blocks the event loop, and what a write can queue behind. */
+const PIECES_IN_FLIGHT = 2;
 const RETRY_MS = 10_000;
 
 export interface CleanerDeps {
@@ -43,11 +47,9 @@ export class Cleaner {
   #retry: { cancel(): void } | undefined;
   #hasReported = false;
   /** The last segment when the thresholds were checked. The log grows only by whole segments. */
-  #checkedAt: unknown;
+  #checkedAt: AddressedSegment | undefined;
   /** A log that cleaning cannot shrink must grow before it is cleaned again, or an idle host would never stop. */
   #notBelowBytes = 0;
-  /** The size of the pieces since the last wait for the disk. */
-  #queuedBytes = 0;
 
   constructor(deps: CleanerDeps) {
     this.#deps = deps;
@@ -80,16 +82,18 @@ export class Cleaner {
   async #clean(): Promise<void> {
     const { log, limits, ports } = this.#deps;
     const { segments, copies } = log.index;
-    const last = segments[Math.floor(segments.length / 2) - 1];
-    if (last === undefined) return;
-    const needy = [...copies].filter(([, copy]) => copy.stateAddress < last.end || copy.firstBelow(last.end, 0));
-    for (const [group, copy] of needy) if (this.#isLarge(group, copy)) ports.needsSnapshot(group);
-    // The large ones come last, so that their snapshots have time to make moving unnecessary.
-    needy.sort(([, one], [, other]) => one.bytes - other.bytes);
-    for (const [group, copy] of needy) await this.#moveCopy(group, copy, last.end);
-    // The record that raised the mark may be in these segments, although its group is gone.
-    await log.append({ group: 0, records: [], mark: log.index.mark, cleanedUpTo: last.lastIndex });
-    await log.dropSegments(last.lastIndex);
+    const older = segments.slice(0, Math.floor(segments.length / 2));
+    const boundary = older.at(-1)?.end ?? 0;
+    for (const [group, copy] of copies) {
+      if (this.#isLarge(group, copy) && copy.oldestAddress < boundary) ports.needsSnapshot(group);
+    }
+    let neededFrom = oldestAddressOf(copies.values());
+    for (const segment of older) {
+      // A segment that nobody needs goes with the next one. A wait for each could not keep up with large writes.
+      if (segment.end <= neededFrom && segment.end < boundary) continue;
+      await this.#free(segment);
+      neededFrom = oldestAddressOf(copies.values());
+    }
     this.#hasReported = false;
     this.#notBelowBytes = log.diskBytes + limits.afterBytes / 4;
   }
@@ -99,31 +103,35 @@ export class Cleaner {
     return bytes > Math.max(limits.snapshotBytes, snapshots.get({ group, ...state })?.newest?.bytes ?? 0);
   }
 
-  /** Moves the state of a copy, and its entries whose address is below `boundary`. */
-  async #moveCopy(group: GroupNumber, copy: Copy, boundary: number): Promise<void> {
+  /**
+   * Frees a segment, and those before it, which nobody needs. It is read at once, since thousands of small reads could not
+   * keep up with the writes.
+   */
+  async #free(segment: AddressedSegment): Promise<void> {
     const { log, limits } = this.#deps;
-    let from = copy.firstBelow(boundary, 0);
-    do {
-      if (log.failure !== undefined) throw log.failure;
-      const places = from === undefined ? [] : copy.placesFrom(from, limits.pieceBytes, boundary);
-      const entries = await log.reader.read(places);
-      // The group has gone on during the read. The piece follows its queued changes, and must not undo any of them.
-      const queued = log.queued(group);
-      if (queued?.state.generation !== copy.state.generation) return;
-      const { state, unchangedBelow } = queued;
-      const isCurrent = ({ index }: LogEntry): boolean =>
-        index >= state.firstIndex && index < unchangedBelow && copy.placesFrom(index, 0, boundary).length > 0;
-      const records = entries.filter(isCurrent).map((entry): LogRecord => ({ kind: 'entry', ...entry }));
-      const piece = { group, state, records, isMoved: true };
-      this.#queuedBytes += sizeOf(piece);
-      if (this.#queuedBytes < limits.pieceBytes) log.submit(piece);
-      else {
-        this.#queuedBytes = 0;
-        await log.append(piece);
+    const { copies } = log.index;
+    const needy = [...copies].filter(([, copy]) => copy.oldestAddress < segment.end);
+    const loaded = {
+      segment,
+      start: segment.start,
+      bytes: needy.length === 0 ? new Uint8Array() : await log.reader.load(segment),
+    };
+    let [queuedBytes, othersBytes] = [0, 0];
+    for (const [group, copy] of needy) {
+      for (const piece of piecesOf(log, { group, copy }, loaded, limits.pieceBytes)) {
+        log.submit(piece);
+        queuedBytes += sizeOf(piece);
+        // Cleaning takes as large a share of each batch as all groups together, so that it cannot fall behind them.
+        if (queuedBytes < Math.max(PIECES_IN_FLIGHT * limits.pieceBytes, othersBytes)) continue;
+        const before = log.index.endAddress;
+        await log.settled();
+        if (log.failure !== undefined) throw log.failure;
+        [queuedBytes, othersBytes] = [0, log.index.endAddress - before - queuedBytes];
       }
-      const end = places.at(-1)?.last;
-      from = end && copy.firstBelow(boundary, end + 1);
-    } while (from !== undefined);
+    }
+    // The record that raised the mark may be in this segment, although its group is gone.
+    await log.append({ group: 0, records: [], mark: log.index.mark, cleanedUpTo: segment.lastIndex });
+    await log.dropSegments(segment.lastIndex);
   }
 
   #onFailed(cause: unknown): void {
@@ -139,5 +147,39 @@ export class Cleaner {
     this.#hasReported = true;
     if (error.code === 'LOG_CORRUPT') ports.corrupt(error);
     else ports.report(error);
+  }
+}
+
+function oldestAddressOf(copies: Iterable<Copy>): number {
+  let oldest = Number.POSITIVE_INFINITY;
+  for (const { oldestAddress } of copies) oldest = Math.min(oldest, oldestAddress);
+  return oldest;
+}
+
+/**
+ * Yields what a copy needs from a segment: its entries, and its state. The group goes on writing between two
+ * pieces. Each piece follows the changes that are queued at that moment, and must not undo any of them.
+ */
+function* piecesOf(
+  log: OpenLog,
+  { group, copy }: { readonly group: GroupNumber; readonly copy: Copy },
+  loaded: LoadedBytes,
+  pieceBytes: number,
+): Generator<Change> {
+  const { segment } = loaded;
+  let needsState = copy.stateAddress < segment.end;
+  for (let next = 0; ; needsState = false) {
+    const queued = log.queued(group);
+    if (queued?.state.generation !== copy.state.generation) return;
+    const { state, unchangedBelow } = queued;
+    const from = copy.firstBelow(segment.end, Math.max(next, state.firstIndex));
+    const places = from === undefined ? [] : copy.placesFrom(from, pieceBytes, segment.end);
+    const records = places
+      .flatMap((place) => entriesAt(place, loaded))
+      .filter(({ index }) => index < unchangedBelow)
+      .map((entry): LogRecord => ({ kind: 'entry', ...entry }));
+    if (records.length === 0 && !needsState) return;
+    next = (places.at(-1)?.last ?? 0) + 1;
+    yield { group, state: needsState ? state : undefined, records, isMoved: true };
   }
 }

@@ -17,6 +17,10 @@ export interface CopyFile extends CopyKey {
 
 const NAME = /^group-(\d+)-(\d+)\.(?:\d{16}\.snapshot|snapshot(?:\.\d+)?\.tmp)$/;
 
+export function prefixOf({ group, generation }: CopyKey): string {
+  return `group-${group}-${generation}.`;
+}
+
 export function parseCopyFile(name: string): CopyFile | undefined {
   const match = NAME.exec(name);
   return match === null ? undefined : { name, group: Number(match[1]), generation: Number(match[2]) };
@@ -51,8 +55,8 @@ export class CopySnapshots {
 
   /** Returns the snapshots of a copy. The first call verifies the newest one, and rejects like `SnapshotFiles.open`. */
   async open(key: CopyKey): Promise<SnapshotFiles> {
-    const { group, generation } = key;
-    const log = { ...this.#log, prefix: `group-${group}-${generation}.` };
+    const { generation } = key;
+    const log = { ...this.#log, prefix: prefixOf(key) };
     const opened = this.get(key) ?? (await SnapshotFiles.open(log, this.#directory, this.#found.get(generation) ?? []));
     // Two snapshots may begin at once, and must know of each other.
     const files = this.get(key) ?? opened;

@@ -46,7 +46,12 @@ export function stateAfter(before: CopyState, { state = before, records, isMoved
 }
 
 /** The columns of a row in {@link Copy}'s table. */
-const [FIRST, LAST, ADDRESS, LENGTH, CHECKSUM, COLUMNS] = [0, 1, 2, 3, 4, 5];
+const FIRST = 0;
+const LAST = 1;
+const ADDRESS = 2;
+const LENGTH = 3;
+const CHECKSUM = 4;
+const COLUMNS = 5;
 
 /**
  * The in-memory index of one group: its durable state, and where its entries are. While the log is being read, entries
@@ -101,6 +106,13 @@ export class Copy {
       bytes += length;
     }
     return found;
+  }
+
+  /** The address of the oldest record that the copy needs. */
+  get oldestAddress(): number {
+    let oldest = this.stateAddress;
+    for (let row = 0; row < this.#rows; row++) oldest = Math.min(oldest, this.#cell(row, ADDRESS));
+    return oldest;
   }
 
   /** Returns the first entry from `from` on whose address is below `boundary`; undefined if there is none. */

@@ -12,6 +12,7 @@ import type { LogStorage } from '../segments/log-storage.js';
 //   open-log.ts        the queue of changes, from one opening until a write fails
 //   shared-log.ts      creates and removes copies, and reopens the log
 //   group-view.ts      the `StoredLog` that one group sees
+//   record-reader.ts   reads the entries of all groups
 //   cleaner.ts         moves what is still needed out of old segments
 
 /** Stores the logs of all groups of a host. It is open in one process at a time. */

@@ -1,12 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
-import { SegmentedLog, type SegmentedLogOptions } from '../segments/segmented-log.js';
 import { ReusedMemory } from '../files/reused-memory.js';
+import { SegmentedLog, type SegmentedLogOptions } from '../segments/segmented-log.js';
 import { BLANK, stateAfter } from './copy.js';
+import { DurableMarker } from './durable-marker.js';
 import { RecordReader } from './record-reader.js';
 import { type Change, type CopyState, encodeChanges, sizeOf } from './records.js';
-import { SharedIndex } from './shared-index.js';
+import { type AddressedSegment, type Evidence, SharedIndex } from './shared-index.js';
 
 export interface OpenLogOptions extends Omit<SegmentedLogOptions, 'release' | 'shared' | 'keepSnapshots'> {
   /** Calls `callback` at the end of this turn of the event loop. */
@@ -37,6 +38,12 @@ export interface QueuedCopy {
   readonly unchangedBelow: LogIndex;
 }
 
+interface OpenedParts {
+  readonly segments: SegmentedLog;
+  readonly index: SharedIndex;
+  readonly marker: DurableMarker;
+}
+
 /** A shared log from one opening until it is closed or a write fails. It writes the changes of all groups in one order. */
 export class OpenLog {
   readonly index: SharedIndex;
@@ -44,6 +51,9 @@ export class OpenLog {
   readonly #options: OpenLogOptions;
   readonly #ports: OpenLogPorts;
   readonly #segments: SegmentedLog;
+  readonly #marker: DurableMarker;
+  /** The segment that the marker points into. */
+  #marked: AddressedSegment | undefined;
   readonly #memory = new ReusedMemory();
   /** The changes that have not been reported as durable. The groups bound them, by the limits on their proposals. */
   readonly #queue: QueuedChange[] = [];
@@ -53,7 +63,8 @@ export class OpenLog {
   #failure: GraftError | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(options: OpenLogOptions, ports: OpenLogPorts, segments: SegmentedLog, index: SharedIndex) {
+  private constructor(options: OpenLogOptions, ports: OpenLogPorts, { segments, index, marker }: OpenedParts) {
+    this.#marker = marker;
     this.index = index;
     this.reader = new RecordReader(options.fs, index);
     this.#options = options;
@@ -64,11 +75,10 @@ export class OpenLog {
 
   /**
    * Reads the log, or creates it.
-   * @param names the files in the directory.
    * @throws as `SegmentedLog.open`.
    */
-  static async open(options: OpenLogOptions, ports: OpenLogPorts, names: readonly string[]): Promise<OpenLog> {
-    const index = new SharedIndex(options.directory, names);
+  static async open(options: OpenLogOptions, ports: OpenLogPorts, evidence: Evidence): Promise<OpenLog> {
+    const index = new SharedIndex(options.directory, evidence);
     const segments = await SegmentedLog.open(
       { ...options, shared: index, release: async () => undefined },
       {
@@ -77,7 +87,11 @@ export class OpenLog {
         failed: (error) => log.#onFailed(error),
       },
     );
-    const log: OpenLog = new OpenLog(options, ports, segments, index);
+    const log: OpenLog = new OpenLog(options, ports, {
+      segments,
+      index,
+      marker: new DurableMarker(options, evidence.names),
+    });
     return log;
   }
 
@@ -166,6 +180,7 @@ export class OpenLog {
     this.stop();
     await this.settled();
     await this.reader.settled();
+    await this.#marker.settled();
     await this.#segments.close();
   }
 
@@ -194,6 +209,9 @@ export class OpenLog {
 
   #onWritten(upTo: LogIndex): void {
     const done = this.#queue.splice(0, upTo + 1 - (this.#queue[0]?.index ?? 0));
+    const newest = this.index.segments.at(-1);
+    if (newest !== this.#marked) this.#marker.advance(upTo);
+    this.#marked = newest;
     this.#isBusy = false;
     this.#schedule();
     for (const { settle } of done) settle?.(undefined);

@@ -4,8 +4,8 @@ import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.
 import { readPayload, WireWriter } from '../../wire/protobuf.js';
 import { fromWireList, toWireList } from '../../wire/replica/codec.js';
 import * as wire from '../../wire/replica/replica.pb.js';
-import { fromWire, toWire } from '../segments/records.js';
 import type { ReusedMemory } from '../files/reused-memory.js';
+import { fromWire, toWire } from '../segments/records.js';
 
 const WHAT = 'record of a shared log';
 /** Generous for the fields of a record. The writer grows its buffer if a configuration needs more. */
@@ -29,11 +29,11 @@ export interface Change {
   readonly group: GroupNumber;
   readonly state?: CopyState | undefined;
   readonly records: readonly LogRecord[];
-  readonly isMoved?: boolean;
-  readonly dropUpTo?: LogIndex;
-  readonly isRemoved?: boolean;
-  readonly mark?: GroupNumber;
-  readonly cleanedUpTo?: LogIndex;
+  readonly isMoved?: boolean | undefined;
+  readonly dropUpTo?: LogIndex | undefined;
+  readonly isRemoved?: boolean | undefined;
+  readonly mark?: GroupNumber | undefined;
+  readonly cleanedUpTo?: LogIndex | undefined;
 }
 
 /** Estimates the encoded size of a change. */
@@ -47,9 +47,20 @@ export function sizeOf({ state, records }: Change): number {
 export function encodeChanges(changes: readonly Change[], memory: ReusedMemory): readonly Uint8Array[] {
   const writer = new WireWriter();
   writer.buf = memory.take(changes.reduce((sum, change) => sum + sizeOf(change), 0));
-  const ends = changes.map((change) => {
-    const state = change.state && { ...change.state, voters: change.state.voters && toWireList(change.state.voters) };
-    return wire.writeSharedRecord(writer, { ...change, state, records: change.records.map(toWire) }).pos;
+  // Here and below, the fields are listed because a spread costs more than encoding them.
+  const ends = changes.map(({ group, state, records, isMoved, dropUpTo, isRemoved, mark, cleanedUpTo }) => {
+    const wireState = state && { ...state, voters: state.voters && toWireList(state.voters) };
+    const record = {
+      group,
+      state: wireState,
+      records: records.map(toWire),
+      isMoved,
+      dropUpTo,
+      isRemoved,
+      mark,
+      cleanedUpTo,
+    };
+    return wire.writeSharedRecord(writer, record).pos;
   });
   const { buffer, byteOffset } = writer.buf;
   return ends.map((end, at) => {
@@ -63,10 +74,17 @@ export function encodeChanges(changes: readonly Change[], memory: ReusedMemory):
  * @throws GraftError `MALFORMED_MESSAGE`.
  */
 export function decodeChange(payload: Uint8Array): Change {
-  const change = wire.checkSharedRecord(WHAT, readPayload(WHAT, payload, wire.readSharedRecord));
-  const state = change.state && {
-    ...change.state,
-    voters: change.state.voters && fromWireList(WHAT, change.state.voters),
-  };
-  return { ...change, state, records: change.records.map(fromWire) };
+  const raw = readPayload(WHAT, payload, wire.readSharedRecord);
+  const {
+    group,
+    state: found,
+    records,
+    isMoved,
+    dropUpTo,
+    isRemoved,
+    mark,
+    cleanedUpTo,
+  } = wire.checkSharedRecord(WHAT, raw);
+  const state = found && { ...found, voters: found.voters && fromWireList(WHAT, found.voters) };
+  return { group, state, records: records.map(fromWire), isMoved, dropUpTo, isRemoved, mark, cleanedUpTo };
 }

@@ -5,6 +5,7 @@ import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import type { EntryObserver } from '../segments/segments.js';
 import { Copy } from './copy.js';
 import { type CopyFile, parseCopyFile } from './copy-snapshots.js';
+import { markedIndex } from './durable-marker.js';
 import { type Change, decodeChange } from './records.js';
 
 /** A segment that has entries, and the addresses of its bytes. */
@@ -15,6 +16,14 @@ export interface AddressedSegment {
   /** The address after its last entry. */
   end: number;
   lastIndex: LogIndex;
+}
+
+/** What is known about a log before it is read. */
+export interface Evidence {
+  /** The files in its directory. */
+  readonly names: readonly string[];
+  /** An entry that this process has seen to be durable; 0 if there is none. */
+  readonly durableIndex: LogIndex;
 }
 
 /**
@@ -29,14 +38,15 @@ export class SharedIndex implements EntryObserver {
   /** The last entry of the shared log. */
   lastIndex: LogIndex = 0;
   readonly #directory: string;
+  readonly #durableIndex: LogIndex;
   #files: readonly CopyFile[];
   /** The oldest entry that was read. */
   #firstIndex: LogIndex | undefined;
   #cleanedUpTo: LogIndex = 0;
 
-  /** @param names the files in the directory. */
-  constructor(directory: string, names: readonly string[]) {
+  constructor(directory: string, { names, durableIndex }: Evidence) {
     this.#directory = directory;
+    this.#durableIndex = Math.max(durableIndex, markedIndex(names));
     this.#files = names.flatMap((name) => parseCopyFile(name) ?? []);
   }
 
@@ -68,6 +78,9 @@ export class SharedIndex implements EntryObserver {
         `its oldest segment is missing, with records ${this.#cleanedUpTo + 1} to ${first - 1}`,
       );
     }
+    if (this.#durableIndex >= nextIndex) {
+      throw damaged(this.#directory, `its newest segment is missing, with record ${this.#durableIndex}`);
+    }
     for (const [group, copy] of this.copies) {
       if (!copy.isComplete) throw damaged(this.#directory, `records of group ${group} are missing`);
     }
@@ -75,6 +88,11 @@ export class SharedIndex implements EntryObserver {
     if (stray !== undefined)
       throw damaged(this.#directory, `segments are missing, since ${stray.name} is newer than all`);
     this.#files = [];
+  }
+
+  /** The address after the last record. */
+  get endAddress(): number {
+    return this.segments.at(-1)?.end ?? 0;
   }
 
   /** Returns the segment that has this address. */
@@ -111,7 +129,7 @@ export class SharedIndex implements EntryObserver {
 }
 
 /** Creates the error for a damaged shared log, with instructions for recovery. */
-export function damaged(directory: string, reason: string): GraftError {
+function damaged(directory: string, reason: string): GraftError {
   return new GraftError(
     'LOG_CORRUPT',
     `the shared log in ${directory} is damaged: ${reason}. Nothing was changed. Put missing files back if you have them. ` +

@@ -9,7 +9,7 @@ import { type CopyKey, CopySnapshots } from './copy-snapshots.js';
 import { GroupView } from './group-view.js';
 import type { HostStoragePorts, NewCopy, SharedLog } from './host-storage.js';
 import { OpenLog, type OpenLogOptions } from './open-log.js';
-import { damaged } from './shared-index.js';
+import type { Evidence } from './shared-index.js';
 
 /** The arguments of {@link SegmentedSharedLog.open}. */
 export interface SharedLogOptions extends Omit<OpenLogOptions, 'maxSpares'> {
@@ -73,7 +73,7 @@ export class SegmentedSharedLog implements SharedLog {
     const snapshots = new CopySnapshots(options, await fs.open(directory, 'r'), names);
     const shared = new SegmentedSharedLog(options, ports, snapshots);
     try {
-      await shared.#open(names);
+      await shared.#open({ names, durableIndex: 0 });
       return shared;
     } catch (error) {
       await snapshots.close();
@@ -157,7 +157,7 @@ export class SegmentedSharedLog implements SharedLog {
     }
   }
 
-  async #open(names: readonly string[]): Promise<void> {
+  async #open(evidence: Evidence): Promise<void> {
     const ports = this.#ports;
     const limits = { ...DEFAULT_CLEANING, ...this.#options.cleaning };
     // A pass frees half of the log at once, and the log grows into these files again.
@@ -169,7 +169,7 @@ export class SegmentedSharedLog implements SharedLog {
     };
     const failed = (error: GraftError): void => cleaner && this.#onFailed(error);
     const logPorts = { createStorageId: ports.createStorageId, written, failed };
-    const log = await OpenLog.open({ ...this.#options, maxSpares }, logPorts, names);
+    const log = await OpenLog.open({ ...this.#options, maxSpares }, logPorts, evidence);
     if (!log.index.copies.has(0)) {
       const catalogue = { group: 0, label: '', storageId: log.storageId, records: [], raisesMark: false };
       await appendCopy(log, catalogue).catch(async (error: unknown) => {
@@ -259,10 +259,7 @@ export class SegmentedSharedLog implements SharedLog {
     const { fs, directory } = this.#options;
     await closeOpening(failed).catch(() => undefined);
     try {
-      const names = await fs.readdir(directory);
-      // Opening would create a new log, under groups that remember the old one.
-      if (!names.some((name) => name.endsWith('.log'))) throw damaged(directory, 'all its segments are gone');
-      await this.#open(names);
+      await this.#open({ names: await fs.readdir(directory), durableIndex: failed.log.index.lastIndex });
     } catch (error) {
       // Any other failure was reported when it began.
       if (!(error instanceof GraftError) || error.code !== 'LOG_CORRUPT' || this.#end !== undefined) return;

@@ -173,12 +173,11 @@ export function readSharedRecord(r: WireReader, m?: RawSharedRecord): RawSharedR
 }
 export function checkSharedRecord(what: string, m: RawSharedRecord) {
   return {
-    group: readInteger(what, 'Group', m.group), ...(m.state ? { state: checkCopyState(what, m.state) } : undefined),
-    records: m.records.map((each) => checkLogRecord(what, each)), ...(m.isMoved ? { isMoved: m.isMoved } : undefined),
-    ...(m.dropUpTo ? { dropUpTo: readInteger(what, 'DropUpTo', m.dropUpTo) } : undefined),
-    ...(m.isRemoved ? { isRemoved: m.isRemoved } : undefined),
-    ...(m.mark ? { mark: readInteger(what, 'Mark', m.mark) } : undefined),
-    ...(m.cleanedUpTo ? { cleanedUpTo: readInteger(what, 'CleanedUpTo', m.cleanedUpTo) } : undefined),
+    group: readInteger(what, 'Group', m.group), state: m.state ? checkCopyState(what, m.state) : undefined,
+    records: m.records.map((each) => checkLogRecord(what, each)), isMoved: m.isMoved ? m.isMoved : undefined,
+    dropUpTo: m.dropUpTo ? readInteger(what, 'DropUpTo', m.dropUpTo) : undefined,
+    isRemoved: m.isRemoved ? m.isRemoved : undefined, mark: m.mark ? readInteger(what, 'Mark', m.mark) : undefined,
+    cleanedUpTo: m.cleanedUpTo ? readInteger(what, 'CleanedUpTo', m.cleanedUpTo) : undefined,
   };
 }
 

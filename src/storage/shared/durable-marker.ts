@@ -1,0 +1,49 @@
+import { join } from 'node:path';
+import type { LogIndex } from '../../core/replication/log.js';
+import { createFile } from '../files/durable-writes.js';
+import type { LogDirectory } from '../segments/segments.js';
+
+const NAME = /^\d{16}\.durable$/;
+
+/** Returns the entry that the log in a directory with these files must reach; 0 if none is known. */
+export function markedIndex(names: readonly string[]): LogIndex {
+  return Math.max(0, ...names.filter((name) => NAME.test(name)).map((name) => Number(name.slice(0, 16))));
+}
+
+/**
+ * An empty file that is named after a durable entry in the newest segment. Without it, a log whose newest segment was
+ * deleted would look like an intact older one, and its groups would forget their votes. It is renamed after the write and
+ * never synced, so it costs no latency. A crash or an error can leave it behind, but never ahead.
+ */
+export class DurableMarker {
+  readonly #log: LogDirectory;
+  #paths: readonly string[];
+  /** Never rejects. */
+  #moving: Promise<void> = Promise.resolve();
+
+  /** @param names the files in the directory. */
+  constructor(log: LogDirectory, names: readonly string[]) {
+    this.#log = log;
+    this.#paths = names.filter((name) => NAME.test(name)).map((name) => join(log.directory, name));
+  }
+
+  advance(index: LogIndex): void {
+    this.#moving = this.#moving.then(() => this.#move(index)).catch(() => undefined);
+  }
+
+  settled(): Promise<void> {
+    return this.#moving;
+  }
+
+  async #move(index: LogIndex): Promise<void> {
+    const { fs, directory } = this.#log;
+    const path = join(directory, `${String(index).padStart(16, '0')}.durable`);
+    const [old, ...others] = this.#paths;
+    // If the file has been removed, the next call creates one.
+    this.#paths = [];
+    if (old === undefined) await (await createFile(fs, path)).close();
+    else await fs.rename(old, path);
+    this.#paths = [path];
+    for (const other of others) if (other !== path) await fs.rm(other, { force: true });
+  }
+}

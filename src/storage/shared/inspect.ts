@@ -1,0 +1,48 @@
+import type { GroupNumber } from '../../base/names.js';
+import type { SegmentFileSystem } from '../files/file-system.js';
+import type { LogOwner } from '../segments/log-storage.js';
+import { announce, readSegments, type Segment } from '../segments/segments.js';
+import { readSnapshotPlaces } from '../segments/snapshot-files.js';
+import { parseCopyFile, prefixOf } from './copy-snapshots.js';
+import { SharedIndex } from './shared-index.js';
+
+/** The content of a host's directory, in summary. */
+export interface HostInspection {
+  readonly owner: LogOwner;
+  readonly storageId: number;
+  /** The number of copies, without the catalogue. */
+  readonly groups: number;
+  readonly mark: GroupNumber;
+  /** The size of the records that hold the groups' entries. */
+  readonly liveBytes: number;
+  readonly snapshots: { readonly files: number; readonly bytes: number };
+  readonly segments: readonly Segment[];
+}
+
+/**
+ * Reads and checks a shared log with all snapshots, and changes nothing. Undefined if the directory is not a host's.
+ * @throws GraftError `LOG_CORRUPT`, or the system's error.
+ */
+export async function inspectHostLog(fs: SegmentFileSystem, directory: string): Promise<HostInspection | undefined> {
+  const names = await fs.readdir(directory);
+  const index = new SharedIndex(directory, { names, durableIndex: 0 });
+  const stored = await readSegments({ fs, directory, shared: index });
+  if (stored?.isShared !== true) return undefined;
+  const { owner, storageId, segments, lastWrite, places } = stored;
+  if (lastWrite.read !== undefined) announce(index, lastWrite.read);
+  index.replayed(places.nextIndex + lastWrite.records.length);
+  const withFiles = new Set(names.map((name) => parseCopyFile(name)?.generation));
+  const snapshots = { files: 0, bytes: 0 };
+  let liveBytes = 0;
+  for (const [group, { state, bytes }] of index.copies) {
+    liveBytes += bytes;
+    if (!withFiles.has(state.generation)) continue;
+    const prefix = prefixOf({ group, generation: state.generation });
+    for (const place of await readSnapshotPlaces({ fs, directory, owner, prefix }, names)) {
+      snapshots.files += 1;
+      snapshots.bytes += place.bytes;
+    }
+  }
+  const groups = index.copies.size - (index.copies.has(0) ? 1 : 0);
+  return { owner, storageId, groups, mark: index.mark, liveBytes, snapshots, segments };
+}
