@@ -1,9 +1,9 @@
 /** The files of old segments become new ones (docs/internals/replication.md, section 4). Crashes are in crashes.test.ts. */
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
+import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
 import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
 import { SegmentFiles, segmentPath } from '../../../src/storage/segments/segments.js';
-import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
 import { BatchFile, encodeFirstBatch, readBatches } from '../../../src/storage/wal/batch-file.js';
 import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
