@@ -23,6 +23,12 @@ Runs the benchmarks NAME, or all, prints a table for each and writes all figures
   --beside FOLDER   the dist/ of another build, for the benchmark "pairs"
   --help
 
+For the benchmark "groups":
+  --case NAME       only this case; may be repeated: create, idle, restart, busy, read, cold, new, kill, down, spread
+  --groups N        how many groups (default 3000)
+  --without-peers   leaves out dragonboat and the separate replicas
+  --profile FOLDER  writes a CPU profile of each host for each case there
+
 Exit codes: 0 all ran; 1 one failed; 2 wrong usage. An aim that is missed is printed, and is no failure.`;
 
 async function main() {
@@ -35,6 +41,10 @@ async function main() {
       json: { type: 'string', default: join(project, '.cache/bench/latest.json') },
       compare: { type: 'string', default: KEPT },
       beside: { type: 'string' },
+      case: { type: 'string', multiple: true },
+      groups: { type: 'string' },
+      'without-peers': { type: 'boolean' },
+      profile: { type: 'string' },
       help: { type: 'boolean' },
     },
   });
@@ -57,12 +67,25 @@ async function main() {
     seed,
     tiny: values.tiny,
     beside: values.beside && resolve(values.beside),
+    ...(await groupOptions(values)),
     file: resolve(values.json),
     kept: readKept(values.compare),
   });
 }
 
-async function runAll(benchmarks, { seed, tiny, beside, file, kept }) {
+async function groupOptions({ case: cases, groups, 'without-peers': withoutPeers, profile }) {
+  const { GROUP_CASES } = await import('./groups.mjs');
+  const unknown = cases?.find((name) => !GROUP_CASES.includes(name));
+  if (unknown !== undefined) throw new TypeError(`--case is ${unknown}: give one of ${GROUP_CASES.join(', ')}`);
+  const count = groups === undefined ? undefined : Number(groups);
+  if (count !== undefined && !(Number.isInteger(count) && count >= 12 && count <= 18_000)) {
+    throw new TypeError(`--groups is ${groups}: give a whole number from 12 to 18000`);
+  }
+  return { cases, groups: count, withoutPeers, profiles: profile && resolve(profile) };
+}
+
+async function runAll(benchmarks, { file, kept, ...options }) {
+  const { seed, tiny } = options;
   const library = compiledLibrary();
   const facts = machine();
   console.log(
@@ -75,7 +98,7 @@ async function runAll(benchmarks, { seed, tiny, beside, file, kept }) {
   for (const { name, about, run } of benchmarks) {
     console.log(`\n${name}: ${about}`);
     try {
-      const { rows, notes = [] } = await run({ library, beside, seed, tiny, progress });
+      const { rows, notes = [] } = await run({ ...options, library, progress });
       progress();
       results[name] = { rows, notes };
       console.log(table(rows, kept[name]?.rows));

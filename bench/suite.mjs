@@ -5,6 +5,7 @@ import { codec } from './codec.mjs';
 import { core } from './core.mjs';
 import { durableVote } from './durable-vote.mjs';
 import { failover3, failover5, failoverFast } from './failover.mjs';
+import { groups } from './groups.mjs';
 import { idle } from './idle.mjs';
 import { jetstream } from './jetstream.mjs';
 import { kv } from './kv.mjs';
@@ -44,6 +45,7 @@ export const BENCHMARKS = [
   replicas,
   replicaPairs,
   replicaRestart,
+  groups,
   membership,
   backup,
   size,

@@ -45,6 +45,11 @@ export class Trio {
     });
   }
 
+  /** The processes by place, each as `{ child, ask }`. */
+  get processes() {
+    return this.#processes;
+  }
+
   async askLeader(order) {
     return await (await this.#leader()).ask(order);
   }
@@ -58,9 +63,13 @@ export class Trio {
 
   /** Kills all, and starts them again. Returns the milliseconds from the start until the next commit is applied. */
   async restart() {
+    await this.startAgain();
+    return await untilCommit(this.#processes);
+  }
+
+  async startAgain() {
     await this.#kill();
     this.#start();
-    return await untilCommit(this.#processes);
   }
 
   #start() {
@@ -68,6 +77,8 @@ export class Trio {
     this.#processes = this.#configs.map((config) => {
       const child = spawn(program, [...args, JSON.stringify(config)], { stdio: ['pipe', 'pipe', 'inherit'] });
       const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+      // An order to a process that has ended fails where its answer is read.
+      child.stdin.on('error', () => undefined);
       const ask = async (order) => {
         child.stdin.write(`${JSON.stringify(order)}\n`);
         const { done, value } = await lines.next();
