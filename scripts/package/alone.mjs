@@ -32,6 +32,9 @@ session.on('Debugger.scriptParsed', ({ params }) => console.log(params.url));
 session.post('Debugger.enable');
 `;
 
+const BEYOND_THE_ELECTION =
+  /\/(?:pool|journal|replica|replication|raft|segments|covers|wire\/host|storage\/shared|testing|grpc)\b/;
+
 /** Installs the package with nothing beside it. */
 export function prepareAlone(folder, tarball) {
   return UserProject.create(folder, [tarball]);
@@ -61,7 +64,7 @@ export async function checkAlone(user) {
     );
     expectEqual(sources.includes('src/node/node.ts'), true);
     expectEqual(
-      sources.filter((path) => /\/(?:pool|journal|replica|replication|raft|segments|testing|grpc)\b/.test(path)),
+      sources.filter((path) => BEYOND_THE_ELECTION.test(path)),
       [],
     );
   });
