@@ -1,4 +1,4 @@
-// The projects in examples/ do what their READMEs say. test/transport/http/example.long.test.ts runs examples/leader.
+// The programs in examples/ do what its README says. test/transport/http/example.long.test.ts runs examples/leader.
 import { copyFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
@@ -66,5 +66,36 @@ test('shared-state: the stock never goes below zero, and a replica recovers it a
   await rm(join(project.folder, 'stock-a'), { recursive: true });
   await using _replacement = start(0);
   await untilReads(0, 3);
+  expect(await b.end('SIGTERM'), b.output).toBe(0);
+});
+
+test('sharded-map: keys go to different groups, and a host recovers all of them after a lost disk', async () => {
+  await using project = await UserProject.create();
+  await using ports = await ReservedPorts.reserve(6);
+  const program = await install('sharded-map/map.mjs', project);
+  const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
+  const start = (at: number) =>
+    new RunningService(program, ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);
+  // Every request is idempotent, so it is repeated while a process starts or a group has no leader.
+  const answers = (at: number, key: string, expected: string, init?: RequestInit) =>
+    vi.waitFor(async () => {
+      const response = await fetch(`http://127.0.0.1:${apiPorts[at]}/${key}`, init);
+      expect(`${response.status} ${(await response.text()).trim()}`).toBe(expected);
+    }, WAIT);
+
+  for (const port of ports.all) await ports.take(port);
+  await using a = start(0);
+  await using b = start(1);
+  await using _c = start(2);
+  await answers(0, 'apple', '200 stored in shard-2', { method: 'PUT', body: 'red' });
+  await answers(1, 'pear', '200 stored in shard-7', { method: 'PUT', body: 'green' });
+  await answers(2, 'apple', '200 red');
+
+  await a.end('SIGKILL');
+  await rm(join(project.folder, 'sharded-a'), { recursive: true });
+  await using _replacement = start(0);
+  await answers(0, '', '200 apple\npear');
+  await answers(0, 'pear', '404 not found', { method: 'DELETE' });
+  await answers(2, '', '200 apple');
   expect(await b.end('SIGTERM'), b.output).toBe(0);
 });

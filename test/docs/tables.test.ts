@@ -62,6 +62,14 @@ describe('docs/reference/options.md', () => {
     expect(await namesIn(PAGE, 'Maps')).toEqual(body.match(/(?<=^ {2}readonly )\w+/gm));
   });
 
+  test('lists under "Hosts" the options of a replica that a host takes, and its own', async () => {
+    const source = await readFile(new URL('../../src/replica/host/options.ts', import.meta.url), 'utf8');
+    const [, omitted = '', body = ''] = /^export interface HostOptions([^{]*)\{(.*?)^\}/ms.exec(source) ?? [];
+    const inherited = (await publicFieldsOf('ReplicationOptions')).filter((name) => !omitted.includes(`'${name}'`));
+    const fields = [...inherited, ...(body.match(/(?<=^ {2}readonly )\w+/gm) ?? [])];
+    expect([...(await namesIn(PAGE, 'Hosts'))].sort()).toEqual(fields.sort());
+  });
+
   test('gives the default and relaxed timings as they are', async () => {
     const rows = new Map((await rowsOf(PAGE, 'Timings')).map(([name, ...cells]) => [name, cells]));
     for (const [column, timings] of [DEFAULT_TIMINGS, RELAXED_TIMINGS].entries()) {
