@@ -10,6 +10,8 @@ import type { AdminClient } from './admin-client.js';
 export interface SnapshotRequest {
   /** The member to ask. Default: the leader, or any that allows it. */
   readonly from?: string | undefined;
+  /** The group. Required if the members are hosts of many groups, and rejected otherwise. */
+  readonly group?: string | undefined;
   /** True to take what that member has applied, without asking a leader. Default false. */
   readonly stale?: boolean | undefined;
   /** Called after each part of the stream has been consumed. */
@@ -29,6 +31,7 @@ export const SNAPSHOT_LIMIT_MS = 60_000;
 
 const OPTIONS: OptionTable<SnapshotRequest> = {
   from: true,
+  group: ofType('string', 'give the name of a group'),
   stale: oneOf(true, false),
   onProgress: ofType('function', 'give a function'),
   limitMs: true,
@@ -38,8 +41,8 @@ const OPTIONS: OptionTable<SnapshotRequest> = {
 /** See `ClusterClient.snapshot`. */
 export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequest): Promise<RemoteSnapshot> {
   checkOptions(request, { call: 'snapshot', prefix: '', names: OPTIONS });
-  const { from, stale, onProgress, limitMs = SNAPSHOT_LIMIT_MS, signal } = request;
-  const { id, result, stream } = await admin.request({ op: 'snapshot', args: { stale }, from, limitMs, signal });
+  const { from, group, stale, onProgress, limitMs = SNAPSHOT_LIMIT_MS, signal } = request;
+  const { id, result, stream } = await admin.request({ op: 'snapshot', args: { stale, group }, from, limitMs, signal });
   const numberIn = (field: string): number => {
     const value = isRecord(result) ? result[field] : undefined;
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;

@@ -1,9 +1,11 @@
+import type { SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
 import type { JsonObject } from '../transport/json.js';
 import type { AdminReply } from '../transport/rpc-driver.js';
-import type { Backups } from './backups.js';
+import type { Backups, SnapshotOptions } from './backups.js';
+import type { HostFront } from './hosting.js';
 import type { ReplicaMembers } from './members.js';
 
 /** The parts of a replica that requests from outside can use. */
@@ -11,15 +13,18 @@ export interface Administered {
   readonly settings: { readonly id: NodeId };
   readonly backups: Backups;
   readonly members: ReplicaMembers;
+  /** Given if the replica is the catalogue of a host. */
+  readonly host?: Pick<HostFront, 'backups'> | undefined;
 }
 
 /** Performs an administrative request (transport/control/admin.ts). `args` is unchecked JSON. */
 export async function administer(
-  { settings, backups, members }: Administered,
+  replica: Administered,
   op: string,
   args: JsonObject,
   signal: AbortSignal,
 ): Promise<AdminReply> {
+  const { settings, members } = replica;
   const { id, ids, role, address } = args;
   switch (op) {
     case 'members.add':
@@ -43,13 +48,27 @@ export async function administer(
       await members.remove(...ids.map((each) => parseNodeId(each)));
       return {};
     case 'snapshot': {
-      const stream = await backups.create({ stale: args['stale'] === true, signal });
+      const stream = await snapshot(replica, args['group'], { stale: args['stale'] === true, signal });
       const { bytes, index, term, unappliedEntries } = stream;
       return { result: { bytes, index, term, unappliedEntries }, stream };
     }
     default:
       throw new GraftError('INVALID_OPTION', `replica ${settings.id} does not know the request ${describe(op)}`);
   }
+}
+
+/** A host never serves its catalogue, which would pass for a backup of its groups and has none of their data. */
+async function snapshot(replica: Administered, group: unknown, options: SnapshotOptions): Promise<SnapshotStream> {
+  const { settings, backups, host } = replica;
+  if (host === undefined && group === undefined) return await backups.create(options);
+  if (host === undefined) throw invalidOption('group', group, `leave it out, since ${settings.id} is a single replica`);
+  if (group === undefined) {
+    const text = `${settings.id} is a host of many groups: name one with --group or the option group`;
+    throw new GraftError('INVALID_OPTION', `${text}, or back up all of them with host.backup(directory)`);
+  }
+  const groups = host.backups();
+  if (groups === undefined) throw new GraftError('BUSY', `host ${settings.id} is starting: try again`);
+  return await groups.snapshot(parseText('group', group), options);
 }
 
 function parseRole(role: unknown): 'voter' | 'learner' {

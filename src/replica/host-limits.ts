@@ -84,3 +84,21 @@ export class Permits {
     };
   }
 }
+
+/** Calls `action` for each item, `limit` at a time. After a failure it begins no more, and rejects once the others have ended. */
+export async function forEachAtOnce<Item>(
+  items: readonly Item[],
+  limit: number,
+  action: (item: Item, at: number) => Promise<void>,
+): Promise<void> {
+  const queue = items.entries();
+  const failures: unknown[] = [];
+  const work = async (): Promise<void> => {
+    for (const [at, item] of queue) {
+      if (failures.length > 0) return;
+      await action(item, at).catch((error: unknown) => failures.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: limit }, work));
+  if (failures.length > 0) throw failures[0];
+}

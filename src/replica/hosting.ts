@@ -1,10 +1,11 @@
+import type { SnapshotStream } from '../base/backups.js';
 import type { GraftError } from '../base/errors.js';
 import type { GroupsStatus } from '../base/states.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
 import type { Shell } from '../node/shell.js';
-import type { Backups } from './backups.js';
+import type { Backups, SnapshotOptions } from './backups.js';
 import type { HostLimits } from './host-limits.js';
 import type { ReplicaMembers } from './members.js';
 import type { SnapshotTaker } from './snapshots.js';
@@ -45,8 +46,9 @@ export abstract class HostedDriver {
   abstract readonly hosting: Hosting;
 }
 
-/** What the replica of a host's catalogue offers to operators in place of its own. Both are undefined until the host has started. */
+/** What the replica of a host's catalogue offers to operators in place of its own. All are undefined until the host has started. */
 export interface HostFront {
   members(): ReplicaMembers | undefined;
   groups(): GroupsStatus | undefined;
+  backups(): { snapshot(group: string, options: SnapshotOptions): Promise<SnapshotStream> } | undefined;
 }

@@ -47,7 +47,17 @@ export type { Channel, ChannelContext, ChannelDriver } from '../transport/channe
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
 export type { RpcDriver } from '../transport/rpc-driver.js';
 export type { SnapshotOptions } from './backups.js';
-export type { GroupOptions, HostOptions, MoveOptions, OpenOptions, RestoreGroupOptions } from './host/options.js';
+export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from './host/backup-directory.js';
+export type {
+  BackupOptions,
+  GroupOptions,
+  GroupsProgress,
+  HostOptions,
+  MoveOptions,
+  OpenOptions,
+  RestoreAllOptions,
+  RestoreGroupOptions,
+} from './host/options.js';
 export { ReplicaHost } from './host/replica-host.js';
 export type { MapChange, MapChanges, VersionedChange } from './map/change-history.js';
 export type { MapWatcher } from './map/change-readers.js';
@@ -67,10 +77,10 @@ export { ReplicatedMap } from './map/replicated-map.js';
 export { mapScheduleStore } from './map/schedule-store.js';
 export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './members.js';
 export type { ReplicaOptions, ReplicationOptions } from './options.js';
+export type { RecoveredGroups, Recovery } from './recovering-log.js';
 export {
   type ForceNewClusterOptions,
   forceNewCluster,
-  type Recovery,
   type RestoreSnapshotOptions,
   restoreSnapshot,
   type VerifiedSnapshot,

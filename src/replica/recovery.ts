@@ -1,32 +1,30 @@
-import { createHash } from 'node:crypto';
 import { open, readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { causeText, GraftError } from '../base/errors.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, required } from '../base/options.js';
 import type { Rng } from '../base/random.js';
-import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
-import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
-import { type Clock, systemClock } from '../runtime/clock.js';
+import type { Clock } from '../runtime/clock.js';
 import { CLOCK, RNG } from '../runtime/host.js';
 import { type ByteRange, logFailure } from '../storage/files/file-system.js';
 import { nodeFileSystem, readRange } from '../storage/files/node-file-system.js';
 import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
-import type { LogOwner, LogStorage, StoredLog } from '../storage/segments/log-storage.js';
+import type { LogOwner, LogStorage } from '../storage/segments/log-storage.js';
 import { type SnapshotDefect, SnapshotFile } from '../storage/segments/snapshot-format.js';
-import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../storage/segments/snapshot-streams.js';
+import { snapshotStreamsOf, writeSnapshot } from '../storage/segments/snapshot-streams.js';
+import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
 import { votersIn } from '../wire/replica/state-chunks.js';
-import { parseStorage } from './options.js';
-import { drawStorageId, readContent } from './replica-log.js';
+import { recoverHost } from './host/host-recovery.js';
+import { idsIn, RecoveringLog, type Recovery } from './recovering-log.js';
 
 // Operations on a closed log that make it the only member of a new cluster (docs/internals/replication.md, rule 43,
 // recovery). What is written is decided in core/raft/recovery.ts.
 
 /** The options of {@link forceNewCluster}. */
 export interface ForceNewClusterOptions {
-  /** The directory of a replica that is not running. */
+  /** The directory of a replica or a host that is not running. */
   readonly directory?: string | undefined;
   /** A storage of your own, in place of `directory`. */
   readonly storage?: LogStorage | undefined;
@@ -50,20 +48,6 @@ export interface RestoreSnapshotOptions extends ForceNewClusterOptions {
   readonly id: string;
   /** The name of the new cluster. Default: the name in the backup. */
   readonly name?: string | undefined;
-}
-
-/** The new cluster that a recovery has made. */
-export interface Recovery {
-  readonly name: ClusterName;
-  /** Its only member. */
-  readonly id: NodeId;
-  readonly clusterId: number;
-  /** The last log entry that was kept from the old cluster. */
-  readonly lastIndex: number;
-  /** All fencing tokens of the new cluster are greater than this. */
-  readonly term: number;
-  /** The members of the old cluster, as far as the log or backup knows them. Stop them, and empty their directories. */
-  readonly formerMembers: readonly NodeId[];
 }
 
 /** The description of an intact backup. */
@@ -128,7 +112,7 @@ export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<
 /**
  * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged
  * writes can lie beyond what is known to be committed. Start the replica as usual, and let the others join it with empty
- * directories. After a crash, call it again.
+ * directories. After a crash, call it again. In the directory of a `ReplicaHost`, it recovers the catalogue and all groups.
  * @throws GraftError `LOG_LOCKED` while the replica runs; `LOG_READ_FAILED` if the directory has no entries; `LOG_*`.
  */
 export async function forceNewCluster(options: ForceNewClusterOptions): Promise<Recovery> {
@@ -137,19 +121,15 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   if (directory === undefined && storage === undefined) {
     throw new GraftError('MISSING_LOG', "directory is undefined: give the path of a surviving replica's directory");
   }
-  const found = directory === undefined ? undefined : await ownerOf(directory);
+  const host = directory === undefined || storage !== undefined ? undefined : await hostOf(directory);
+  const found = host ?? (directory === undefined ? undefined : await ownerOf(directory));
   const cluster = parseClusterName(options.name ?? found?.cluster, 'name');
-  await using log = await RecoveringLog.open(options, { cluster, id: parseNodeId(options.id ?? found?.id) });
-  const snapshot = await snapshotStreamsOf(log.stored).open();
-  const content = await readContent(log.stored, snapshot).finally(() => snapshot?.close());
-  const { log: view, voters, snapshotVoters, votersInLog } = content;
-  const last = view.positions.at(-1) ?? view.base;
-  if (last.index === 0) {
-    const text = `${log.name} has no entries, so there is nothing to recover`;
-    throw new GraftError('LOG_READ_FAILED', `${text}: use the directory of a survivor, or restore a backup`);
+  const owner = { cluster, id: parseNodeId(options.id ?? found?.id) };
+  if (directory !== undefined && host !== undefined) {
+    return await recoverHost(new DirectoryHostStorage({ directory, owner }), owner, options);
   }
-  const lists = [voters, snapshotVoters, votersInLog.at(-1)?.voters];
-  return await log.appendRecovery({ last, isRestarted: view.isRestarted, lists });
+  await using log = await RecoveringLog.open(options, owner);
+  return await log.force();
 }
 
 /** A backup that has been verified, and is open for reading. */
@@ -207,10 +187,12 @@ function inMemory(bytes: Uint8Array): BackupBytes {
   return { size: bytes.length, readAt, close: async () => undefined };
 }
 
-async function hashOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const piece of pieces) hash.update(piece);
-  return hash.digest('hex');
+/** Returns undefined unless the directory is that of a host. {@link ownerOf} then says what else is wrong with it. */
+async function hostOf(directory: string): Promise<LogOwner | undefined> {
+  return await readHostOwner(directory).catch((error: unknown) => {
+    if (error instanceof GraftError && error.code === 'LOG_READ_FAILED') return undefined;
+    throw error;
+  });
 }
 
 /** Reads the owner under the lock, since the files of a running replica can look corrupt. Creates no log. */
@@ -221,82 +203,5 @@ async function ownerOf(directory: string): Promise<LogOwner> {
     return (await inspectLog(nodeFileSystem(process.platform), path).finally(() => lock.release())).owner;
   } catch (error) {
     throw logFailure('LOG_READ_FAILED', `the log in ${directory} could not be opened`, error);
-  }
-}
-
-function idsIn(list: SeatList | undefined): readonly NodeId[] {
-  return list === undefined ? [] : rosterOf(list).members.map(({ id }) => id);
-}
-
-/** A log that is open for one write. */
-class RecoveringLog implements AsyncDisposable {
-  readonly stored: StoredLog;
-  readonly #options: ForceNewClusterOptions;
-  readonly #owner: LogOwner;
-  /** Resolves when the write has ended, with the error if it has failed. */
-  readonly #written: Promise<GraftError | undefined>;
-
-  static async open(options: ForceNewClusterOptions, owner: LogOwner): Promise<RecoveringLog> {
-    const { directory, storage, rng = { next: Math.random } } = options;
-    // Older snapshots are backups, and must outlive a recovery.
-    const keepSnapshots = storage === undefined ? Number.POSITIVE_INFINITY : undefined;
-    const parsed = parseStorage({ directory, storage, keepSnapshots }, owner);
-    if (parsed.format !== 2) {
-      const text = 'storage does not declare format 2, so it could drop the id of the new cluster';
-      throw new GraftError('INVALID_OPTION', `${text}: set format: 2 once it passes describeLogStorage`);
-    }
-    let end = (_error: GraftError | undefined): void => undefined;
-    const written = new Promise<GraftError | undefined>((resolve) => (end = resolve));
-    const ports = { createStorageId: () => drawStorageId(rng), written: () => end(undefined), failed: end };
-    return new RecoveringLog(await parsed.open(ports), options, owner, written);
-  }
-
-  private constructor(
-    stored: StoredLog,
-    options: ForceNewClusterOptions,
-    owner: LogOwner,
-    written: Promise<GraftError | undefined>,
-  ) {
-    this.stored = stored;
-    this.#options = options;
-    this.#owner = owner;
-    this.#written = written;
-  }
-
-  get name(): string {
-    const { directory } = this.#options;
-    return directory === undefined ? 'the storage' : `directory ${directory}`;
-  }
-
-  /** Also accepts what an earlier restore has left, if that was interrupted or had the same snapshot, and never ran. */
-  async assertEmpty(backup: SnapshotFile): Promise<void> {
-    const { stored } = this;
-    const { index } = backup.place;
-    if ((stored.snapshot === undefined && stored.nextIndex === 1) || isUnfinishedRestore(stored)) return;
-    const hasOnlyRecovery = stored.firstIndex === index + 1 && stored.nextIndex === index + 2;
-    const hasNeverRun = hasOnlyRecovery && stored.voters?.roster?.recoveredAtMs === stored.hardState.term;
-    if (hasNeverRun && stored.snapshot?.index === index) {
-      const present = await withSnapshot(snapshotStreamsOf(stored), (snapshot) => hashOf(snapshot.read()));
-      if (present === (await hashOf(backup.read()))) return;
-    }
-    const text = `${this.name} already has a log, which may hold newer writes than the backup`;
-    throw new GraftError('DIRECTORY_NOT_EMPTY', `${text}: move it away, or recover it with graft force-new-cluster`);
-  }
-
-  async appendRecovery(plan: Pick<RecoveryPlan, 'last' | 'isRestarted' | 'lists'>): Promise<Recovery> {
-    const { clock = systemClock, rng = { next: Math.random } } = this.#options;
-    const { cluster: name, id } = this.#owner;
-    const { storageId, hardState } = this.stored;
-    const clusterId = drawStorageId(rng);
-    const own = { voter: id, storageId };
-    const { records, term, former } = recoveryRecords({ ...plan, own, hardState, clusterId, wallMs: clock.wallMs() });
-    this.stored.write(1, records);
-    const failure = await this.#written;
-    if (failure !== undefined) throw failure;
-    return { name, id, clusterId, lastIndex: plan.last.index, term, formerMembers: idsIn(former) };
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stored.close();
   }
 }

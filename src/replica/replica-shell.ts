@@ -197,7 +197,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   }
 
   get #administered(): Administered {
-    return { settings: this.settings, backups: this.backups, members: this.#front?.members() ?? this.members };
+    const { settings, backups, members } = this;
+    return { settings, backups, members: this.#front?.members() ?? members, host: this.#front };
   }
 
   get hasCallers(): boolean {

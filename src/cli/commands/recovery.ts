@@ -1,10 +1,18 @@
 import { open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { GraftError } from '../../base/errors.js';
+import { describe } from '../../base/names.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
-import { forceNewCluster, type Recovery, restoreSnapshot, verifySnapshot } from '../../replica/index.js';
+import {
+  forceNewCluster,
+  type RecoveredGroups,
+  type Recovery,
+  restoreSnapshot,
+  verifySnapshot,
+} from '../../replica/index.js';
 import { logFailure } from '../../storage/files/file-system.js';
+import { syncDirectory } from '../../storage/files/node-file-system.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
@@ -14,6 +22,7 @@ import type { Terminal } from '../output/terminal.js';
 // Backups and recovery of replicas (docs/operations/recovery.md).
 
 const PROGRESS_EVERY_MS = 1_000;
+const MAX_NAMED_GROUPS = 20;
 
 export const snapshotCommand: Command = {
   summary: 'saves, verifies and restores backups of replicas',
@@ -38,16 +47,19 @@ export const saveSnapshotCommand: Command = {
   details: [
     'The backup has every write that was acknowledged before the command began. It is synced and verified before it',
     'replaces FILE. The member must have been started with allowAdmin (graft kv --allow-admin).',
+    'A host of many groups serves one at a time, and needs --group.',
   ],
   examples: [
     'graft snapshot save flags.snapshot -c flags',
     'graft snapshot save last.snapshot -c flags --from b --stale',
+    'graft snapshot save tenant.snapshot -c shop --group tenant-17',
   ],
   flags: [
     {
       title: 'The backup',
       flags: {
         from: { value: 'ID', help: 'the member to ask', default: 'the leader, or any that allows it' },
+        group: { value: 'NAME', help: 'the group, if the members are hosts of many' },
         stale: { help: 'take what the member has applied, without a leader; recent writes may be missing' },
       },
     },
@@ -61,6 +73,9 @@ export const saveSnapshotCommand: Command = {
   async run(call) {
     const file = readFileArgument(call.flags);
     const { id, index, term, bytes, unappliedEntries } = await save(call, file).catch((error: unknown) => {
+      if (error instanceof GraftError && error.code === 'NOT_HERE') {
+        throw new GraftError('NOT_HERE', `${error.message}. To ask that host, give --from`);
+      }
       // A scheduler that stops the command must not see a success.
       throw call.signal.aborted ? new GraftError('NO_ANSWER', `interrupted: ${file} was not written`) : error;
     });
@@ -88,7 +103,7 @@ async function save(call: CommandCall, file: string) {
   try {
     const backup = await client.snapshot({
       ...{ from: flags.text('from'), stale: flags.switch('stale'), limitMs: flags.durationMs('timeout') },
-      ...{ onProgress: progressNotes(terminal), signal },
+      ...{ group: flags.text('group'), onProgress: progressNotes(terminal), signal },
     });
     for await (const part of backup) await handle.writeFile(part).catch(unwritable);
     await handle.sync().catch(unwritable);
@@ -100,13 +115,6 @@ async function save(call: CommandCall, file: string) {
     await handle.close();
     await rm(temporary, { force: true });
   }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  // Windows cannot sync a directory.
-  if (process.platform === 'win32') return;
-  const directory = await open(path, 'r');
-  await directory.sync().finally(() => directory.close());
 }
 
 /** Reports progress once a second, so a small backup prints none. */
@@ -178,6 +186,7 @@ export const forceNewClusterCommand: Command = {
     'Makes the directory of a stopped replica a new cluster of one, with its whole log. Writes that only the lost',
     'replicas had are gone. Of several survivors take the one whose last entry has the highest term, and then the',
     'highest index (graft log DIR). The others join with empty directories. Fencing tokens and versions keep rising.',
+    'In the directory of a host, it recovers all groups, and names those of which that host has no copy.',
     'It cannot be undone. If it is interrupted, run it again. See docs/operations/recovery.md.',
   ],
   examples: ['graft force-new-cluster --dir /var/lib/flags'],
@@ -191,14 +200,32 @@ export const forceNewClusterCommand: Command = {
 };
 
 function showRecovery(terminal: Terminal, directory: string, recovery: Recovery): void {
-  const { name, id, lastIndex, formerMembers } = recovery;
+  const { name, id, lastIndex, formerMembers, groups } = recovery;
+  const state = groups === undefined ? `the state up to entry ${lastIndex}` : `${groups.recovered} groups`;
   const listed = formerMembers.length === 0 ? '' : ` (${formerMembers.join(', ')})`;
   terminal.result({ directory, ...recovery }, [
-    `${directory} is a new cluster ${name} with the only member ${id}, and has the state up to entry ${lastIndex}. Next:`,
+    `${directory} is a new cluster ${name} with the only member ${id}, and has ${state}. Next:`,
     `1. Stop all members of the old cluster${listed}, unless it has another name. A majority of them could still elect a leader.`,
     `2. Start ${id} on this directory.`,
     '3. Start the other nodes with empty directories. They join, and vote once they have caught up.',
+    ...(groups === undefined ? [] : groupWarnings(groups).map((text) => terminal.paint('yellow', `! ${text}`))),
   ]);
+}
+
+function groupWarnings({ lost, incomplete, unpinned }: RecoveredGroups): readonly string[] {
+  const warnings = [
+    [lost, 'lost and removed, since this host has no usable copy. Restore them before anything opens their names'],
+    [incomplete, 'recovered from a copy that was still being filled. A backup may be newer'],
+    [unpinned, 'placed on all hosts, since their voters named others. Move them again'],
+  ] as const;
+  return warnings.flatMap(([names, text]) => (names.length === 0 ? [] : `${text}: ${groupNames(names)}`));
+}
+
+function groupNames(names: readonly string[]): string {
+  const shown = names.slice(0, MAX_NAMED_GROUPS).map(describe).join(', ');
+  return names.length > MAX_NAMED_GROUPS
+    ? `${shown}, … (${names.length} groups; repeat this with --json for all)`
+    : shown;
 }
 
 function readFileArgument({ words }: FlagValues): string {

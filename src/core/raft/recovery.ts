@@ -16,6 +16,8 @@ export interface RecoveryPlan {
   readonly isRestarted: boolean;
   /** The newest configurations in the log, in the snapshot, and beside them. */
   readonly lists: readonly (SeatList | undefined)[];
+  /** Commands that the new cluster applies before any others. */
+  readonly payload?: Uint8Array | undefined;
   /** Random. */
   readonly clusterId: number;
   readonly wallMs: number;
@@ -30,7 +32,7 @@ export interface RecoveryWrite {
 }
 
 export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
-  const { own, hardState, last, isRestarted, lists, clusterId, wallMs } = plan;
+  const { own, hardState, last, isRestarted, lists, clusterId, wallMs, payload = new Uint8Array() } = plan;
   const [former] = lists.filter((list) => list !== undefined).sort((one, other) => other.version - one.version);
   // The old cluster may have gone on to terms that this log never saw, but not by more than one per millisecond.
   const term = Math.max(hardState.term + 1, last.term + 1, Math.floor(wallMs));
@@ -41,7 +43,7 @@ export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
   const records: LogRecord[] = [
     { kind: 'hardState', term, votedFor: undefined },
     ...(isRestarted ? [{ kind: 'restart', next: index } as const] : []),
-    { kind: 'entry', index, term, payload: new Uint8Array(), voters },
+    { kind: 'entry', index, term, payload, voters },
     { kind: 'voters', ...voters },
   ];
   return { records, term, former };

@@ -49,7 +49,9 @@ export type CatalogueCommand =
   | { readonly op: 'retire'; readonly ids: readonly NodeId[] }
   | { readonly op: 'confirm'; readonly id: NodeId; readonly by: NodeId }
   /** Ends a retirement, because the host is gone or is to stay. */
-  | { readonly op: 'release'; readonly id: NodeId };
+  | { readonly op: 'release'; readonly id: NodeId }
+  /** Only in the entry of a recovery, which leaves the host `id` alone (rule G19, backup and recovery). */
+  | { readonly op: 'recover'; readonly id: NodeId; readonly lost: readonly GroupNumber[] };
 
 /** The group that the command has dealt with, if there is one. */
 export type CatalogueResult = Pick<Listing, 'number' | 'turn'> | undefined;
@@ -112,6 +114,9 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
         return undefined;
       case 'release':
         this.retirements.delete(command.id);
+        return undefined;
+      case 'recover':
+        this.#recover(command.id, new Set(command.lost));
         return undefined;
     }
   }
@@ -206,6 +211,17 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     if (confirmedBy?.includes(by) === false) this.retirements.set(id, { id, confirmedBy: [...confirmedBy, by] });
   }
 
+  /** Forgets everything that refers to the hosts of the old cluster. No seat of a first configuration can be taken any more. */
+  #recover(survivor: NodeId, lost: ReadonlySet<GroupNumber>): void {
+    for (const listing of [...this.listings.values()]) {
+      const voters = isPinnedToOthers(listing, survivor) ? undefined : listing.voters;
+      if (lost.has(listing.number)) this.#drop(this.listings, listing.name);
+      else this.listings.set(listing.name, { ...listing, seats: [], voters });
+    }
+    for (const name of [...this.reservations.keys()]) this.#drop(this.reservations, name);
+    this.retirements.clear();
+  }
+
   #checkLimit(name: string, limit: number): void {
     const count = this.listings.size + this.reservations.size;
     if (count < limit) return;
@@ -233,6 +249,10 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     this.#freeTurn = Math.min(this.#freeTurn, dropped.turn);
     return dropped;
   }
+}
+
+export function isPinnedToOthers({ voters }: Listing, id: NodeId): boolean {
+  return voters?.some((voter) => voter !== id) === true;
 }
 
 export function unknownGroup(name: string): GraftError {

@@ -133,7 +133,9 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const run = new GroupRun(context, this, this.stoppedAtMs);
     const aborts = new AbortController();
     const storage = context.log.storageOf(this.number);
-    const handler = { asyncError: (error: GraftError) => context.report(this.name, error) };
+    const handler = {
+      asyncError: (error: GraftError) => context.report(this.name, withRefillAdvice(this.name, error)),
+    };
     // Without `cluster.voters` no copy can found a cluster. One that has no seat joins (rule G3, new groups).
     const joining = { join: ALL_HOSTS, ...context.joiningOf(this) };
     this.run = run;
@@ -148,7 +150,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       if (run.replica.isOpen) this.#started?.resolve(handle);
       this.#started = run.replica.isOpen ? undefined : this.#started;
     } catch (cause) {
-      if (!this.#isStopped) this.#fail(cause);
+      if (!this.#isStopped) this.#fail(withRefillAdvice(this.name, cause));
       await run.replica?.close();
       await run.driver.close();
     }
@@ -195,7 +197,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     await replica?.close();
     this.run = undefined;
     this.#running = undefined;
-    this.failure ??= replica?.failure;
+    this.failure ??= withRefillAdvice(this.name, replica?.failure);
     if (this.#isStopped) return;
     if (this.isRemoved) context.onRemoved();
     if (this.#started !== undefined) this.queueStart(RANK.awaited);
@@ -226,6 +228,20 @@ function deferred<Value>(): Deferred<Value> {
   // Every caller may have been aborted.
   promise.catch(() => undefined);
   return { promise, ...settle };
+}
+
+/** How the errors of a single replica end if its log is unusable. */
+const DIRECTORY_ADVICE = /(m)ove (?:the|its) directory away.*$/is;
+
+/** A group has no directory of its own, and moving that of the host would discard all of its copies. */
+function withRefillAdvice<Failure>(name: string, error: Failure): Failure | GraftError {
+  if (!(error instanceof GraftError) || !DIRECTORY_ADVICE.test(error.message)) return error;
+  const advice = `refill(${describe(name)}) on this host, which replaces only this copy`;
+  const message = error.message.replace(
+    DIRECTORY_ADVICE,
+    (_, initial) => `${initial === 'M' ? 'Call' : 'call'} ${advice}`,
+  );
+  return new GraftError(error.code, message, { cause: error.cause });
 }
 
 function stopped(name: string): GraftError {

@@ -6,12 +6,14 @@ import { drawIncarnation, Host } from '../../runtime/host.js';
 import { within } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import { HostLimits, Permits } from '../host-limits.js';
-import type { ReplicaMembers } from '../members.js';
+import type { HostFront } from '../hosting.js';
 import { drawStorageId } from '../replica-log.js';
 import type { LaneName } from './bundles.js';
 import { Catalogue } from './catalogue.js';
 import { CatalogueMachine } from './catalogue-machine.js';
+import { GroupBackups } from './group-backups.js';
 import type { GroupCopy } from './group-copy.js';
+import { GroupFinder } from './group-finder.js';
 import type { GroupRun } from './group-run.js';
 import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
@@ -51,6 +53,8 @@ export class HostShell<Group> implements LinkListener {
   readonly catalogue: Catalogue;
   readonly groups: LocalGroups<Group>;
   readonly members: HostMembers;
+  readonly finder = new GroupFinder<Group>(this);
+  readonly backups = new GroupBackups<Group>(this);
   readonly #links: HostLinks;
   readonly #elections: RationedQueue<GroupRun>;
   readonly #work: RationedQueue<HostTask>;
@@ -78,7 +82,11 @@ export class HostShell<Group> implements LinkListener {
       needsSnapshot: (group) => host?.groups.copies.get(group)?.replica?.snapshotTaker.takeSoon(),
     });
     const settings = { ...parsed, catalogue: { ...parsed.catalogue, host: shared, clock, storage: log.storageOf(0) } };
-    const front = { members: (): ReplicaMembers | undefined => host?.members, groups: () => host?.status() };
+    const front: HostFront = {
+      members: () => host?.members,
+      groups: () => host?.status(),
+      backups: () => host?.backups,
+    };
     try {
       host = new HostShell(settings, log, await Catalogue.start(settings.catalogue, machine, front), startGroup);
       await host.#begin(signal);
@@ -215,6 +223,7 @@ export class HostShell<Group> implements LinkListener {
     if (this.#closing !== undefined) return;
     const { list, hosts, machine, isCurrent } = this.catalogue;
     this.members.advance();
+    this.backups.cancelAbandoned();
     const version = isCurrent ? machine.placementVersion : -1;
     if (this.#reviewed !== undefined && this.#reviewed.list === list && this.#reviewed.version === version) return;
     this.#reviewed = { list, version };

@@ -58,6 +58,28 @@ export interface RestoreGroupOptions extends MoveOptions {
   readonly replace?: boolean | undefined;
 }
 
+/** How far a backup or a restore of all groups has come. */
+export interface GroupsProgress {
+  /** The group that has just been dealt with. */
+  readonly name: string;
+  readonly groups: number;
+  readonly totalGroups: number;
+}
+
+/** The options of `ReplicaHost.backup`. */
+export interface BackupOptions extends Waiting {
+  /** True to take what this host has applied, without asking any leader. Default false. */
+  readonly stale?: boolean | undefined;
+  /** Called after each group. */
+  readonly onProgress?: ((progress: GroupsProgress) => void) | undefined;
+}
+
+/** The options of `ReplicaHost.restoreAll`. */
+export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'> {
+  /** True to replace the groups that exist, which are lost then. Default false. */
+  readonly replace?: boolean | undefined;
+}
+
 /** {@link HostOptions}, checked and complete. */
 export interface HostSettings {
   /** Those of the catalogue, except for its storage, which exists only once the shared log is open. */
@@ -93,6 +115,17 @@ export const RESTORE_OPTIONS: WaitingGroups = {
   },
 };
 
+const ALL_GROUPS_TABLE = { signal: true, onProgress: ofType('function', 'give a function') } as const;
+export const BACKUP_OPTIONS: WaitingGroups = {
+  group: { prefix: '', names: { ...ALL_GROUPS_TABLE, stale: oneOf(true, false) } satisfies OptionTable<BackupOptions> },
+};
+export const RESTORE_ALL_OPTIONS: WaitingGroups = {
+  group: {
+    prefix: '',
+    names: { ...ALL_GROUPS_TABLE, replace: oneOf(true, false) } satisfies OptionTable<RestoreAllOptions>,
+  },
+};
+
 /** Stands in while the options are checked. */
 const UNOPENED: LogStorage = {
   format: 2,
@@ -123,10 +156,13 @@ export function parseHostOptions(options: HostOptions, machine: CatalogueMachine
 /** Control characters and unpaired surrogates. */
 const NOT_IN_NAMES = /[\p{Cc}\p{Cs}]/u;
 
+export function isGroupName(name: unknown): name is string {
+  return typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !NOT_IN_NAMES.test(name);
+}
+
 /** @throws GraftError `INVALID_OPTION`. */
 export function parseGroupName(name: unknown): string {
-  if (typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !NOT_IN_NAMES.test(name))
-    return name;
+  if (isGroupName(name)) return name;
   throw invalidOption(
     'the name of the group',
     name,

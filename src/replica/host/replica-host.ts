@@ -2,34 +2,34 @@
 
 import type { SnapshotStream } from '../../base/backups.js';
 import { GraftError } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
+import { describe, type NodeId } from '../../base/names.js';
 import type { GroupsStatus } from '../../base/states.js';
 import type { ElectionNode } from '../../node/election-node.js';
-import { checkWaiting, timePassed, untilAborted, type Waiting, within } from '../../runtime/timeouts.js';
+import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../backups.js';
 import { defaultMaxBytes } from '../map/map-size.js';
 import { ReplicatedMap } from '../map/replicated-map.js';
 import type { ReplicaMembers } from '../members.js';
-import { restoreSnapshot, verifySnapshot } from '../recovery.js';
-import { unknownGroup } from './catalogue-machine.js';
-import type { GroupCopy } from './group-copy.js';
+import type { HostBackup, HostRestore } from './backup-directory.js';
+import { assertOpen } from './group-finder.js';
 import { HostShell, type StartGroup } from './host-shell.js';
-import { notHere } from './local-groups.js';
 import {
+  BACKUP_OPTIONS,
+  type BackupOptions,
   type HostOptions,
   MOVE_OPTIONS,
   type MoveOptions,
   OPEN_OPTIONS,
   type OpenOptions,
   parseGroupName,
-  parsePlacement,
+  RESTORE_ALL_OPTIONS,
   RESTORE_OPTIONS,
+  type RestoreAllOptions,
   type RestoreGroupOptions,
 } from './options.js';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
 const MAP_HISTORY_BYTES = 65_536;
-const POLL_MS = 100;
 
 /**
  * Runs many replicated groups in one process, such as one for each tenant. Each group is an ordinary replica with its own
@@ -76,7 +76,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    */
   async open(name: string, options: OpenOptions = {}): Promise<Group> {
     const signal = this.#check('open', options, OPEN_OPTIONS);
-    const copy = await this.#find(parseGroupName(name), { ...options, create: options.create ?? true });
+    const copy = await this.#shell.finder.find(parseGroupName(name), { ...options, create: options.create ?? true });
     return await copy.open(signal);
   }
 
@@ -109,7 +109,11 @@ export class ReplicaHost<Group> implements AsyncDisposable {
    */
   async move(name: string, options: MoveOptions = {}): Promise<void> {
     const signal = this.#check('move', options, MOVE_OPTIONS);
-    const command = { op: 'move', name: parseGroupName(name), voters: await this.#checkHosts(options) } as const;
+    const command = {
+      op: 'move',
+      name: parseGroupName(name),
+      voters: await this.#shell.finder.checkHosts(options),
+    } as const;
     await this.#shell.catalogue.propose(command, { signal });
   }
 
@@ -120,7 +124,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   async refill(name: string, options: Waiting = {}): Promise<void> {
     const signal = this.#check('refill', options);
     const { catalogue, groups } = this.#shell;
-    const copy = await this.#find(parseGroupName(name), { signal });
+    const copy = await this.#shell.finder.find(parseGroupName(name), { signal });
     const listing = catalogue.machine.listings.get(name);
     const others = [...(listing ? catalogue.placementOf(listing) : [])].filter(
       ([id, role]) => id !== this.id && role === 'voter',
@@ -132,43 +136,44 @@ export class ReplicaHost<Group> implements AsyncDisposable {
     await groups.discard(copy, signal);
   }
 
-  /** Makes a backup of one group, as `Replica.snapshot` does. @throws GraftError as that, and as {@link open}. */
+  /**
+   * Makes a backup of one group, as `Replica.snapshot` does.
+   * @throws GraftError as that, and as {@link open}; the error of a replica that has failed.
+   */
   async snapshot(name: string, options: SnapshotOptions = {}): Promise<SnapshotStream> {
-    const signal = this.#check('snapshot', options, SNAPSHOT_OPTIONS);
-    const local = options.stale === true ? this.#shell.groups.get(name) : undefined;
-    const copy = local ?? (await this.#find(parseGroupName(name), { signal }));
-    await copy.open(signal);
-    if (copy.replica === undefined) throw unknownGroup(name);
-    return await copy.replica.backups.create(options);
+    this.#check('snapshot', options, SNAPSHOT_OPTIONS);
+    return await this.#shell.backups.snapshot(name, options);
   }
 
   /**
    * Creates a group from the backup of a group or of a stand-alone replica, given as a path or as bytes. It begins on this
-   * host, and resolves when the reachable hosts have joined it, or after `timeoutMs`. Fencing tokens and versions are greater than those before the backup was restored.
-   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; as `restoreSnapshot` and `Replica.propose`.
+   * host, and resolves when the reachable hosts have joined it, or after `timeoutMs`. Fencing tokens and versions keep rising.
+   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; as `restoreSnapshot` and `Replica.propose`; the error of a
+   *   replica that cannot start on the backup. The group exists in that case.
    */
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions = {}): Promise<void> {
-    const signal = this.#check('restore', options, RESTORE_OPTIONS);
-    const { catalogue, groups, log, settings } = this.#shell;
-    const { clock, rng, settings: election } = settings.catalogue;
-    const { replace = false } = options;
-    parseGroupName(name);
-    const voters = await this.#checkHosts(options);
-    await verifySnapshot(file);
-    const reserve = { op: 'reserve', name, by: this.id, replace, limit: settings.maxGroups } as const;
-    const { number, turn } = (await catalogue.propose(reserve, { signal })) ?? { number: 0, turn: 0 };
-    try {
-      await groups.createUnpublished(number, { name, turn });
-      const owner = { id: this.id, name: election.membership.name };
-      await restoreSnapshot({ file, storage: log.storageOf(number), ...owner, clock, rng });
-      await catalogue.propose({ op: 'publish', name, number, voters, replace }, { signal });
-    } catch (error) {
-      // If the group was published after all, this changes nothing.
-      catalogue.propose({ op: 'cancel', name, number }).catch(() => undefined);
-      throw error;
-    }
-    await groups.sync(signal);
-    await this.#untilCopied(number, signal);
+    this.#check('restore', options, RESTORE_OPTIONS);
+    await this.#shell.backups.restore(name, file, options);
+  }
+
+  /**
+   * Backs up all groups of this host into an empty directory, which is made if it is missing. Each group is consistent by
+   * itself, but there is no common instant. **Check `missing`**, which names the groups that are elsewhere or have failed.
+   * @throws GraftError `DIRECTORY_NOT_EMPTY`; `LOG_WRITE_FAILED`; as `Replica.read`. Its files are removed then.
+   */
+  async backup(directory: string, options: BackupOptions = {}): Promise<HostBackup> {
+    this.#check('backup', options, BACKUP_OPTIONS);
+    return await this.#shell.backups.backup(directory, options);
+  }
+
+  /**
+   * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
+   * an interruption it can be repeated. The hosts may have other ids than those of the backup.
+   * @throws GraftError `BACKUP_CORRUPT` or `LOG_READ_FAILED`, before anything has changed; as {@link restore}.
+   */
+  async restoreAll(directory: string, options: RestoreAllOptions = {}): Promise<HostRestore> {
+    this.#check('restoreAll', options, RESTORE_ALL_OPTIONS);
+    return await this.#shell.backups.restoreAll(directory, options);
   }
 
   /** Summarises this host's groups, and names the unhealthy ones. */
@@ -188,73 +193,7 @@ export class ReplicaHost<Group> implements AsyncDisposable {
 
   #check(call: string, ...[options, groups]: [Waiting, Parameters<typeof checkWaiting>[2]?]): AbortSignal | undefined {
     const signal = checkWaiting(call, options, groups);
-    if (this.#shell.isOpen) return signal;
-    throw new GraftError('NODE_CLOSED', `${call} was called on host ${this.id}, which is closed or closing`);
-  }
-
-  /** @throws GraftError `UNKNOWN_MEMBER` unless all of `voters` are hosts. */
-  async #checkHosts(options: MoveOptions): Promise<readonly NodeId[] | undefined> {
-    const { catalogue } = this.#shell;
-    const voters = parsePlacement(options);
-    if (voters !== undefined || !catalogue.isCurrent) await catalogue.read({ signal: options.signal });
-    catalogue.seatsFor(voters);
-    return voters;
-  }
-
-  /** Until then, the loss of this host would lose a restored group. */
-  async #untilCopied(number: GroupNumber, signal: AbortSignal | undefined): Promise<void> {
-    const { catalogue, groups, clock, settings } = this.#shell;
-    const endsAtMs = clock.nowMs() + settings.catalogue.timeoutMs;
-    for (let copy = groups.copies.get(number); copy !== undefined; copy = groups.copies.get(number)) {
-      const placement = catalogue.placementOf(catalogue.machine.listings.get(copy.name) ?? {});
-      const seats = copy.replica?.group.replicator?.configuration.saved?.seats ?? [];
-      const isMissing = ([id, role]: readonly [NodeId, string]): boolean =>
-        role === 'voter' && this.#shell.isReachable(id) && !seats.some(({ voter }) => voter === id);
-      if (![...placement].some(isMissing) || clock.nowMs() >= endsAtMs || !this.#shell.isOpen) return;
-      await untilAborted(timePassed(clock, POLL_MS), signal);
-    }
-  }
-
-  /** Returns this host's copy of the group that has this name now. */
-  async #find(name: string, options: OpenOptions): Promise<GroupCopy<Group>> {
-    const { catalogue, groups, settings } = this.#shell;
-    const { signal, create } = options;
-    parsePlacement(options);
-    if (!create || !catalogue.isCurrent || catalogue.machine.listings.has(name)) {
-      const survivor = await this.#readCatalogue(name, signal);
-      if (survivor !== undefined) return survivor;
-    }
-    if (create && !catalogue.machine.listings.has(name)) {
-      const voters = await this.#checkHosts(options);
-      const seats = catalogue.seatsFor(voters);
-      await catalogue.propose({ op: 'create', name, seats, voters, limit: settings.maxGroups }, { signal });
-    }
-    for (let isSynced = false; ; isSynced = true) {
-      const listing = catalogue.machine.listings.get(name);
-      if (listing === undefined) throw unknownGroup(name);
-      const copy = groups.copies.get(listing.number);
-      const placement = catalogue.placementOf(listing);
-      if (!placement.has(this.id) && (copy === undefined || copy.isRemoved)) throw notHere(name, placement.keys());
-      if (copy !== undefined) return copy;
-      if (isSynced) this.#check('open', {});
-      await groups.sync(signal);
-    }
-  }
-
-  /**
-   * Waits until the catalogue is current. If it has no leader for long, a group that has one cannot have been removed, and is
-   * returned instead (rule G2, catalogue).
-   */
-  async #readCatalogue(name: string, signal: AbortSignal | undefined): Promise<GroupCopy<Group> | undefined> {
-    const { catalogue, groups, clock, settings } = this.#shell;
-    const reading = catalogue.read({ signal });
-    const patienceMs = 2 * settings.catalogue.settings.timings.electionTimeoutMaxMs;
-    const ended = reading.catch(() => undefined);
-    while (!(await within(clock, patienceMs, ended))) {
-      const copy = groups.get(name);
-      if (copy?.replica?.leader !== undefined) return copy;
-    }
-    await reading;
-    return undefined;
+    assertOpen(this.#shell, call);
+    return signal;
   }
 }

@@ -127,3 +127,11 @@ export async function makeDirectory(directory: string): Promise<void> {
     throw error;
   }
 }
+
+/** Makes the names in a directory durable. */
+export async function syncDirectory(path: string): Promise<void> {
+  // Windows cannot sync a directory.
+  if (process.platform === 'win32') return;
+  const directory = await nodeFs.open(path, 'r');
+  await directory.sync().finally(() => directory.close());
+}

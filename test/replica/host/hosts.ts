@@ -72,6 +72,24 @@ export class Hosts {
     this.disks.delete(id);
   }
 
+  /** The paths of the snapshots of groups on a host's disk. */
+  async snapshotsOf(id) {
+    const names = await this.disks
+      .get(id)
+      .disk.mount(async (_step, land) => land())
+      .readdir('/');
+    return names.filter((name) => /^group-[1-9]/.test(name)).map((name) => `/${name}`);
+  }
+
+  async damageSnapshots(id) {
+    const { disk } = this.disks.get(id);
+    for (const path of await this.snapshotsOf(id))
+      disk.install(
+        path,
+        disk.read(path).map((byte, at) => (at === 40 ? ~byte : byte)),
+      );
+  }
+
   /** Advances the time until `promise` settles, and settles like it. */
   async settle(promise, limitMs = 60_000) {
     let isSettled = false;
