@@ -15,6 +15,7 @@ const overRealServers = [
   'test/verification/chaos/register.test.ts',
   'test/cli/flags/secrets.test.ts',
   'test/cli/live/**/*.test.ts',
+  'test/cli/commands/hosts.test.ts',
   'test/cli/commands/members.test.ts',
   'test/client/accounts.test.ts',
   'test/client/http.test.ts',

@@ -1,4 +1,4 @@
-# Alerts on the logs of replicas, and of `graft kv`. Those in alerts.yml watch their election.
+# Alerts on the logs of replicas and hosts, and of `graft kv`. Those in alerts.yml watch their election.
 groups:
   - name: graft-election-replicas
     rules:
@@ -94,3 +94,30 @@ groups:
         annotations:
           summary: 'The state machine of replica {{ $labels.id }} of {{ $labels.cluster }} has failed'
           description: 'One of its methods threw, or returned something unusable. The log of the replica names the method.'
+
+      - alert: GraftGroupFailed
+        expr: graft_host_group_failed == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Group {{ $labels.group }} has failed on host {{ $labels.id }} of {{ $labels.cluster }}: {{ $labels.code }}'
+          description: 'The log of the host says why. See docs/operations/recovery.md, "Hosts".'
+
+      - alert: GraftGroupsUnhealthy
+        expr: graft_host_unhealthy_groups{problem!="failed"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} groups on host {{ $labels.id }} of {{ $labels.cluster }} have the problem {{ $labels.problem }}'
+          description: '`graft status` names them. Restart no other host until they are healthy.'
+
+      - alert: GraftGroupsNearLimit
+        expr: max by (cluster) (graft_host_listed_groups / graft_host_max_groups) > 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.cluster }} has {{ $value | humanizePercentage }} of the groups that maxGroups allows'
+          description: 'At the limit, new groups fail with TOO_MANY_GROUPS. Remove groups, or raise maxGroups and the memory.'

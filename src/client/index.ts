@@ -5,7 +5,15 @@
  */
 
 export type { BackupProgress, SnapshotStream } from '../base/backups.js';
-export type { ReplicaMember, ReplicaRole, ReplicaStatus, State } from '../base/states.js';
+export type {
+  GroupProblem,
+  GroupsStatus,
+  ReplicaMember,
+  ReplicaRole,
+  ReplicaStatus,
+  State,
+  UnhealthyGroup,
+} from '../base/states.js';
 export type { Timings } from '../base/timings.js';
 export type {
   RecommendedTimings,

@@ -1,4 +1,5 @@
 import type { NodeId } from '../base/names.js';
+import { GROUP_PROBLEMS, type GroupProblem } from '../base/states.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { lostMajority } from './lost-majority.js';
 
@@ -17,6 +18,8 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...(lost.length > 0 ? [] : notCounting(nodes)),
     ...silentLearners(nodes),
     ...diverged(nodes),
+    ...unhealthyGroups(nodes),
+    ...retiring(nodes),
   ];
 }
 
@@ -127,6 +130,26 @@ function diverged(nodes: readonly NodeReport[]): readonly string[] {
       ? []
       : `${id} differs from other replicas at entry ${replica.divergedAtIndex}: see "A replica differs" in docs/operations/recovery.md`,
   );
+}
+
+const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
+  failed: 'has groups that have failed: see its log, and "Hosts" in docs/operations/recovery.md',
+  starting: 'has groups that have not started yet: keep all other hosts running',
+  noLeader: 'has groups without a leader: start the hosts on which they are placed',
+  catchingUp: 'has groups that are catching up: keep all other hosts running',
+  voterSilent: 'leads groups in which a voter does not answer: start the other hosts, or see their logs',
+};
+
+/** Has no counts or names, so that a lasting problem keeps the same description. The host's report has them. */
+function unhealthyGroups(nodes: readonly NodeReport[]): readonly string[] {
+  return nodes.flatMap(({ id, groups }) =>
+    GROUP_PROBLEMS.filter((problem) => groups?.problems[problem]).map((problem) => `${id} ${GROUP_ADVICE[problem]}`),
+  );
+}
+
+function retiring(nodes: readonly NodeReport[]): readonly string[] {
+  const ids = nodes.find(({ isLeader }) => isLeader)?.groups?.retiring ?? [];
+  return ids.map((id) => `${id} is being removed: if it runs, keep it running until it has left all groups`);
 }
 
 function listed(voters: readonly NodeId[] | undefined): string {

@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { VoteRefusal } from '../base/messages.js';
 import type { NodeStatus } from '../node/status.js';
 import type { TraceEvents, TraceMessage } from '../node/tracer.js';
+import { HOST_READINGS } from './host-readings.js';
 import { labelsOf, MAP_READINGS, type MapSize, NODE_READINGS } from './readings.js';
 import {
   type CounterLike,
@@ -35,6 +36,7 @@ export class NodeMetrics<Registry extends RegistryLike> {
   readonly #instruments: Instruments;
   readonly #tallies = new Map<Watched, NodeTally>();
   readonly #maps = new Map<Watched, WatchedMap>();
+  #statuses: readonly NodeStatus[] | undefined;
 
   /**
    * @throws GraftError `INVALID_OPTION`; the error of prom-client when the registry already has a metric of one of
@@ -43,7 +45,7 @@ export class NodeMetrics<Registry extends RegistryLike> {
   constructor(options: NodeMetricsOptions<Registry>) {
     this.#registered = new RegistryMetrics(options, ['cluster', 'id']);
     try {
-      this.#registered.readAtScrape(NODE_READINGS, () => [...this.#tallies.keys()].map((node) => node.status()));
+      this.#registered.readAtScrape([...NODE_READINGS, ...HOST_READINGS], () => this.#readStatuses());
       this.#registered.readAtScrape(MAP_READINGS, () =>
         [...this.#maps].map(([node, map]) => [labelsOf(node.status()), map.usage()] as const),
       );
@@ -77,6 +79,13 @@ export class NodeMetrics<Registry extends RegistryLike> {
   close(): void {
     for (const node of [...this.#tallies.keys()]) this.#forget(node);
     this.#registered.clear();
+  }
+
+  /** All metrics of a scrape share one reading, since the status of a host visits each of its groups. */
+  #readStatuses(): readonly NodeStatus[] {
+    if (this.#statuses === undefined) queueMicrotask(() => (this.#statuses = undefined));
+    this.#statuses ??= [...this.#tallies.keys()].map((node) => node.status());
+    return this.#statuses;
   }
 
   #forget(node: Watched): void {

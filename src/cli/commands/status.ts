@@ -23,6 +23,7 @@ import {
   TIMEOUT_FLAG,
 } from '../flags/pool-flags.js';
 import { statusLines } from '../text/cluster-text.js';
+import { countGroups } from '../text/groups-text.js';
 import { electionLines, overviewLines, voterLines } from '../text/pool-text.js';
 
 /** The polling interval while a node may be stalled. */
@@ -65,9 +66,12 @@ async function settledStatus(client: ClusterClient, limit: CallLimit): Promise<C
   return status;
 }
 
-export function exitCodeFor({ leader, missingCount, troubles }: ClusterStatus): number {
+export function exitCodeFor({ leader, missingCount, troubles, nodes }: ClusterStatus): number {
   if (leader === undefined) return EXIT.noLeader;
-  return missingCount > 0 || troubles.length > 0 ? EXIT.degraded : EXIT.done;
+  // Healthy hosts briefly lead fewer groups too, while they balance them.
+  if (missingCount === 0 && troubles.length === 0) return EXIT.done;
+  const { listed = 0, led = 0 } = countGroups(nodes) ?? {};
+  return led < listed ? EXIT.noLeader : EXIT.degraded;
 }
 
 export const poolStatusCommand: Command = {

@@ -1,5 +1,6 @@
 import { type ClusterStatus, changesBetween, type NodeReport } from '../../client/index.js';
 import { changeText, percentOf } from '../text/cluster-text.js';
+import { summariseGroups } from '../text/groups-text.js';
 import type { LeaderPeriod, NodeView, PastChange, Snapshot } from './page-protocol.js';
 
 const MAX_CHANGES = 40;
@@ -53,6 +54,7 @@ export class Observation {
     const missing = status?.missing ?? [];
     const nodes = status === undefined ? [] : shownOf(status);
     const periods = this.#history.all;
+    const groups = summariseGroups(nodes);
     return {
       ...{ atMs, ageMs, sinceMs: this.#sinceMs },
       leader: status?.leader ?? null,
@@ -64,6 +66,7 @@ export class Observation {
       unnamedMissing: (status?.missingCount ?? 0) - missing.length,
       troubles: (status?.troubles ?? []).slice(0, MAX_WARNINGS).map(truncate),
       obstacle: this.#obstacle ?? null,
+      ...(groups && { groups: { ...groups, unhealthy: groups.unhealthy.slice(0, MAX_WARNINGS).map(truncate) } }),
       periods,
       reigns: periods,
       changes: [...this.#changes],

@@ -36,6 +36,15 @@ export interface LogStateView {
   readonly snapshotPercent?: number | undefined;
 }
 
+/** The groups of all hosts as text, for the terminal and the dashboard. */
+export interface GroupsSummary {
+  readonly headline: string;
+  /** The headings, and then a row for each host. */
+  readonly rows: readonly (readonly string[])[];
+  /** A line for each problem of each host, which names the groups. */
+  readonly unhealthy: readonly string[];
+}
+
 /** A period with one leader, without a leader, or in which the cluster was unreachable. */
 export interface LeaderPeriod {
   readonly kind: 'leader' | 'nobody' | 'unseen';
@@ -83,6 +92,8 @@ export interface Snapshot {
   readonly troubles: readonly string[];
   /** Why the cluster is unreachable, while it is. The rest of the snapshot is stale then. */
   readonly obstacle: string | null;
+  /** Absent unless the nodes are hosts of groups. It has untrusted text. */
+  readonly groups?: GroupsSummary;
   /** The periods, the newest last. */
   readonly periods: readonly LeaderPeriod[];
   /** @deprecated Use {@link periods}. The page does not read this; other readers of `GET /events` may. */

@@ -1,6 +1,7 @@
 import type { ReplicaMember, TransferProgress } from '../../base/states.js';
 import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
 import { type Terminal, table } from '../output/terminal.js';
+import { summariseGroups } from './groups-text.js';
 import { brief, elapsed } from './time-text.js';
 
 const HEADINGS: readonly string[] = [
@@ -38,8 +39,17 @@ export function statusLines(status: ClusterStatus, terminal: Terminal): readonly
     ...(unnamed > 0
       ? ['', terminal.paint('red', `${unnamed} of the voters did not answer; their ids are not known`)]
       : []),
+    ...groupLines(nodes, terminal),
     ...(troubles.length > 0 ? ['', ...troubles.map((text) => terminal.paint('yellow', `! ${text}`))] : []),
   ];
+}
+
+function groupLines(nodes: readonly NodeReport[], terminal: Terminal): readonly string[] {
+  const summary = summariseGroups(nodes);
+  if (summary === undefined) return [];
+  const rows = summary.rows.map((cells, at) => (at === 0 ? cells.map((cell) => terminal.paint('dim', cell)) : cells));
+  const unhealthy = summary.unhealthy.map((text) => terminal.paint('red', text));
+  return ['', summary.headline, '', ...table(rows), ...(unhealthy.length > 0 ? ['', ...unhealthy] : [])];
 }
 
 function row(node: NodeReport, status: ClusterStatus, terminal: Terminal): readonly string[] {

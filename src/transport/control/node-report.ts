@@ -1,9 +1,12 @@
-import { type ClusterName, isNodeId, type NodeId } from '../../base/names.js';
+import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
 import {
+  GROUP_PROBLEMS,
+  type GroupsStatus,
   type ReplicaMember,
   type ReplicaStatus,
   type State,
   type TransferProgress,
+  type UnhealthyGroup,
   WORK_STATES,
   type WorkState,
 } from '../../base/states.js';
@@ -56,6 +59,8 @@ export interface NodeReport {
   readonly measured: Measured | undefined;
   /** The state of its replicated log. Absent unless the node belongs to a replica. */
   readonly replica?: ReplicaStatus;
+  /** The summary of its groups. Absent unless it is a `ReplicaHost`, whose catalogue the other fields describe. */
+  readonly groups?: GroupsStatus;
   /** Present if it accepts changes of members and backups from outside. */
   readonly allowAdmin?: true;
   /** Counts by error code. */
@@ -72,6 +77,8 @@ export interface NodeRefusal extends ControlError {
 export const MAX_ANSWER_BYTES = 65_536;
 /** The longest name that DNS allows. */
 const MAX_HOST_LENGTH = 253;
+/** As many unhealthy groups as a host names. */
+const MAX_UNHEALTHY = 20;
 
 /** Parses a response from a node of `cluster`. Returns `undefined` for anything else. */
 export function readArrival(
@@ -92,8 +99,15 @@ export function readArrival(
   const report = readReport(fields);
   if (report === INVALID) return undefined;
   const replica = readReplica(fields['replica']);
+  const groups = readGroups(fields['groups']);
   const admin = fields['allowAdmin'] === true && { allowAdmin: true as const };
-  return { ...report, roundTripMs, ...(replica !== INVALID && { replica }), ...admin };
+  return {
+    ...report,
+    roundTripMs,
+    ...(replica !== INVALID && { replica }),
+    ...(groups !== INVALID && { groups }),
+    ...admin,
+  };
 }
 
 export function isRefusal(response: NodeReport | NodeRefusal): response is NodeRefusal {
@@ -147,7 +161,33 @@ const readReplica = objectWith<ReplicaStatus>({
   divergedAtIndex: lenient(count),
 });
 
-const readReport = objectWith<Omit<NodeReport, 'replica' | 'allowAdmin' | 'roundTripMs'>>({
+const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));
+const readUnhealthy = objectWith<UnhealthyGroup>({
+  name: (value) => (typeof value === 'string' ? sanitizeRemoteText(value.slice(0, MAX_NAME_LENGTH)) : INVALID),
+  problem: memberOf(GROUP_PROBLEMS),
+  code: lenient(errorCode),
+});
+const readGroups = objectWith<GroupsStatus>({
+  listed: count,
+  maxGroups: count,
+  local: count,
+  leading: count,
+  resting: count,
+  queued: count,
+  problems: objectWith({ failed: count, starting: count, noLeader: count, catchingUp: count, voterSilent: count }),
+  // A newer version may report a problem that is unknown here.
+  unhealthy: (value) =>
+    Array.isArray(value)
+      ? value
+          .slice(0, MAX_UNHEALTHY)
+          .map(readUnhealthy)
+          .filter((group) => group !== INVALID)
+      : INVALID,
+  retiring: arrayOf(id, 255),
+  diskBytes: count,
+});
+
+const readReport = objectWith<Omit<NodeReport, 'replica' | 'groups' | 'allowAdmin' | 'roundTripMs'>>({
   id,
   version: (value) => (typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value) ? value : INVALID),
   voters: optional((value) => (Array.isArray(value) && value.length <= 255 && value.every(isNodeId) ? value : INVALID)),
@@ -179,7 +219,7 @@ function readErrorCounts(value: unknown): Readonly<Record<string, number>> {
   const entries = Object.entries(isRecord(value) ? value : {});
   return Object.fromEntries(
     entries.filter(
-      (entry): entry is [string, number] => /^[A-Z_]{1,64}$/.test(entry[0]) && count(entry[1]) !== INVALID,
+      (entry): entry is [string, number] => errorCode(entry[0]) !== INVALID && count(entry[1]) !== INVALID,
     ),
   );
 }

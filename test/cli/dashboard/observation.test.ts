@@ -194,3 +194,30 @@ test('a replica that catches up has its lag, and its share of the snapshot that 
   observation.take({ ...status, members });
   expect(observation.snapshot(1_000, 5).nodes[1]?.replica).toMatchObject({ entriesBehind: 8, snapshotPercent: 37 });
 });
+
+test('the groups of hosts are counted, and the unhealthy ones named', () => {
+  const none = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
+  const healthy = {
+    ...{ listed: 900, maxGroups: 5_000, local: 900, leading: 400, resting: 800, queued: 0, diskBytes: 1 },
+    ...{ problems: none, unhealthy: [], retiring: [parseNodeId('c')] },
+  };
+  const sick = { ...healthy, problems: { ...none, noLeader: 100 }, unhealthy: [{ name: 't1', problem: 'noLeader' }] };
+  const observation = new Observation(0);
+  observation.take(ALL);
+  expect(observation.snapshot(1, 1)).not.toHaveProperty('groups');
+  observation.take(statusOf(2_000, leading('a', 1, { groups: healthy }), following('b', 'a', 1, { groups: sick })));
+  const { groups, troubles } = observation.snapshot(2_000, 1);
+  expect(groups).toEqual({
+    headline: '900 of at most 5000 groups; these hosts lead 800',
+    rows: [
+      ['host', 'groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'],
+      ['a', '900', '400', '800', '0', '0', '1 MiB'],
+      ['b', '900', '400', '800', '0', '100', '1 MiB'],
+    ],
+    unhealthy: ['b: 100 without a leader: "t1", …'],
+  });
+  expect(troubles).toEqual([
+    expect.stringMatching(/^b has groups without a leader/),
+    expect.stringMatching(/^c is being removed/),
+  ]);
+});

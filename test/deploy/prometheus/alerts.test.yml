@@ -476,3 +476,25 @@ tests:
       - expr: count by (severity) (ALERTS{alertname="GraftNoVoters",alertstate="firing"})
         eval_time: 3m
         exp_samples: []
+
+  - name: a group has failed, others lack a leader, and there are nearly too many; a failover on another host is no fault
+    interval: 15s
+    input_series:
+      - { series: 'graft_host_group_failed{cluster="shop",id="a",group="t1",code="REPLICA_DIVERGED"}', values: '1x30' }
+      - { series: 'graft_host_unhealthy_groups{cluster="shop",id="a",problem="failed"}', values: '1x30' }
+      - { series: 'graft_host_unhealthy_groups{cluster="shop",id="b",problem="noLeader"}', values: '7x30' }
+      - { series: 'graft_host_unhealthy_groups{cluster="shop",id="c",problem="noLeader"}', values: '0x20 900x9' }
+      - { series: 'graft_host_listed_groups{cluster="shop",id="a"}', values: '4600x30' }
+      - { series: 'graft_host_max_groups{cluster="shop",id="a"}', values: '5000x30' }
+      - { series: 'graft_host_listed_groups{cluster="rooms",id="a"}', values: '4400x30' }
+      - { series: 'graft_host_max_groups{cluster="rooms",id="a"}', values: '5000x30' }
+    promql_expr_test:
+      - expr: count by (group) (ALERTS{alertname="GraftGroupFailed",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{group="t1"}', value: 1 }]
+      - expr: count by (id) (ALERTS{alertname="GraftGroupsUnhealthy",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{id="b"}', value: 1 }]
+      - expr: count by (cluster) (ALERTS{alertname="GraftGroupsNearLimit",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{cluster="shop"}', value: 1 }]

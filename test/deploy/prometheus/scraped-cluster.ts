@@ -106,7 +106,13 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
   const status = node.status.bind(node);
   const members = [{ id, role: 'voter', isLeader: false, isActive: true, lastHeardMs: 1, entriesBehind: 0 }];
   const replica = { counts: true, lastIndex: 1, commitIndex: 1, appliedIndex: 1, role: 'voter', members };
-  node.status = () => ({ ...status(), replica });
+  // And those of a host, which test/cli/commands/hosts.test.ts checks.
+  const groups = {
+    ...{ listed: 2, maxGroups: 10, local: 2, leading: 1, resting: 1, queued: 0, retiring: [], diskBytes: 4_096 },
+    problems: { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 },
+    unhealthy: [{ name: 'tenant', problem: 'failed', code: 'REPLICA_DIVERGED' }],
+  };
+  node.status = () => ({ ...status(), replica, groups });
   metrics.watchMap({ replica: { election: node }, usage: () => ({ keys: 1, bytes: 200, maxBytes: 1_000 }) });
   const pool = await ScrapedPool.start(`${name}-${id}`, new PoolMetrics({ prom, registry }));
   return { node, pool, server, address: `127.0.0.1:${address.port}` };

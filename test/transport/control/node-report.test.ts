@@ -33,6 +33,18 @@ describe('a response', () => {
     expect(read(LEADER)).toEqual({ ...said, roundTripMs: 1.5 });
   });
 
+  test('of a host has its groups, without unknown problems or control characters', () => {
+    const problems = { failed: 1, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
+    const counts = { listed: 3, maxGroups: 9, local: 3, leading: 1, resting: 2, queued: 0, diskBytes: 4_096 };
+    const failed = { name: 'x\u202e', problem: 'failed', code: 'LOG_CORRUPT' };
+    const groups = { ...counts, problems, retiring: ['c'], unhealthy: [failed, { name: 'y', problem: 'newer' }] };
+    expect(read({ ...LEADER, groups })).toHaveProperty('groups', {
+      ...groups,
+      unhealthy: [{ ...failed, name: 'x\uFFFD' }],
+    });
+    expect(read({ ...LEADER, groups: { ...groups, listed: -1 } })).toEqual(read(LEADER));
+  });
+
   test('without a lease, as in interop mode, says that it never ends', () => {
     expect(read({ ...LEADER, leaseLeftMs: null })).toMatchObject({ leaseLeftMs: Number.POSITIVE_INFINITY });
   });

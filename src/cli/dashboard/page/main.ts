@@ -2,6 +2,7 @@
 import type { Snapshot } from '../page-protocol.js';
 import { Connection } from './connection.js';
 import { byId, setText } from './elements.js';
+import { GroupsCard } from './groups-card.js';
 import { type HandOverChoice, NodeTable, StepDown } from './node-table.js';
 import { Ring } from './ring.js';
 import { ChangeList, hasAnswers, Summary } from './summary.js';
@@ -19,6 +20,7 @@ class Page {
   readonly #ring = new Ring(byId('ring'));
   readonly #stepDown = new StepDown();
   readonly #nodes = new NodeTable((choice) => this.#askToHandOver(choice));
+  readonly #groups = new GroupsCard();
   readonly #timeline = new Timeline();
   readonly #changes = new ChangeList();
   readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
@@ -43,6 +45,7 @@ class Page {
     this.#ring.show(snapshot);
     this.#stepDown.noticeLeader(snapshot.leader);
     this.#nodes.show(snapshot, this.#stepDown.token !== null);
+    this.#groups.show(snapshot);
     // The server's clock, since the browser's may be wrong.
     this.#timeline.show(snapshot, snapshot.atMs);
     this.#changes.show(snapshot);
