@@ -29,7 +29,7 @@ const onDeposed = () => {
 };
 
 async function startReplica(options, group) {
-  const replica = await Replica.start({ ...options, machine, codec });
+  const replica = await Replica.start({ ...options, machine: { ...machine }, codec });
   replica.election.on('deposed', onDeposed);
   replicas.set(Number(group), replica);
   return replica;

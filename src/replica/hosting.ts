@@ -24,12 +24,19 @@ export interface HostedReplica extends Shell<RaftEffect, PostedRaftInput> {
   readonly failure: GraftError | undefined;
 }
 
+/** The options with which the user's `start` function starts a replica, as far as a host checks them. */
+export type StartedOptions = Readonly<
+  Partial<Record<'id' | 'cluster' | 'storage' | 'timings' | 'clock' | 'join' | 'role' | 'rejoin' | 'machine', unknown>>
+>;
+
 /** What a host gives to one run of a group's replica, besides driver, storage and clock. */
 export interface Hosting {
   readonly covers: CoverPort;
   readonly limits: HostLimits;
   /** {@inheritDoc Recovered.stoppedAtMs} */
   readonly stoppedAtMs: number;
+  /** Called before anything is opened. @throws GraftError `INVALID_OPTION`. */
+  checkOptions(options: StartedOptions): void;
   /** Called once, before the first input. */
   attach(replica: HostedReplica): void;
   /**

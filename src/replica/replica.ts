@@ -11,6 +11,7 @@ import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
+import { HostedDriver } from './hosting.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';
@@ -40,6 +41,7 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
   static async start<Command, Result, Machine extends StateMachine<Command, Result>>(
     options: ReplicaOptions<Command, Result, Machine>,
   ): Promise<Replica<Command, Result, Machine>> {
+    if (options?.rpc instanceof HostedDriver) options.rpc.hosting.checkOptions(options);
     const settings = parseReplicaOptions(options);
     return new Replica(settings, options.machine, await ReplicaShell.start(settings));
   }

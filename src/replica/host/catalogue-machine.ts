@@ -118,6 +118,9 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
       case 'recover':
         this.#recover(command.id, new Set(command.lost));
         return undefined;
+      default:
+        // Its proposer has another outcome, and so closes as diverged.
+        throw new GraftError('CLUSTER_MISMATCH', 'this cluster consists of hosts: give a replica another cluster name');
     }
   }
 

@@ -8,6 +8,7 @@ import { ALL_HOSTS } from './group-driver.js';
 import { GroupRun, type RunContext, type RunListener } from './group-run.js';
 import type { GroupOptions } from './options.js';
 import { RANK, type Rank } from './rationed-queue.js';
+import { explainStartFailure, StartCheck, wrongStart } from './start-check.js';
 import { type HostTask, Upkeep, type UpkeepContext } from './upkeep.js';
 
 /** What a host stores with each copy, so that it can start the group without the catalogue. */
@@ -23,6 +24,8 @@ export interface CopyContext<Group> extends RunContext, UpkeepContext {
   readonly log: SharedLog;
   /** The options that are the same for all groups. */
   readonly options: Pick<GroupOptions, 'cluster' | 'id'> & Partial<GroupOptions>;
+  /** The state machines that its replicas have had. */
+  readonly usedMachines: WeakSet<object>;
   start(options: GroupOptions, name: string): Promise<Group>;
   report(name: string, error: GraftError): void;
   /** How a copy asks to become a member, if it is none. */
@@ -143,17 +146,23 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     this.#abortStart = aborts;
     try {
       const options = { ...context.options, ...joining, rpc: run.driver, storage, handler, signal: aborts.signal };
+      run.startCheck = new StartCheck(options, context.usedMachines);
       const handle = await context.start(options, this.name);
-      if (run.replica === undefined) throw notStarted();
+      if (run.replica === undefined) throw wrongStart('has returned without starting a replica on its options');
+      if (handle === undefined) throw wrongStart('has returned nothing');
       this.#running = { handle };
       run.isServing = true;
       if (run.replica.isOpen) this.#started?.resolve(handle);
       this.#started = run.replica.isOpen ? undefined : this.#started;
     } catch (cause) {
-      if (!this.#isStopped) this.#fail(withRefillAdvice(this.name, cause));
+      const failure = run.replica === undefined ? explainStartFailure(cause) : cause;
+      // A replica that `start` has not waited for would keep the group's log open.
+      aborts.abort(failure);
+      if (!this.#isStopped) this.#fail(withRefillAdvice(this.name, failure));
       await run.replica?.close();
       await run.driver.close();
     }
+    run.startCheck = undefined;
     this.#abortStart = undefined;
   }
 
@@ -246,9 +255,4 @@ function withRefillAdvice<Failure>(name: string, error: Failure): Failure | Graf
 
 function stopped(name: string): GraftError {
   return new GraftError('NODE_CLOSED', `group ${describe(name)} was removed from this host, or the host has closed`);
-}
-
-function notStarted(): GraftError {
-  const text = 'start() has returned without starting a replica on its options';
-  return new GraftError('INVALID_OPTION', `${text}: write (options) => Replica.start({ ...options, machine })`);
 }

@@ -3,10 +3,11 @@ import { FIRST_PRIORITY } from '../../core/covers/group-covers.js';
 import type { CoverPort } from '../../core/election/cover-port.js';
 import type { Clock } from '../../runtime/clock.js';
 import type { HostLimits } from '../host-limits.js';
-import type { HostedReplica } from '../hosting.js';
+import type { HostedReplica, StartedOptions } from '../hosting.js';
 import { type DriverOwner, GroupDriver } from './group-driver.js';
 import type { HostLinks } from './host-links.js';
 import { RANK, type Rank, type RationedQueue } from './rationed-queue.js';
+import { type StartCheck, wrongStart } from './start-check.js';
 
 /** What all runs of a host share. */
 export interface RunContext {
@@ -38,6 +39,8 @@ export class GroupRun implements DriverOwner {
   readonly stoppedAtMs: number;
   /** Undefined until the log has been read. */
   replica: HostedReplica | undefined;
+  /** Set while the user's `start` function runs. */
+  startCheck: StartCheck | undefined;
   readonly #context: RunContext;
   readonly #listener: RunListener;
   /** `quiet` while there is a leader. `retrying` after a turn without success, when no caller moves it forward. */
@@ -69,6 +72,11 @@ export class GroupRun implements DriverOwner {
   /** Whether this is the preferred host of a group whose leader it has yet to meet. */
   get #isFirstChoice(): boolean {
     return !this.#hasHadLeader && this.replica?.elector.priority === FIRST_PRIORITY;
+  }
+
+  checkOptions(options: StartedOptions): void {
+    if (this.startCheck === undefined) throw wrongStart('has ended, so its options can start no replica');
+    this.startCheck.checkOptions(options);
   }
 
   attach(replica: HostedReplica): void {

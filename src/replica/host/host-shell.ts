@@ -20,6 +20,7 @@ import { HostMembers } from './host-members.js';
 import { endLeadership, LocalGroups } from './local-groups.js';
 import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
 import { RANK, RationedQueue } from './rationed-queue.js';
+import { StrangerWatch } from './stranger-watch.js';
 import type { HostTask } from './upkeep.js';
 
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
@@ -56,6 +57,7 @@ export class HostShell<Group> implements LinkListener {
   readonly finder = new GroupFinder<Group>(this);
   readonly backups = new GroupBackups<Group>(this);
   readonly #links: HostLinks;
+  readonly #strangers: StrangerWatch;
   readonly #elections: RationedQueue<GroupRun>;
   readonly #work: RationedQueue<HostTask>;
   /** The groups that have to be told of a change to their covers. That takes no turn, only time. */
@@ -114,6 +116,7 @@ export class HostShell<Group> implements LinkListener {
       ended: (error) => this.fail(error),
     });
     this.#links = links;
+    this.#strangers = new StrangerWatch(catalogue, links.beats, clock);
     this.#elections = new RationedQueue(clock, {
       ...{ slots: SLOTS, turnMs },
       begin: (run) => run.beginTurn(),
@@ -131,6 +134,7 @@ export class HostShell<Group> implements LinkListener {
     this.groups = new LocalGroups({
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
       limits: new HostLimits(clock),
+      usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       balance: settings.balance,
       waitMs: turnMs,
@@ -224,6 +228,7 @@ export class HostShell<Group> implements LinkListener {
     const { list, hosts, machine, isCurrent } = this.catalogue;
     this.members.advance();
     this.backups.cancelAbandoned();
+    this.#strangers.check();
     const version = isCurrent ? machine.placementVersion : -1;
     if (this.#reviewed !== undefined && this.#reviewed.list === list && this.#reviewed.version === version) return;
     this.#reviewed = { list, version };
