@@ -18,6 +18,8 @@ export interface HostedReplica extends Shell<RaftEffect, PostedRaftInput> {
   readonly members: ReplicaMembers;
   readonly backups: Backups;
   readonly snapshotTaker: SnapshotTaker;
+  /** Whether it has begun to take messages. */
+  readonly hasJoined: boolean;
   /** Whether a proposal or a read waits for the leader. */
   readonly hasCallers: boolean;
   /** The error that has ended it. */

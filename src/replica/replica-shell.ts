@@ -201,6 +201,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return { settings, backups, members: this.#front?.members() ?? members, host: this.#front };
   }
 
+  get hasJoined(): boolean {
+    return this.#phase !== 'starting';
+  }
+
   get hasCallers(): boolean {
     return !this.proposals.isIdle || !this.reads.isIdle;
   }

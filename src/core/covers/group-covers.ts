@@ -13,7 +13,7 @@ export interface BeatState {
 
 const NO_COVERS: readonly ReceivedCover[] = Object.freeze([]);
 /** The priority of the preferred leader. */
-export const FIRST_PRIORITY = 255;
+const FIRST_PRIORITY = 255;
 
 /** Connects one running replica to the beats of its host. */
 export class GroupCovers implements CoverPort {

@@ -152,6 +152,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       if (handle === undefined) throw wrongStart('has returned nothing');
       this.#running = { handle };
       run.isServing = true;
+      context.links.deliverEarly(this.number);
       if (run.replica.isOpen) this.#started?.resolve(handle);
       this.#started = run.replica.isOpen ? undefined : this.#started;
     } catch (cause) {
@@ -180,8 +181,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   // ---------------------------------------------------------------- RunListener
 
   onStep(replica: HostedReplica): void {
-    const { elector, isSettled, isRemoved } = replica.group;
-    if (isSettled && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
+    const { elector, isResting, isRemoved } = replica.group;
+    if (isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
     if (isRemoved && !this.isRemoved) {
       this.isRemoved = true;
       void Promise.resolve().then(() => replica.close());

@@ -13,6 +13,7 @@ export const ALL_HOSTS = 'all-hosts';
 
 /** The owner of a {@link GroupDriver}. */
 export interface DriverOwner extends Hosting {
+  readonly replica: { readonly hasJoined: boolean } | undefined;
   /** The replica is closing, and sends nothing more. */
   onDriverClosed(): void;
   /** A caller on another host waits for this group. */
@@ -75,12 +76,16 @@ export class GroupDriver extends HostedDriver implements RpcDriver, PeerChannelD
     for (const peer of this.#peers) this.#send('beats', peer, new Uint8Array());
   }
 
-  /** @throws GraftError `MALFORMED_MESSAGE`. */
-  receive(lane: LaneName, from: NodeId, payload: Uint8Array): void {
-    if (this.#isClosed) return;
+  /**
+   * @returns false if the replica does not listen.
+   * @throws GraftError `MALFORMED_MESSAGE`.
+   */
+  receive(lane: LaneName, from: NodeId, payload: Uint8Array): boolean {
+    if (this.#isClosed || this.hosting.replica?.hasJoined !== true) return false;
     if (lane === 'groups') this.#receiveLog?.(from, payload);
     else if (payload.length === 0) this.hosting.onAwaited();
     else this.#receiveElection?.(checkSender(decodeFrame(payload), from));
+    return true;
   }
 
   async close(): Promise<void> {

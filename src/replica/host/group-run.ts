@@ -1,7 +1,7 @@
-import type { GroupNumber } from '../../base/names.js';
-import { FIRST_PRIORITY } from '../../core/covers/group-covers.js';
+import type { GroupNumber, NodeId } from '../../base/names.js';
+import { preferenceOrder } from '../../core/covers/group-covers.js';
 import type { CoverPort } from '../../core/election/cover-port.js';
-import type { Clock } from '../../runtime/clock.js';
+import type { Clock, Timer } from '../../runtime/clock.js';
 import type { HostLimits } from '../host-limits.js';
 import type { HostedReplica, StartedOptions } from '../hosting.js';
 import { type DriverOwner, GroupDriver } from './group-driver.js';
@@ -18,6 +18,9 @@ export interface RunContext {
   readonly elections: RationedQueue<GroupRun>;
   /** How long a caller's interest in a group is remembered. */
   readonly awaitedForMs: number;
+  /** How long a group that starts leaves its first election to the preferred host. */
+  readonly headStartMs: number;
+  isReachable(id: NodeId): boolean;
 }
 
 /** The copy to which a run belongs. */
@@ -47,6 +50,7 @@ export class GroupRun implements DriverOwner {
   #state: 'quiet' | 'seeking' | 'retrying' | 'closed' = 'quiet';
   #awaitedUntilMs = Number.NEGATIVE_INFINITY;
   #hasHadLeader = false;
+  #headStart: Timer | undefined;
   /** False during the start, whose reads come from no caller. */
   isServing = false;
 
@@ -69,9 +73,12 @@ export class GroupRun implements DriverOwner {
     return this.replica?.elector.isHeir === true || this.#isFirstChoice ? RANK.first : RANK.normal;
   }
 
-  /** Whether this is the preferred host of a group whose leader it has yet to meet. */
+  /** Whether this is the preferred host, among the reachable ones, of a group whose leader it has yet to meet. */
   get #isFirstChoice(): boolean {
-    return !this.#hasHadLeader && this.replica?.elector.priority === FIRST_PRIORITY;
+    if (this.#hasHadLeader || this.replica?.group.replicator?.configuration.isVoter !== true) return false;
+    const { electorate, settings } = this.replica.elector;
+    const order = preferenceOrder(electorate.voters ?? [], this.#listener.turn);
+    return order.find((id) => this.#context.isReachable(id)) === settings.id;
   }
 
   checkOptions(options: StartedOptions): void {
@@ -87,21 +94,20 @@ export class GroupRun implements DriverOwner {
     const { replica } = this;
     if (replica === undefined || this.#state === 'closed') return true;
     this.#listener.onStep(replica);
-    const { elections } = this.#context;
-    const { elector, isSettled } = replica.group;
+    const { elections, clock, headStartMs } = this.#context;
+    const { elector, isResting } = replica.group;
     // A leader's timers always run, since the loss of a lease must not wait.
     if (elector.leader !== undefined || elector.heartbeats !== undefined) {
       this.#hasHadLeader = true;
-      // A turn lasts until the catch-up is over.
-      if (this.#state !== 'quiet' && (isSettled || !elections.isActive(this))) {
-        this.#state = 'quiet';
-        elections.release(this);
-      }
+      // A turn lasts until the group costs nothing any more.
+      if (this.#state !== 'quiet' && (isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
       return true;
     }
     if (this.#state === 'quiet') {
       this.#state = 'seeking';
-      elections.request(this, this.rank);
+      const { rank } = this;
+      if (this.#hasHadLeader || rank !== RANK.normal) elections.request(this, rank);
+      else this.#headStart = clock.setTimer(headStartMs, () => elections.request(this, this.rank));
       if (this.#hasHadLeader && replica.hasCallers) this.driver.sendAwaited();
     }
     return elections.isActive(this) || !replica.isOpen;
@@ -142,9 +148,15 @@ export class GroupRun implements DriverOwner {
   }
 
   onDriverClosed(): void {
-    this.#state = 'closed';
+    this.#leaveQueue('closed');
     this.#context.links.beats.detach(this.#listener.number);
-    this.#context.elections.release(this);
     this.#listener.onClosing(this);
+  }
+
+  #leaveQueue(state: 'quiet' | 'closed'): void {
+    this.#state = state;
+    this.#headStart?.cancel();
+    this.#headStart = undefined;
+    this.#context.elections.release(this);
   }
 }

@@ -25,8 +25,6 @@ import type { HostTask } from './upkeep.js';
 
 export type StartGroup<Group> = (options: GroupOptions, name: string) => Promise<Group>;
 
-/** How many groups may campaign at once, and how many may start, catch up or change (rule G11, rationing). */
-const SLOTS = 128;
 const MAX_NAMED_GROUPS = 20;
 
 /** What the catalogue or the shared log reports for the whole host, or what is no fault in a host (rule G12, bounds). */
@@ -102,7 +100,8 @@ export class HostShell<Group> implements LinkListener {
   private constructor(settings: HostSettings, log: SharedLog, catalogue: Catalogue, start: StartGroup<Group>) {
     const { clock, rng, rpc, timeoutMs } = settings.catalogue;
     const { id, membership, timings } = settings.catalogue.settings;
-    const turnMs = timings.electionTimeoutMaxMs;
+    const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs } = timings;
+    const turnMs = 2 * electionTimeoutMaxMs;
     this.id = id;
     this.settings = settings;
     this.clock = clock;
@@ -118,27 +117,36 @@ export class HostShell<Group> implements LinkListener {
     this.#links = links;
     this.#strangers = new StrangerWatch(catalogue, links.beats, clock);
     this.#elections = new RationedQueue(clock, {
-      ...{ slots: SLOTS, turnMs },
+      ...{ pace: links.pace, turnMs },
       begin: (run) => run.beginTurn(),
       expired: (run) => run.endTurn(),
     });
     this.#work = new RationedQueue(clock, {
-      ...{ slots: SLOTS, turnMs },
+      ...{ pace: links.pace, turnMs },
       begin: (task) => task.begin(),
       isAdvancing: (task) => task.isAdvancing,
     });
-    this.#notices = new RationedQueue(clock, { slots: 1, turnMs, begin: (run) => this.#notify(run) });
+    this.#notices = new RationedQueue(clock, { pace: { slots: 1 }, turnMs, begin: (run) => this.#notify(run) });
     // The catalogue watches the event loop and warms up the election's code for all.
     const { watchDelay: _watchDelay, ...groupClock } = clock;
-    const forGroups = { ...settings.forGroups, cluster: { name: membership.name }, id, rng };
+    // Hundreds of groups that repeat their requests several times in a heartbeat interval would delay the answers.
+    const requestIntervalMs = Math.max(timings.requestIntervalMs, heartbeatIntervalMs);
+    const forGroups = {
+      ...settings.forGroups,
+      timings: { ...timings, requestIntervalMs },
+      cluster: { name: membership.name },
+      id,
+      rng,
+    };
     this.groups = new LocalGroups({
       ...{ id, clock, rng, log, catalogue, links, start, elections: this.#elections, work: this.#work },
       limits: new HostLimits(clock),
       usedMachines: new WeakSet(),
       options: { ...forGroups, clock: clock.watchDelay === undefined ? clock : groupClock },
       balance: settings.balance,
-      waitMs: turnMs,
-      awaitedForMs: turnMs,
+      waitMs: electionTimeoutMaxMs,
+      awaitedForMs: electionTimeoutMaxMs,
+      headStartMs: electionTimeoutMinMs,
       isReachable: (host) => this.isReachable(host),
       report: (name, error) => this.#reportForGroup(name, error),
     });
@@ -172,7 +180,7 @@ export class HostShell<Group> implements LinkListener {
     let [leading, resting] = [0, 0];
     for (const { name, problem, failure, replica } of this.groups.copies.values()) {
       if (replica?.fencingToken !== undefined) leading += 1;
-      if (replica?.elector.isCovering || replica?.elector.heartbeats?.sleep !== undefined) resting += 1;
+      if (replica?.group.isResting === true) resting += 1;
       if (problem === undefined) continue;
       problems[problem] += 1;
       const code = failure instanceof GraftError ? failure.code : 'HANDLER_FAILED';
@@ -201,9 +209,12 @@ export class HostShell<Group> implements LinkListener {
 
   onFrame(lane: LaneName, from: NodeId, group: GroupNumber, payload: Uint8Array): void {
     const copy = this.groups.copies.get(group);
-    if (copy?.run !== undefined) copy.run.driver.receive(lane, from, payload);
-    else if (payload.length === 0 && copy?.failure === undefined && copy?.isRemoved === false)
-      copy.queueStart(RANK.awaited);
+    if (copy?.run?.driver.receive(lane, from, payload) === true) return;
+    // Starting the groups that other hosts are asking for keeps their turns from passing in vain.
+    if (copy?.failure === undefined && copy?.isRemoved === false) {
+      copy.queueStart(payload.length === 0 ? RANK.awaited : RANK.first);
+    }
+    if (lane === 'beats') this.#links.keepEarly(from, group, payload);
   }
 
   onCovers({ kind, groups }: Parameters<LinkListener['onCovers']>[0]): void {
@@ -226,6 +237,10 @@ export class HostShell<Group> implements LinkListener {
   onTick(): void {
     if (this.#closing !== undefined) return;
     const { list, hosts, machine, isCurrent } = this.catalogue;
+    const queues = [this.#elections, this.#work];
+    const isWanted = queues.some(({ waiting }) => waiting > 0);
+    this.#links.pace.adjust(isWanted, this.clock.nowMs());
+    for (const queue of queues) queue.resume();
     this.members.advance();
     this.backups.cancelAbandoned();
     this.#strangers.check();
@@ -272,7 +287,7 @@ export class HostShell<Group> implements LinkListener {
     groups.freeze();
     if (catalogue.shell.isOpen) {
       const { drainTimeoutMs, timeoutMs } = settings.catalogue;
-      const permits = new Permits(SLOTS);
+      const permits = new Permits(this.#links.pace.slots);
       const handOvers = [...groups.copies.values()].map((copy) => this.#handOver(copy, permits));
       await within(clock, drainTimeoutMs + timeoutMs, Promise.all(handOvers));
     }

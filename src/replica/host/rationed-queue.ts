@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../runtime/clock.js';
+import { MAX_SLOTS } from './pace.js';
 
 /** The order in which waiting tasks get their turn. Within a rank, the first to ask is first. */
 export const RANK = Object.freeze({ awaited: 0, first: 1, normal: 2, last: 3 } as const);
@@ -6,7 +7,7 @@ export type Rank = (typeof RANK)[keyof typeof RANK];
 
 export interface Ration<Task> {
   /** How many tasks may be active at once. */
-  readonly slots: number;
+  readonly pace: { readonly slots: number };
   /** How long a task may keep its slot while others wait. */
   readonly turnMs: number;
   /** Starts a task, which is active until it is released. Must not throw. */
@@ -20,6 +21,8 @@ export interface Ration<Task> {
 /** How long tasks are started before the event loop gets a turn, and with it the beats. */
 const SLICE_MS = 5;
 const CHECKS_PER_TURN = 4;
+/** Extra slots for groups with a waiting caller, so that a few of them need not wait at all. */
+const AWAITED_SLOTS = 4;
 
 /** Lets a limited number of a host's groups do something expensive at once (docs/internals/groups.md, rule G11). */
 export class RationedQueue<Task> {
@@ -69,10 +72,20 @@ export class RationedQueue<Task> {
     for (const tasks of this.#waiting) tasks.clear();
   }
 
+  /** Begins the tasks for which there is room. Call it when the number of slots has grown. */
+  resume(): void {
+    this.#schedule();
+  }
+
+  get #hasSlot(): boolean {
+    const reserve = this.#waiting[RANK.awaited].size > 0 ? AWAITED_SLOTS : 0;
+    return this.#active.size < Math.min(MAX_SLOTS, this.#ration.pace.slots + reserve);
+  }
+
   #schedule(): void {
-    const { slots, turnMs } = this.#ration;
+    const { turnMs } = this.#ration;
     if (this.#isClosed || this.waiting === 0) return;
-    if (this.#active.size < slots) this.#slice ??= this.#clock.afterPendingInput(() => this.#beginTasks());
+    if (this.#hasSlot) this.#slice ??= this.#clock.afterPendingInput(() => this.#beginTasks());
     else this.#check ??= this.#clock.setTimer(turnMs / CHECKS_PER_TURN, () => this.#expireTasks());
   }
 
@@ -81,7 +94,7 @@ export class RationedQueue<Task> {
     for (let nowMs = endsAtMs - SLICE_MS; nowMs < endsAtMs; nowMs = this.#clock.nowMs()) {
       const tasks = this.#waiting.find(({ size }) => size > 0);
       const next = tasks?.values().next();
-      if (next === undefined || next.done === true || this.#active.size >= this.#ration.slots) break;
+      if (next === undefined || next.done === true || !this.#hasSlot) break;
       tasks?.delete(next.value);
       this.#active.set(next.value, nowMs);
       this.#ration.begin(next.value);
