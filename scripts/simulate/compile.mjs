@@ -17,6 +17,7 @@ const PARTS = [
   'test/verification/simulation/command',
   'test/verification/simulation/bugs',
   'test/verification/simulation/replicas',
+  'test/verification/simulation/hosts',
   'test/verification/simulation/pools',
   'test/verification/simulation/cores',
   'test/verification/simulation/balance',

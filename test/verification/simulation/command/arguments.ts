@@ -37,6 +37,7 @@ const FLAGS = {
   ci: { type: 'boolean' },
   pools: { type: 'boolean' },
   replicas: { type: 'boolean' },
+  hosts: { type: 'boolean' },
   jetstream: { type: 'boolean' },
   'election-core': { type: 'boolean' },
   'pool-core': { type: 'boolean' },
@@ -44,7 +45,7 @@ const FLAGS = {
   help: { type: 'boolean' },
 } as const;
 
-const SCENARIO_FLAGS = ['pools', 'replicas', 'jetstream', 'election-core', 'pool-core', 'balance'] as const;
+const SCENARIO_FLAGS = ['pools', 'replicas', 'hosts', 'jetstream', 'election-core', 'pool-core', 'balance'] as const;
 
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {

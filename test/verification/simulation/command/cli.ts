@@ -16,6 +16,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 
 --pools          simulates pools on voters instead of nodes
 --replicas       simulates the replicas of a map
+--hosts          simulates hosts with many groups
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members
@@ -60,7 +61,7 @@ async function dispatch(command: Command, deps: CommandDeps): Promise<number> {
     case 'sweep':
       return await runMany([{ from: command.from, count: command.seeds }], command, deps);
     case 'ci': {
-      const code = await runMany(ciSeeds(commitId()), command, deps);
+      const code = await runMany(SCENARIOS[command.worlds].ciSeeds ?? ciSeeds(commitId()), command, deps);
       return code === EXIT.passed ? await compareRuns(command.worlds, deps) : code;
     }
     case 'bugs':

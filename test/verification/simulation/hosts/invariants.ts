@@ -1,0 +1,24 @@
+/** Everything that has to hold in a world of hosts. docs/internals/verification.md says what each means. */
+export const HOST_INVARIANTS = {
+  'leases never overlap': { kind: 'safety', source: 'rules G3 and G5 to G7' },
+  'a promised lease is kept': { kind: 'safety', source: 'rule G7' },
+  'a lapsed lease never returns': { kind: 'safety', source: 'rule G7' },
+  'tokens rise': { kind: 'safety', source: 'rule G3' },
+  linearizable: { kind: 'safety', source: 'rules G1 and G9' },
+  'no group is lost': { kind: 'safety', source: 'rules G2 and G10' },
+  'no group is revived': { kind: 'safety', source: 'rules G2 and G10' },
+  'a seat is taken once': { kind: 'safety', source: 'rule G3' },
+  'no impossible error': { kind: 'safety', source: 'rule 14' },
+  'all rest after healing': { kind: 'liveness', source: 'rules G8, G11, G13, G17 and G18' },
+  'close leaves no timer': { kind: 'liveness', source: 'rule G1' },
+} as const;
+
+export type HostInvariant = keyof typeof HOST_INVARIANTS;
+
+/** The world, as its observers and clients report to it. No method throws, since they are called from within hosts. */
+export interface HostReports {
+  readonly nowMs: number;
+  violate(invariant: HostInvariant, text: string): void;
+  /** Records something for the trace and for coverage. */
+  note(text: string): void;
+}

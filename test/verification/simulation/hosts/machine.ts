@@ -1,0 +1,183 @@
+import { causeText, GraftError } from '../../../../src/base/errors.js';
+import type { GroupNumber } from '../../../../src/base/names.js';
+import type { HostedReplica } from '../../../../src/replica/hosting.js';
+import { ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
+import { timePassed } from '../../../../src/runtime/timeouts.js';
+import type { HostStorage } from '../../../../src/storage/shared/host-storage.js';
+import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
+import type { Note } from '../../../../src/testing/engine/coverage.js';
+import {
+  DiskMachine,
+  type MachineDeps,
+  ServiceClock,
+  type SimulatedProcess,
+} from '../../../../src/testing/engine/machine.js';
+import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
+import { SimulatedHostStorage } from '../../../../src/testing/index.js';
+import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
+import { derivedRng } from '../../../../src/testing/random.js';
+import type { HostReports } from './invariants.js';
+import type { HostFault, HostPlan } from './plan.js';
+
+export type HostEvent =
+  | EngineEvent<HostFault>
+  | Note
+  | { readonly kind: 'sent' | 'delivered' | 'lost'; readonly frame: FrameFacts };
+
+/** One run of a group's replica on a host: what `open` returns in these worlds. */
+export interface Handle {
+  readonly name: string;
+  /** Tells namesakes apart. */
+  readonly number: GroupNumber;
+  readonly map: ReplicatedMap<string>;
+  /** For the observers that run after every event, for which `status()` would be too slow. */
+  readonly replica: HostedReplica;
+  readonly machine: HostMachine;
+  readonly process: HostProcess;
+}
+
+export interface HostProgram {
+  readonly host: ReplicaHost<Handle>;
+  close(): Promise<void>;
+}
+
+export type HostProcess = SimulatedProcess<HostProgram>;
+
+export interface MachineListener extends HostReports {
+  onReplica(handle: Handle): void;
+  /** A host has closed although nobody has called `close()`. */
+  onClosedItself(machine: HostMachine): void;
+}
+
+export const HOSTS_CLUSTER_NAME = 'world';
+const SEGMENT_BYTES = 16_384;
+/** The timeout of calls, in election timeouts. */
+export const CALL_TIMEOUT = 4;
+
+/** A machine that runs a `ReplicaHost`. */
+export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
+  readonly rate: number;
+  /** False for a spare or a removed host, which nothing starts and nobody waits for. */
+  isInService: boolean;
+  readonly #world: MachineListener;
+  readonly #storage: SimulatedHostStorage;
+  #passage: Passage | undefined;
+  /** The groups that have had a copy with the storage id of the current disk, and no longer have it. */
+  readonly #vacated = new Set<GroupNumber>();
+
+  constructor(spec: HostPlan['machines'][number], world: MachineListener, deps: MachineDeps<HostPlan, HostEvent>) {
+    super(spec, deps);
+    const passageNow = (): Passage | undefined => this.#passage;
+    this.rate = spec.rate;
+    this.isInService = deps.plan.founders.includes(spec.id);
+    this.#world = world;
+    this.#storage = new SimulatedHostStorage({
+      owner: { cluster: HOSTS_CLUSTER_NAME, id: spec.id },
+      rng: derivedRng(deps.plan.seed, `disk ${spec.id}`),
+      segmentBytes: SEGMENT_BYTES,
+      cleaning: { afterBytes: 4 * SEGMENT_BYTES, snapshotBytes: 1_024, pieceBytes: 1_024 },
+      get passage() {
+        return passageNow();
+      },
+    });
+    this.drive = this.#storage.disk;
+  }
+
+  get host(): ReplicaHost<Handle> | undefined {
+    return this.program?.host;
+  }
+
+  override get isReady(): boolean {
+    return super.isReady || !this.isInService;
+  }
+
+  override start(): void {
+    if (this.isInService) super.start();
+  }
+
+  override abandon(): void {
+    super.abandon();
+    this.#storage.kill();
+  }
+
+  /** Kills the process, and replaces the disk with an empty one. */
+  loseDisk(): void {
+    this.crash('kill');
+    this.drive.replace();
+    this.#vacated.clear();
+  }
+
+  /** Switches the machine off for good. */
+  retire(): void {
+    this.isInService = false;
+    this.crash('kill');
+  }
+
+  protected async run(process: HostProcess): Promise<void> {
+    const { founders, timings, reads, balance, snapshotAfterBytes } = this.deps.plan;
+    const isFounder = founders.includes(this.id);
+    const numbers = new WeakMap<object, GroupNumber>();
+    const clock = new ServiceClock(process.clock);
+    this.#passage = this.passageOf(process);
+    const host = await ReplicaHost.start({
+      ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, timings, reads, balance, snapshotAfterBytes },
+      cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
+      join: !isFounder,
+      storage: this.#watchedStorage(numbers),
+      timeoutMs: CALL_TIMEOUT * timings.electionTimeoutMinMs,
+      drainTimeoutMs: timings.electionTimeoutMinMs,
+      handler: { asyncError: (error) => this.reportError(process, error) },
+      start: async (options, name) => {
+        const map = await ReplicatedMap.start<string>(options);
+        const { replica } = options.rpc.hosting;
+        const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
+        this.#world.onReplica(handle);
+        return handle;
+      },
+    });
+    if (!process.isAlive()) return;
+    let isCloseCalled = false;
+    host.election.on('stateChange', ({ to }) => {
+      if (to === 'CLOSED' && !isCloseCalled && process.isAlive()) this.#world.onClosedItself(this);
+    });
+    const close = async (): Promise<void> => {
+      isCloseCalled = true;
+      await host.close();
+      await timePassed(process.clock, 1);
+      if (clock.pending > 0) this.#world.violate('close leaves no timer', `${this.id} has left ${clock.pending}`);
+    };
+    process.program = { host, close };
+  }
+
+  /** Notes the group of each view in `numbers`, and watches the copies that come and go. */
+  #watchedStorage(numbers: WeakMap<object, GroupNumber>): HostStorage {
+    const open: HostStorage['open'] = async (ports) => {
+      const needsSnapshot = (group: GroupNumber): void => {
+        this.#world.note('cleaning asks for a snapshot');
+        ports.needsSnapshot(group);
+      };
+      const log = await this.#storage.open({ ...ports, needsSnapshot }).catch((cause: unknown) => {
+        // As `DirectoryHostStorage` does, so that the process is restarted.
+        throw cause instanceof GraftError ? cause : new GraftError('LOG_READ_FAILED', causeText(cause), { cause });
+      });
+      const [storageOf, create, remove] = [log.storageOf.bind(log), log.create.bind(log), log.remove.bind(log)];
+      log.storageOf = (group) => {
+        const storage = storageOf(group);
+        numbers.set(storage, group);
+        return storage;
+      };
+      log.create = (copies) => {
+        const again = copies.find(({ group, storageId }) => storageId === log.storageId && this.#vacated.has(group));
+        if (again) this.#world.violate('a seat is taken once', `${this.id} begins group ${again.group} again`);
+        return create(copies);
+      };
+      log.remove = async (group) => {
+        await remove(group);
+        this.#vacated.add(group);
+        this.#world.note('a copy is deleted');
+      };
+      return log;
+    };
+    return { open };
+  }
+}

@@ -1,0 +1,207 @@
+import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
+import type { Observers } from '../../../../src/testing/engine/monitor.js';
+import { Playback } from '../../../../src/testing/engine/runner.js';
+import { Simulation } from '../../../../src/testing/engine/simulation.js';
+import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
+import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
+import { NO_IMPOSSIBLE_ERROR } from '../../../../src/testing/replicas/world.js';
+import { type Bundle, decodeBundle } from '../../../../src/wire/host/codec.js';
+import { HostClients } from './clients.js';
+import { HOST_INVARIANTS, type HostInvariant } from './invariants.js';
+import { LeaseWatch } from './lease-watch.js';
+import {
+  CALL_TIMEOUT,
+  type Handle,
+  HOSTS_CLUSTER_NAME,
+  type HostEvent,
+  HostMachine,
+  type MachineListener,
+} from './machine.js';
+import { describeHostFault, EVERYWHERE, type GroupCall, type HostFault, type HostPlan } from './plan.js';
+import { findUnrest } from './rest.js';
+
+export interface HostView {
+  readonly nowMs: number;
+}
+
+/** How long the hosts have to come to rest after the healing, in election timeouts. */
+const MAX_RECOVERY = 60;
+
+/** Real hosts with a few groups, under the faults and calls of a plan. */
+export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostView> implements MachineListener {
+  readonly #machines: readonly HostMachine[];
+  readonly #leases = new LeaseWatch(this, this.plan);
+  readonly #clients = new HostClients(this, this.plan);
+  /** The hosts whose removal was asked for. */
+  readonly #leaving = new Set<HostMachine>();
+  /** The founders that have been seen to count in the catalogue. Until all have, a lost disk may be a lost cluster. */
+  readonly #founded = new Set<string>();
+
+  constructor(plan: HostPlan, { invariants = [], hearers = [] }: Observers<HostEvent, HostView> = {}) {
+    super(plan, { invariants: [NO_IMPOSSIBLE_ERROR, ...invariants], hearers });
+    this.#machines = plan.machines.map((spec) => new HostMachine(spec, this, this.deps));
+    for (const machine of this.#machines) this.addMachine(machine);
+  }
+
+  /**
+   * Injects the faults, heals the world, waits until it rests, reads every copy, and closes the hosts.
+   * @throws InvariantViolation
+   */
+  async play(untilStep: number): Promise<void> {
+    const playback = new Playback<HostFault>(this, untilStep);
+    await playback.injectFaults();
+    await this.#awaitRest(playback);
+    await this.settled(Promise.all(this.#serving.map(({ host }) => this.#clients.readAll(host))));
+    this.#clients.verify();
+    await this.settled(Promise.all(this.#serving.map((machine) => machine.close())));
+    await this.endClosed();
+  }
+
+  override until(condition: () => boolean, limitMs?: number): Promise<number> {
+    const checked = (): boolean => {
+      this.#leases.check();
+      return condition();
+    };
+    return super.until(Object.assign(checked, { toString: () => String(condition) }), limitMs);
+  }
+
+  override heal(): void {
+    this.#clients.isStopped = true;
+    super.heal();
+  }
+
+  get #serving(): readonly HostMachine[] {
+    return this.#machines.filter(({ isInService }) => isInService);
+  }
+
+  /** No request is made here: the hosts must recover by themselves, and then send only beats and what the catalogue needs. */
+  async #awaitRest(playback: Playback<HostFault>): Promise<void> {
+    const { electionTimeoutMinMs: minMs } = this.plan.timings;
+    const names = [...new Set(this.plan.schedule.flatMap((item) => ('name' in item ? [item.name] : [])))];
+    const expected = { names, everywhere: EVERYWHERE, balance: this.plan.balance };
+    const findProblem = (): string | undefined => {
+      const hosts = this.#serving.map(({ host }) => host);
+      if (this.#clients.isBusy) return 'a call has not ended';
+      return hosts.includes(undefined) ? 'a host has not started' : findUnrest(hosts, expected);
+    };
+    let problem: string | undefined;
+    while (this.nowMs < this.quietSinceMs + (CALL_TIMEOUT + MAX_RECOVERY) * minMs) {
+      await playback.wait(minMs / 2);
+      problem = findProblem() ?? (await this.#findTraffic(playback, 1.5 * minMs)) ?? findProblem();
+      if (problem === undefined) return;
+    }
+    this.violate('all rest after healing', problem);
+    this.end();
+  }
+
+  async #findTraffic(playback: Playback<HostFault>, forMs: number): Promise<string | undefined> {
+    let traffic: string | undefined;
+    const untap = this.network.tap((frame) => {
+      const group = frame.kind === 'sent' ? bundleIn(frame)?.bundle.frames[0]?.group : undefined;
+      if (group !== undefined) traffic = `${frame.from} sends ${frame.to} a message of group ${group}`;
+    });
+    await playback.wait(forMs, () => traffic !== undefined);
+    untap();
+    return traffic;
+  }
+
+  // ---------------------------------------------------------------- MachineListener
+
+  violate(name: HostInvariant, text: string): void {
+    this.fail({ name, ...HOST_INVARIANTS[name] }, text);
+  }
+
+  note(text: string): void {
+    this.emit({ kind: 'note', text });
+  }
+
+  onReplica(handle: Handle): void {
+    if (handle.process.isAlive()) this.#leases.watch(handle);
+  }
+
+  onClosedItself(machine: HostMachine): void {
+    if (this.#leaving.has(machine)) machine.retire();
+    else this.violate('no impossible error', `${machine.id} has closed by itself`);
+  }
+
+  // ---------------------------------------------------------------- Simulation
+
+  protected get view(): HostView {
+    return this;
+  }
+
+  /** `LEADER` leads the first group, or else the catalogue. */
+  protected resolveRole(): string {
+    const leadsCatalogue = ({ host }: HostMachine): boolean => host?.election.isLeader() === true;
+    return (this.#leases.leaderOf(EVERYWHERE[0])?.machine ?? this.#machines.find(leadsCatalogue))?.id ?? 'a';
+  }
+
+  protected describeFault(fault: HostFault, nameOf: (whom: string) => string): string {
+    return describeHostFault(fault, nameOf);
+  }
+
+  protected frameEvent(kind: 'sent' | 'delivered' | 'lost', _from: string, frame: FrameFacts): HostEvent {
+    return { kind, frame };
+  }
+
+  protected inject(fault: HostFault): EndOfFault {
+    for (const { id, host } of this.#founded.size < this.plan.founders.length ? this.#machines : []) {
+      if (this.plan.founders.includes(id) && host?.election.status().replica?.counts) this.#founded.add(id);
+    }
+    if (fault.kind === 'loseDisk') return this.#loseDisk(this.#machine(fault.whom));
+    if (fault.kind === 'addHost') this.#addHost(this.#machine(fault.whom));
+    else if (fault.kind === 'removeHost') this.#removeHost(this.#machine(fault.whom), this.#machine(fault.by));
+    else if ('name' in fault) this.#call(fault);
+    else {
+      const target = fault.kind === 'wallJump' ? this.#machine(fault.whom) : undefined;
+      const end = this.injectCommon(fault);
+      if (target !== undefined) this.#leases.onWallStep(target);
+      return end;
+    }
+    return undefined;
+  }
+
+  #machine(whom: string): HostMachine {
+    const { id } = this.find(whom);
+    return this.#machines.find((machine) => machine.id === id);
+  }
+
+  #call(call: GroupCall): void {
+    const machine = call.kind === 'transfer' ? this.#leases.leaderOf(call.name)?.machine : this.#machine(call.whom);
+    const process = machine?.process;
+    if (process === undefined) return;
+    const clients = this.#clients;
+    clients.run(process, call.kind, (host) => clients.perform(call, host, process)).catch((cause) => this.abort(cause));
+  }
+
+  #loseDisk(machine: HostMachine): EndOfFault {
+    if (this.#founded.size < this.plan.founders.length) return undefined;
+    machine.loseDisk();
+    this.note('a disk is lost');
+    return () => machine.start();
+  }
+
+  #addHost(machine: HostMachine): void {
+    machine.isInService = true;
+    machine.start();
+  }
+
+  /** The operator switches the host off as soon as the call has returned. */
+  #removeHost(machine: HostMachine, { process }: HostMachine): void {
+    if (process === undefined || !machine.isInService) return;
+    this.#leaving.add(machine);
+    const remove = async (host: NonNullable<HostMachine['host']>): Promise<void> => {
+      await host.members.remove(machine.id);
+      if (process.isAlive()) machine.retire();
+    };
+    this.#clients.run(process, 'removeHost', remove).catch((cause) => this.abort(cause));
+  }
+}
+
+/** Decodes a frame, unless it belongs to the catalogue. */
+export function bundleIn({ cluster, bytes }: FrameFacts): { readonly lane: string; readonly bundle: Bundle } | undefined {
+  if (cluster === HOSTS_CLUSTER_NAME) return undefined;
+  const { subject, payload } = publishedIn(bytes);
+  const lane = subject.split('.host.')[1];
+  return lane === undefined ? undefined : { lane, bundle: decodeBundle(payload) };
+}
