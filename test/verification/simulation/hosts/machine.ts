@@ -51,6 +51,8 @@ export interface MachineListener extends HostReports {
 
 export const HOSTS_CLUSTER_NAME = 'world';
 const SEGMENT_BYTES = 16_384;
+/** The default asks the system for its memory, which is slow. */
+const MAP_BYTES = 1_048_576;
 /** The timeout of calls, in election timeouts. */
 export const CALL_TIMEOUT = 4;
 
@@ -114,7 +116,7 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
   }
 
   protected async run(process: HostProcess): Promise<void> {
-    const { founders, timings, reads, balance, snapshotAfterBytes } = this.deps.plan;
+    const { founders, timings, reads, balance, snapshotAfterBytes, compareChecksums } = this.deps.plan;
     const isFounder = founders.includes(this.id);
     const numbers = new WeakMap<object, GroupNumber>();
     const clock = new ServiceClock(process.clock);
@@ -123,12 +125,13 @@ export class HostMachine extends DiskMachine<HostProgram, HostPlan, HostEvent> {
       ...{ id: this.id, rpc: process.driver, clock, rng: process.rng, timings, reads, balance, snapshotAfterBytes },
       cluster: isFounder ? { name: HOSTS_CLUSTER_NAME, voters: founders } : { name: HOSTS_CLUSTER_NAME },
       join: !isFounder,
+      compareChecksums,
       storage: this.#watchedStorage(numbers),
       timeoutMs: CALL_TIMEOUT * timings.electionTimeoutMinMs,
       drainTimeoutMs: timings.electionTimeoutMinMs,
       handler: { asyncError: (error) => this.reportError(process, error) },
       start: async (options, name) => {
-        const map = await ReplicatedMap.start<string>(options);
+        const map = await ReplicatedMap.start<string>({ ...options, maxBytes: MAP_BYTES });
         const { replica } = options.rpc.hosting;
         const handle = { name, number: numbers.get(options.storage), map, replica, machine: this, process };
         this.#world.onReplica(handle);

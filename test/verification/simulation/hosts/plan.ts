@@ -36,8 +36,10 @@ export interface HostPlan extends PlanOf<HostFault> {
     readonly electionTimeoutMinMs: number;
     readonly electionTimeoutMaxMs: number;
     readonly heartbeatIntervalMs: number;
+    readonly requestIntervalMs?: number;
   };
   readonly disk: DiskPlan;
+  readonly compareChecksums: boolean;
   readonly balance: boolean;
   readonly reads: 'lease' | 'quorum';
   readonly snapshotAfterBytes: number;
@@ -58,10 +60,10 @@ const IDS = ['a', 'b', 'c', 'd', 'e'];
 
 const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
 /** With few beats for each lease, an idle phase costs little. */
-const SPARSE_TIMINGS = { electionTimeoutMinMs: 1_000, electionTimeoutMaxMs: 1_600, heartbeatIntervalMs: 400 };
+const SPARSE_TIMINGS = { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 3_000, heartbeatIntervalMs: 800, requestIntervalMs: 600 };
 const MAX_CLOCK_DRIFT = 0.05;
-/** The length of the phase with faults, in election timeouts. */
-const FAULT_PHASE = 14;
+/** The number of faults and calls in a world, with its weight. Most worlds are short, so that many can be run. */
+const INCIDENTS = { 5: 40, 9: 50, 25: 10 };
 
 const COMMON_WEIGHTS = {
   ...{ cut: 8, isolate: 8, split: 3, freeze: 2, storm: 5, pause: 6, suspend: 5, wallJump: 3 },
@@ -74,11 +76,11 @@ const OWN_WEIGHTS = {
 
 export function drawHostPlan(seed: number): HostPlan {
   const random = new PlanRandom(seededRng(seed));
-  const count = Number(random.weighted({ 1: 8, 2: 12, 3: 68, 4: 8, 5: 4 }));
+  const count = Number(random.weighted({ 1: 8, 2: 16, 3: 70, 4: 4, 5: 2 }));
   const changesHosts = random.chance(0.35);
   const ids = IDS.slice(0, count + (changesHosts ? (count < 3 ? 2 : 1) : 0));
   const founders = ids.slice(0, count);
-  const timings = random.chance(0.1) ? DEFAULT_TIMINGS : SPARSE_TIMINGS;
+  const timings = random.chance(0.05) ? DEFAULT_TIMINGS : SPARSE_TIMINGS;
   const fragile = count >= 3 && random.chance(0.45) ? random.pick(founders) : undefined;
   const basis = { founders, timings, fragile, changesHosts };
   const schedule = new ScheduleDraw(random, ids, basis).draw();
@@ -88,6 +90,7 @@ export function drawHostPlan(seed: number): HostPlan {
     machines: ids.map((id) => ({ id, rate: drawRate(random, MAX_CLOCK_DRIFT) })),
     network: drawNetwork(random),
     disk: drawDisk(random),
+    compareChecksums: random.chance(0.1),
     balance: random.chance(0.7),
     reads: random.chance(0.85) ? 'lease' : 'quorum',
     snapshotAfterBytes: random.pick([2_000, 8_000, 1_000_000]),
@@ -115,7 +118,7 @@ class ScheduleDraw {
     this.#hosts = [...plan.founders];
     this.#spares = ids.slice(plan.founders.length);
     this.#machinesSleep = random.chance(0.5);
-    this.#names = [...EVERYWHERE.slice(0, random.pick([1, 1, 2])), ...PLACED.slice(0, random.pick([0, 1, 1, 2]))];
+    this.#names = [...EVERYWHERE.slice(0, random.pick([1, 1, 1, 2])), ...PLACED.slice(0, random.pick([0, 0, 1, 1, 1, 2]))];
     const whom = (): Whom => (random.chance(0.3) ? 'LEADER' : random.pick(this.#hosts));
     this.#common = new CommonFaultDraw(random, { minMs, maxMs, machinesSleep: this.#machinesSleep, ids, whom });
   }
@@ -126,12 +129,12 @@ class ScheduleDraw {
     const { electionTimeoutMinMs: minMs, electionTimeoutMaxMs: maxMs } = this.#plan.timings;
     const weights = biasWeights(random, { ...COMMON_WEIGHTS, ...OWN_WEIGHTS });
     const schedule = this.#names.map((name) => ({ ...this.#clients(name, 0), atMs: maxMs }));
-    const startMs = maxMs + random.upTo(3 * minMs);
-    for (let atMs = startMs; atMs < startMs + FAULT_PHASE * minMs; ) {
-      const fault = this.#fault(random.weighted(weights), random.upTo(3 * minMs));
+    const length = schedule.length + Number(random.weighted(INCIDENTS));
+    for (let atMs = maxMs + random.upTo(3 * minMs); schedule.length < length; ) {
+      const fault = this.#fault(random.weighted(weights), random.upTo(2.5 * minMs));
       if (fault === undefined) continue;
       schedule.push({ ...fault, atMs });
-      atMs += minMs * (random.chance(0.2) ? random.between(2, 5) : random.upTo(random.chance(0.5) ? 0.1 : 1));
+      atMs += minMs * (random.chance(0.15) ? random.between(1.5, 3.5) : random.upTo(random.chance(0.5) ? 0.1 : 1));
     }
     return schedule;
   }

@@ -87,7 +87,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     let problem: string | undefined;
     while (this.nowMs < this.quietSinceMs + (CALL_TIMEOUT + MAX_RECOVERY) * minMs) {
       await playback.wait(minMs / 2);
-      problem = findProblem() ?? (await this.#findTraffic(playback, 1.5 * minMs)) ?? findProblem();
+      problem = findProblem() ?? (await this.#findTraffic(playback, minMs)) ?? findProblem();
       if (problem === undefined) return;
     }
     this.violate('all rest after healing', problem);
