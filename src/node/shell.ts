@@ -343,6 +343,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   // ---------------------------------------------------------------- events
 
   #onStateChange({ from, to, term, reason }: StateChange): void {
+    // A host closes the election of a leader without a step-down.
+    if (from === 'LEADER' && to === 'CLOSED') this.#onStateChange({ from, to: 'FOLLOWER', term, reason });
     this.#announcedTerm = to === 'LEADER' ? term : undefined;
     // CLOSED is reported only after the log was released, since a listener may start a new node on the same log.
     if (to === 'CLOSED') return;

@@ -11,7 +11,7 @@ export interface Listing {
   readonly number: GroupNumber;
   /** Its place in the rotation of preferred leaders (rule G13, balance). */
   readonly turn: number;
-  /** The term in which its log begins. It is the time of that command, so fencing tokens rise if the name is reused. */
+  /** The term in which its log begins. It is above those of earlier groups, so fencing tokens rise if the name is reused. */
   readonly firstTerm: Term;
   /** Its first configuration (rule G3, new groups). Empty in a restored group, which begins on one host. */
   readonly seats: readonly ReplicaSeat[];
@@ -20,7 +20,7 @@ export interface Listing {
 }
 
 /** The number for a group that a host is restoring. The group exists only once it has been published. */
-export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn'> {
+export interface Reservation extends Pick<Listing, 'name' | 'number' | 'turn' | 'firstTerm'> {
   readonly by: NodeId;
 }
 
@@ -44,7 +44,7 @@ export type CatalogueCommand =
       readonly replace: boolean;
       readonly limit: number;
     }
-  | ({ readonly op: 'publish'; readonly number: GroupNumber; readonly replace: boolean } & Placed)
+  | ({ readonly op: 'publish'; readonly replace: boolean } & Placed & Pick<Listing, 'number' | 'firstTerm'>)
   | { readonly op: 'cancel'; readonly name: string; readonly number: GroupNumber }
   | { readonly op: 'retire'; readonly ids: readonly NodeId[] }
   | { readonly op: 'confirm'; readonly id: NodeId; readonly by: NodeId }
@@ -54,16 +54,19 @@ export type CatalogueCommand =
   | { readonly op: 'recover'; readonly id: NodeId; readonly lost: readonly GroupNumber[] };
 
 /** The group that the command has dealt with, if there is one. */
-export type CatalogueResult = Pick<Listing, 'number' | 'turn'> | undefined;
+export type CatalogueResult = Pick<Listing, 'number' | 'turn' | 'firstTerm'> | undefined;
 
 /** The first chunk of a snapshot. The others are lists of {@link Listing}. */
 interface CatalogueHead {
   readonly index: number;
+  readonly leastTerm: Term;
   readonly reservations: readonly Reservation[];
   readonly retirements: readonly Retirement[];
 }
 
 const LISTINGS_PER_CHUNK = 256;
+/** How many terms a group may use while the log's time stands still, as it does after a wall clock was set back. */
+const SPARE_TERMS = 1_000;
 /** How many names an error lists. */
 const MAX_NAMED = 5;
 
@@ -81,6 +84,8 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
   #turns = new Set<number>();
   /** No lower turn is free. */
   #freeTurn = 0;
+  /** The lowest first term for a new group, whatever the time is. */
+  #leastTerm: Term = 1;
 
   /** @param onChange called during each change, so it must put off its work. */
   constructor(onChange: () => void = () => undefined) {
@@ -96,6 +101,7 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
         return this.listings.get(command.name) ?? this.#create(command, entry);
       case 'remove':
         this.#drop(this.reservations, command.name);
+        this.#spareTermsOf(command.name);
         return this.#drop(this.listings, command.name);
       case 'move':
         return this.#move(command);
@@ -125,8 +131,8 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
   }
 
   snapshot(): readonly Uint8Array[] {
-    const { index } = this;
-    const head = { index, reservations: [...this.reservations.values()], retirements: [...this.retirements.values()] };
+    const [reservations, retirements] = [[...this.reservations.values()], [...this.retirements.values()]];
+    const head = { index: this.index, leastTerm: this.#leastTerm, reservations, retirements };
     const all = [...this.listings.values()];
     const parts: unknown[] = [head satisfies CatalogueHead];
     for (let at = 0; at < all.length; at += LISTINGS_PER_CHUNK) parts.push(all.slice(at, at + LISTINGS_PER_CHUNK));
@@ -144,6 +150,7 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     this.#turns = new Set([...listings, ...head.reservations].map(({ turn }) => turn));
     this.#freeTurn = 0;
     this.index = head.index;
+    this.#leastTerm = head.leastTerm;
     this.placementVersion += 1;
     this.#onChange();
   }
@@ -153,7 +160,7 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     this.#checkNotRetiring(voters);
     const staying = seats.filter(({ voter }) => !this.retirements.has(voter));
     if (staying.length === 0) this.#checkNotRetiring(seats.map(({ voter }) => voter));
-    const firstTerm = Math.max(1, entry.timeMs);
+    const firstTerm = Math.max(this.#leastTerm, entry.timeMs);
     const listing = { name, number: entry.index, turn: this.#takeTurn(), firstTerm, seats: staying, voters };
     this.listings.set(name, listing);
     return listing;
@@ -174,23 +181,27 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     if (!this.listings.has(name) && !this.reservations.has(name)) this.#checkLimit(name, limit);
     this.#checkNotRetiring([by]);
     this.#drop(this.reservations, name);
-    const reservation = { name, number: entry.index, turn: this.#takeTurn(), by };
+    this.#spareTermsOf(name);
+    const firstTerm = Math.max(this.#leastTerm, entry.timeMs);
+    const reservation = { name, number: entry.index, turn: this.#takeTurn(), firstTerm, by };
     this.reservations.set(name, reservation);
     return reservation;
   }
 
   /** Replaces the group of that name in one step, so a restore that fails loses nothing. */
-  #publish({ name, number, voters, replace }: Extract<CatalogueCommand, { op: 'publish' }>): Listing {
+  #publish({ name, number, firstTerm, voters, replace }: Extract<CatalogueCommand, { op: 'publish' }>): Listing {
     const reservation = this.reservations.get(name);
-    if (reservation?.number !== number) {
-      const text = `group ${describe(name)} was removed, or restored by somebody else, during this restore`;
+    // A group that was created since has a greater number, and may have greater fencing tokens.
+    const isOvertaken = replace && (this.listings.get(name)?.number ?? 0) > number;
+    if (reservation?.number !== number || isOvertaken) {
+      const text = `group ${describe(name)} was created, removed or restored by somebody else during this restore`;
       throw new GraftError('BUSY', `${text}: restore it again if that is still wanted`);
     }
     if (this.listings.has(name) && !replace) throw groupExists(name);
     this.#checkNotRetiring([reservation.by, ...(voters ?? [])]);
     this.#drop(this.listings, name);
     this.reservations.delete(name);
-    const listing = { name, number, turn: reservation.turn, firstTerm: 0, seats: [], voters };
+    const listing = { name, number, turn: reservation.turn, firstTerm, seats: [], voters };
     this.listings.set(name, listing);
     return listing;
   }
@@ -235,6 +246,12 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
   #checkNotRetiring(ids: readonly NodeId[] | undefined): void {
     const id = ids?.find((each) => this.retirements.has(each));
     if (id !== undefined) throw new GraftError('UNKNOWN_MEMBER', `host ${id} is being removed: use another one`);
+  }
+
+  /** Keeps later groups clear of the terms of this one, which is about to go. */
+  #spareTermsOf(name: string): void {
+    const listing = this.listings.get(name);
+    if (listing !== undefined) this.#leastTerm = Math.max(this.#leastTerm, listing.firstTerm + SPARE_TERMS);
   }
 
   /** The lowest free turn, so that the rotation stays even when groups come and go. */

@@ -1,6 +1,7 @@
 import type { SnapshotStream } from '../../base/backups.js';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { Clock } from '../../runtime/clock.js';
 import { timePassed, untilAborted } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import type { SnapshotOptions } from '../backups.js';
@@ -185,10 +186,11 @@ export class GroupBackups<Group> {
     this.#reserving.add(claim);
     try {
       const reserve = { op: 'reserve', name, by: id, replace, limit: settings.maxGroups } as const;
-      const { number, turn } = (await catalogue.propose(reserve, { signal })) ?? { number: 0, turn: 0 };
+      const { number = 0, turn = 0, firstTerm = 0 } = (await catalogue.propose(reserve, { signal })) ?? {};
       await groups.createUnpublished(number, { name, turn });
-      await restoreSnapshot({ file, storage: log.storageOf(number), id, name: election.membership.name, clock, rng });
-      await catalogue.propose({ op: 'publish', name, number, voters, replace }, { signal });
+      const target = { storage: log.storageOf(number), id, name: election.membership.name };
+      const { term } = await restoreSnapshot({ file, ...target, clock: notBefore(firstTerm, clock), rng });
+      await catalogue.propose({ op: 'publish', name, number, firstTerm: term, voters, replace }, { signal });
       return number;
     } finally {
       this.#reserving.delete(claim);
@@ -227,4 +229,14 @@ function failureOf(name: string, error: unknown): GroupFailure {
 
 function byName(one: { readonly name: string }, other: { readonly name: string }): number {
   return one.name < other.name ? -1 : 1;
+}
+
+/** A recovery takes its term from the wall clock, which may be behind the terms that the catalogue has given out. */
+function notBefore(wallMs: number, clock: Clock): Clock {
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => Math.max(wallMs, clock.wallMs()),
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+    afterPendingInput: (callback) => clock.afterPendingInput(callback),
+  };
 }

@@ -68,8 +68,8 @@ export class GroupFinder<Group> {
   }
 
   /**
-   * Waits until the catalogue is current. If it has no leader for long, a group that has one cannot have been removed, and is
-   * returned instead (rule G2, catalogue).
+   * Waits until the catalogue is current. If it has no leader for long, a group that has one is returned instead, so
+   * that groups stay usable without it (rule G2, catalogue).
    */
   async #readCatalogue(name: string, signal: AbortSignal | undefined): Promise<GroupCopy<Group> | undefined> {
     const { catalogue, groups, clock, settings } = this.#host;

@@ -68,7 +68,8 @@ export class ReplicaHost<Group> implements AsyncDisposable {
 
   /**
    * Returns this host's replica of a group, and creates the group if there is none of that name. It asks the catalogue's
-   * leader, so it never returns a group that was removed before the call. A replica that has failed is started again.
+   * leader, so it returns no group that was removed before the call, unless that leader is out of reach for two election
+   * timeouts. A replica that has failed is started again.
    *
    * The host owns the result: closing it only restarts the replica.
    * @throws GraftError `NOT_HERE`; `UNKNOWN_GROUP`; `TOO_MANY_GROUPS`; `UNKNOWN_MEMBER` for `voters`; as `Replica.propose`

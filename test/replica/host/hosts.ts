@@ -16,6 +16,8 @@ export class Hosts {
   /** By id: the running host, its clock and driver, and its disk, which outlasts it. */
   processes = new Map();
   disks = new Map();
+  /** By id: a function that is awaited before each step of a write, and may throw. */
+  beforeWrite = new Map();
   errors = [];
   #starts = 0;
 
@@ -46,7 +48,12 @@ export class Hosts {
   /** Starts or restarts a host. One that is no founder joins. */
   async start(id, options = {}) {
     const rng = seededRng(++this.#starts);
-    if (!this.disks.has(id)) this.disks.set(id, new SimulatedHostStorage({ owner: { cluster: 'shop', id }, rng }));
+    const passage = async (step, land) => {
+      await this.beforeWrite.get(id)?.(step);
+      land();
+    };
+    const owner = { cluster: 'shop', id };
+    if (!this.disks.has(id)) this.disks.set(id, new SimulatedHostStorage({ owner, rng, passage }));
     const clock = new NodeClock(this.clock);
     const rpc = new MockRpcDriver(this.network, { clock });
     const handler = { asyncError: (error) => void this.errors.push({ id, code: error.code, message: error.message }) };
