@@ -33,8 +33,8 @@ export class CoverRole {
   /** Whether log and membership need nothing from the election. */
   #mayRest = false;
   #standing: StandingAnswer | undefined;
-  /** Whether a heartbeat has arrived since the last cover ended. Its response has told the leader what changed. */
-  #hasResponded = false;
+  /** The priority that the leader was told in the last heartbeat response; undefined if none was sent since a cover ended. */
+  #toldPriority: number | undefined;
   /** The leadership and successor that the heartbeats name, and the round that followers must have seen for that. */
   #named: { readonly by: LeaderState; readonly heir: unknown; readonly round: number } | undefined;
   /** The covers that were last checked for refusal, and what they were checked against. */
@@ -74,9 +74,10 @@ export class CoverRole {
       this.#prioritySeats = state.seats;
       state.preference = this.port.priorityAmong(state.electorate.voters ?? []);
     }
-    if (input.kind === 'message' && input.message.kind === 'heartbeat') this.#hasResponded = true;
+    if (input.kind === 'message' && input.message.kind === 'heartbeat') this.#toldPriority = state.priority;
     if (this.#standing !== undefined && !this.stillHolds(this.#standing, input)) this.#endCover();
-    if (this.#standing === undefined && this.#hasResponded && this.#mayCover(input)) this.#beginCover();
+    if (this.#standing === undefined && this.#toldPriority === state.priority && this.#mayCover(input))
+      this.#beginCover();
     if (this.#standing !== undefined) deadlines.clear(DUE.election);
     this.refuseStaleCovers();
     if (leaderState === undefined) return;
@@ -104,7 +105,7 @@ export class CoverRole {
     const { voterState, termLeader, incarnation, priority, seats } = this.state;
     const { term } = voterState;
     const cover = termLeader && this.port.give(termLeader, term, incarnation);
-    this.#hasResponded = false;
+    this.#toldPriority = undefined;
     if (!cover) return;
     this.#standing = { cover, term, priority, seats };
     voterState.beginCover(cover);
@@ -115,7 +116,7 @@ export class CoverRole {
     const { voterState, deadlines, role, campaignDelay, settings } = this.state;
     this.#standing?.cover.end();
     this.#standing = undefined;
-    this.#hasResponded = false;
+    this.#toldPriority = undefined;
     voterState.endCover();
     if (role !== 'follower' || deadlines.at(DUE.election) !== Number.POSITIVE_INFINITY) return;
     const heardAtMs = voterState.freeAtMs - settings.timings.electionTimeoutMinMs;

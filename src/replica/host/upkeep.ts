@@ -86,13 +86,13 @@ export class Upkeep implements HostTask {
 
   /** Called after each input of the leader. */
   onStep(): void {
+    if (this.#isWorking) return;
     const { elector, replicator } = this.#replica.group;
     const list = replicator?.configuration.saved;
     const sleep = elector.heartbeats?.sleep;
     if (list === this.#list && sleep === this.#sleep) return;
     this.#list = list;
     this.#sleep = sleep;
-    if (this.#isWorking) return;
     if (sleep !== undefined) this.#context.work.release(this);
     this.#isBalanceDue = false;
     this.#setTimer(sleep !== undefined && this.#betterLeader !== undefined ? BALANCE_AFTER_MS : undefined);
@@ -105,7 +105,11 @@ export class Upkeep implements HostTask {
   }
 
   request(rank: Rank): void {
-    if (!this.#isStopped) this.#context.work.request(this, rank);
+    if (this.#isStopped) return;
+    const { work } = this.#context;
+    // The queue ignores a task that has a slot, and a leader that is awake may keep its slot for ever.
+    if (!this.#isWorking && work.isActive(this)) work.release(this);
+    work.request(this, rank);
   }
 
   begin(): void {
@@ -167,5 +171,7 @@ export class Upkeep implements HostTask {
     } finally {
       this.#isWorking = false;
     }
+    // The leader may have fallen asleep meanwhile, and then takes no further step.
+    if (!this.#isStopped) this.onStep();
   }
 }
