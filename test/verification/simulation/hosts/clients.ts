@@ -34,8 +34,8 @@ export class HostClients {
     this.#names = new NameWatch(world);
   }
 
-  get isBusy(): boolean {
-    return [...this.#pending].some(([process, count]) => count > 0 && process.isAlive());
+  isCalling(process: HostProcess): boolean {
+    return (this.#pending.get(process) ?? 0) > 0;
   }
 
   /** Makes a call in a process, once that is not paused. Rejects only with an error that the library must not throw. */
@@ -147,7 +147,12 @@ export class HostClients {
   /** A write is in the history from its call on, since the process may die before it returns. */
   async #write({ map, number }: Handle): Promise<void> {
     this.#values += 1;
-    const call = { kind: 'write', key: String(number), value: `v${this.#values}`, calledAt: this.#world.nowMs } as const;
+    const call = {
+      kind: 'write',
+      key: String(number),
+      value: `v${this.#values}`,
+      calledAt: this.#world.nowMs,
+    } as const;
     const at = this.#history.push({ ...call, returnedAt: undefined }) - 1;
     await map.set(call.key, call.value + PADDING);
     this.#history[at] = { ...call, returnedAt: this.#world.nowMs };

@@ -107,7 +107,10 @@ export class LeaseWatch {
     if (reason !== 'leaseExpired') return;
     if (leadership.wasAsleep) this.#world.note('a leader that has slept loses its lease');
     if (this.#world.nowMs >= untilMs - EPSILON_MS) return;
-    this.#world.violate('a promised lease is kept', `${describe(handle)} has promised term ${term} until ${untilMs} ms`);
+    this.#world.violate(
+      'a promised lease is kept',
+      `${describe(handle)} has promised term ${term} until ${untilMs} ms`,
+    );
   }
 
   /** Namesakes exclude each other only if their quorums must intersect. */

@@ -60,7 +60,12 @@ const IDS = ['a', 'b', 'c', 'd', 'e'];
 
 const DEFAULT_TIMINGS = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 1_000, heartbeatIntervalMs: 100 };
 /** With few beats for each lease, an idle phase costs little. */
-const SPARSE_TIMINGS = { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 3_000, heartbeatIntervalMs: 800, requestIntervalMs: 600 };
+const SPARSE_TIMINGS = {
+  electionTimeoutMinMs: 2_000,
+  electionTimeoutMaxMs: 3_000,
+  heartbeatIntervalMs: 800,
+  requestIntervalMs: 600,
+};
 const MAX_CLOCK_DRIFT = 0.05;
 /** The number of faults and calls in a world, with its weight. Most worlds are short, so that many can be run. */
 const INCIDENTS = { 5: 40, 9: 50, 25: 10 };
@@ -118,7 +123,10 @@ class ScheduleDraw {
     this.#hosts = [...plan.founders];
     this.#spares = ids.slice(plan.founders.length);
     this.#machinesSleep = random.chance(0.5);
-    this.#names = [...EVERYWHERE.slice(0, random.pick([1, 1, 1, 2])), ...PLACED.slice(0, random.pick([0, 0, 1, 1, 1, 2]))];
+    this.#names = [
+      ...EVERYWHERE.slice(0, random.pick([1, 1, 1, 2])),
+      ...PLACED.slice(0, random.pick([0, 0, 1, 1, 1, 2])),
+    ];
     const whom = (): Whom => (random.chance(0.3) ? 'LEADER' : random.pick(this.#hosts));
     this.#common = new CommonFaultDraw(random, { minMs, maxMs, machinesSleep: this.#machinesSleep, ids, whom });
   }

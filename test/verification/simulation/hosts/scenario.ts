@@ -30,7 +30,9 @@ const COVERAGE = [
 ] as const;
 
 function describeMessage(message: object): string {
-  return JSON.stringify(message, (_key, value) => (value?.type === 'Buffer' || value instanceof Uint8Array ? '…' : value));
+  return JSON.stringify(message, (_key, value) =>
+    value?.type === 'Buffer' || value instanceof Uint8Array ? '…' : value,
+  );
 }
 
 function describeFrame(frame: FrameFacts): string {
@@ -41,7 +43,9 @@ function describeFrame(frame: FrameFacts): string {
   const { beat, answer, frames } = found.bundle;
   if (frames.length === 0) return describeMessage({ beat, answer });
   const decode = found.lane === 'beats' ? decodeFrame : decodeReplicaMessage;
-  const texts = frames.map(({ group, payload }) => `#${group} ${payload.length ? describeMessage(decode(payload)) : 'awaited'}`);
+  const texts = frames.map(
+    ({ group, payload }) => `#${group} ${payload.length ? describeMessage(decode(payload)) : 'awaited'}`,
+  );
   return texts.join(' ');
 }
 

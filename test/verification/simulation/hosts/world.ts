@@ -15,6 +15,7 @@ import {
   HOSTS_CLUSTER_NAME,
   type HostEvent,
   HostMachine,
+  type HostProcess,
   type MachineListener,
 } from './machine.js';
 import { describeHostFault, EVERYWHERE, type GroupCall, type HostFault, type HostPlan } from './plan.js';
@@ -81,7 +82,7 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
     const expected = { names, everywhere: EVERYWHERE, balance: this.plan.balance };
     const findProblem = (): string | undefined => {
       const hosts = this.#serving.map(({ host }) => host);
-      if (this.#clients.isBusy) return 'a call has not ended';
+      if (this.#serving.some(({ process }) => this.isCalling(process))) return 'a call has not ended';
       return hosts.includes(undefined) ? 'a host has not started' : findUnrest(hosts, expected);
     };
     let problem: string | undefined;
@@ -113,6 +114,10 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
 
   note(text: string): void {
     this.emit({ kind: 'note', text });
+  }
+
+  isCalling(process: HostProcess): boolean {
+    return this.#clients.isCalling(process);
   }
 
   onReplica(handle: Handle): void {
@@ -199,7 +204,10 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
 }
 
 /** Decodes a frame, unless it belongs to the catalogue. */
-export function bundleIn({ cluster, bytes }: FrameFacts): { readonly lane: string; readonly bundle: Bundle } | undefined {
+export function bundleIn({
+  cluster,
+  bytes,
+}: FrameFacts): { readonly lane: string; readonly bundle: Bundle } | undefined {
   if (cluster === HOSTS_CLUSTER_NAME) return undefined;
   const { subject, payload } = publishedIn(bytes);
   const lane = subject.split('.host.')[1];
