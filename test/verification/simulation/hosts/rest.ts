@@ -1,4 +1,3 @@
-import { FIRST_PRIORITY } from '../../../../src/core/covers/group-covers.js';
 import type { ReplicaHost } from '../../../../src/replica/index.js';
 import { describe } from './lease-watch.js';
 import type { Handle } from './machine.js';
@@ -40,7 +39,7 @@ function findGroupUnrest(copies: readonly Handle[], hostIds: string, expected: R
   const leader = copies.find(({ map }) => map.replica.election.isLeader());
   if (leader === undefined) return `${copies.map(describe).join(', ')}: none leads`;
   if (expected.everywhere.includes(leader.name) && ids !== hostIds) return `${leader.name} is only on ${ids}`;
-  if (expected.balance && leader.replica.elector.priority !== FIRST_PRIORITY) {
+  if (expected.balance && copies.some(({ replica }) => replica.elector.priority > leader.replica.elector.priority)) {
     return `${describe(leader)} leads, which is not its preferred host`;
   }
   const { commitIndex } = leader.map.replica.election.status().replica;
