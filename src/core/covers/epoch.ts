@@ -65,9 +65,14 @@ export class CoverEpoch {
     return { beatIncarnation: leader, beatNumber: beat.number, epoch: name, acknowledged: this.#acknowledged, notices };
   }
 
+  /** Tests override it to remove the rule. */
+  protected get mayGive(): boolean {
+    return this.#isConfirmed;
+  }
+
   /** Half of an answer stays free for ends, which cannot wait. */
   give(group: GroupNumber, term: Term, incarnation: Incarnation): GivenCover | undefined {
-    if (!this.#isConfirmed || 2 * this.#notices.length >= this.options.maxNotices) return undefined;
+    if (!this.mayGive || 2 * this.#notices.length >= this.options.maxNotices) return undefined;
     const cover = new EpochCover(this, group, term);
     this.#covers.set(group, cover);
     this.#notices.push({ group, term, incarnation });

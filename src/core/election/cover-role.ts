@@ -141,7 +141,7 @@ export class CoverRole {
 
   /** Rule G8: sleeps in place of the heartbeat that is due, if every member is either covered or silent. */
   #tryToSleep(leaderState: LeaderState, at: Instant): void {
-    const { deadlines, electorate, settings } = this.state;
+    const { deadlines, electorate } = this.state;
     const covers: ReceivedCover[] = [];
     for (const peer of leaderState.peers) {
       const cover = this.port.received.find(({ voter }) => voter === peer.id);
@@ -152,11 +152,18 @@ export class CoverRole {
     const needed = quorumSize(electorate.size) - 1;
     const supports = needed === 0 ? [this.port.ownSupport] : covers.filter(({ voter }) => electorate.includes(voter));
     const sleep = new Sleep(covers, supports, Math.max(1, needed));
-    // Otherwise the lease could lapse and return with the next answer, without any input in between.
-    const { nowMs, wallMs } = sleep.quorumBeat;
-    if (at.nowMs >= nowMs + settings.leaseMs || at.wallMs >= wallMs + settings.leaseMs) return;
+    if (!this.isCurrent(sleep.quorumBeat, at)) return;
     leaderState.sleep = sleep;
     deadlines.clear(DUE.heartbeat);
+  }
+
+  /**
+   * Rule G8: a sleeping leader has no timer for its lease. Unless the beats of a quorum back that, it would run out, and
+   * the host might have nothing to report.
+   */
+  protected isCurrent({ nowMs, wallMs }: Instant, at: Instant): boolean {
+    const { leaseMs } = this.state.settings;
+    return at.nowMs < nowMs + leaseMs && at.wallMs < wallMs + leaseMs;
   }
 
   /**
