@@ -7,6 +7,7 @@ import { annotationsOf, enumNames, readSchema } from '../../scripts/wire-schema.
 import type { Message } from '../../src/base/messages.js';
 import { encodeFrame, encodeMessage } from '../../src/wire/election/codec.js';
 import * as graftCode from '../../src/wire/election/graft.pb.js';
+import * as hostCode from '../../src/wire/host/host.pb.js';
 import * as peerCode from '../../src/wire/peer/peer.pb.js';
 import * as poolCode from '../../src/wire/pool/pool.pb.js';
 import { WireReader, WireWriter } from '../../src/wire/protobuf.js';
@@ -19,6 +20,7 @@ const graft = await staticProtobufjs();
 /** Every file in proto/, the code that we generate from it, and protobufjs's. */
 const SOURCES = [
   { proto: 'graft.proto', namespace: 'graft', ours: graftCode, theirs: graft },
+  { proto: 'host.proto', namespace: 'graft.host', ours: hostCode, theirs: await staticProtobufjs('host') },
   { proto: 'peer.proto', namespace: 'graft.peer', ours: peerCode, theirs: await staticProtobufjs('peer') },
   { proto: 'pool.proto', namespace: 'graft.pool', ours: poolCode, theirs: await staticProtobufjs('pool') },
   { proto: 'replica.proto', namespace: 'graft.replica', ours: replicaCode, theirs: await staticProtobufjs('replica') },

@@ -12,7 +12,12 @@ const codec = join(await compiledSourceDir(), 'wire/election/codec.js');
 const scratch = mkdtempSync(join(tmpdir(), 'graft-generated-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-const GENERATED = ['wire/election/graft.pb.ts', 'wire/pool/pool.pb.ts', 'wire/replica/replica.pb.ts'];
+const GENERATED = [
+  'wire/election/graft.pb.ts',
+  'wire/host/host.pb.ts',
+  'wire/pool/pool.pb.ts',
+  'wire/replica/replica.pb.ts',
+];
 
 test.each(GENERATED)('%s is what `npm run generate` writes now', (file) => {
   execFileSync(process.execPath, [join(project, 'scripts/generate-wire.mjs'), scratch]);

@@ -1,6 +1,7 @@
 // Nothing that arrives can crash, hang or grow a node (rule 15, interop mode). This is a short run of `npm run fuzz`.
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { bundleTarget } from './bundle-target.js';
 import { codecTarget } from './codec-target.js';
 import { fuzz } from './fuzzer.js';
 import { logTarget } from './log-target.js';
@@ -11,6 +12,12 @@ const SURROUNDINGS = { fixtures: fileURLToPath(new URL('../../fixtures/go-graft'
 
 test('whatever the bytes, a decoder reads a message that it would read again, or says MALFORMED_MESSAGE', async () => {
   const { finding, outcomes } = await fuzz(codecTarget, SURROUNDINGS, { seed: 1, cases: 2_000 });
+  expect(finding).toBeUndefined();
+  expect(Object.keys(outcomes).sort()).toEqual(['MALFORMED_MESSAGE', 'taken']);
+});
+
+test('whatever the bytes, a host reads a bundle that it would read again, or says MALFORMED_MESSAGE', async () => {
+  const { finding, outcomes } = await fuzz(bundleTarget, SURROUNDINGS, { seed: 1, cases: 2_000 });
   expect(finding).toBeUndefined();
   expect(Object.keys(outcomes).sort()).toEqual(['MALFORMED_MESSAGE', 'taken']);
 });

@@ -1,3 +1,4 @@
+import { bundleTarget } from './bundle-target.js';
 import { CANARIES } from './canaries.js';
 import { codecTarget } from './codec-target.js';
 import { httpTarget } from './http-target.js';
@@ -15,6 +16,7 @@ export const TARGETS: readonly Target[] = [
   poolTarget,
   httpTarget,
   replicaTarget,
+  bundleTarget,
   kvTarget,
   subjectsTarget,
 ];
