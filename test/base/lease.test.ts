@@ -49,6 +49,22 @@ describe('SentRounds', () => {
       }
     }
   });
+
+  test.each([0, 1, 2, 3, 4, 5, 2 ** 40])(
+    'after skipping %i rounds, none of them has the time of an older one',
+    (count) => {
+      const rounds = new SentRounds(4);
+      for (let sent = 1; sent <= 6; sent++) rounds.add({ nowMs: sent, wallMs: sent * 10 });
+      rounds.skip(count);
+      const last = 7 + count;
+      expect(rounds.add({ nowMs: last, wallMs: last * 10 })).toBe(last);
+      for (const round of [1, 2, 3, 4, 5, 6, 7, last - 3, last - 2, last - 1, last]) {
+        const isKept = round > last - 4 && (round <= 6 || round === last);
+        const atMs = isKept ? round : Number.NEGATIVE_INFINITY;
+        expect([rounds.sentAtMs(round), rounds.sentAtWallMs(round)]).toEqual([atMs, atMs * 10]);
+      }
+    },
+  );
 });
 
 describe('Leadership', () => {
