@@ -10,6 +10,7 @@ const PARTS = [
   ...['src/core/pool', 'test/verification/pool-model', 'test/core/pool/mutants'],
   ...['src/core/replication', 'test/verification/replica-model', 'test/core/replication/mutants'],
   ...['src/core/raft', 'test/core/raft/mutants'],
+  ...['src/core/covers', 'test/verification/cover-model', 'test/core/covers'],
 ];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [
@@ -21,6 +22,7 @@ const OPENED = [
     'src/core/raft',
     'test/core/raft/mutants',
   ],
+  ...['src/core/covers', 'test/core/covers'],
 ];
 
 /**

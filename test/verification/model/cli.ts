@@ -2,6 +2,9 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Elector } from '../../../src/core/election/elector.js';
+import { COVER_BUGS, type CoverBug, findCoverBug } from '../cover-model/bugs.js';
+import type { CheckedCovers } from '../cover-model/check.js';
+import { COVER_CONFIGURATIONS, isCoverConfiguration } from '../cover-model/configurations.js';
 import { POOL_BUGS, type PoolBug, poolBugNamed } from '../pool-model/bugs.js';
 import type { CheckedPool } from '../pool-model/check.js';
 import {
@@ -58,22 +61,23 @@ const FLAGS = {
 export async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: FLAGS });
   if (values.list) return list();
-  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS]);
-  if (values.bug !== undefined) return findBugs([poolBugNamed(values.bug) ?? bugNamed(values.bug)], { told: true });
+  if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS]);
+  if (values.bug !== undefined) {
+    const bug = COVER_BUGS.find(({ name }) => name === values.bug) ?? poolBugNamed(values.bug) ?? bugNamed(values.bug);
+    return findBugs([bug], { told: true });
+  }
   if (values.replay !== undefined) return replayFile(values.replay);
-  const names =
-    values.config ??
-    (values.ci
-      ? [...CI_CONFIGURATIONS, ...POOL_CONFIGURATIONS, ...REPLICA_CONFIGURATIONS].map(({ name }) => name)
-      : []);
+  const small = [...CI_CONFIGURATIONS, ...POOL_CONFIGURATIONS, ...REPLICA_CONFIGURATIONS, ...COVER_CONFIGURATIONS];
+  const names = values.config ?? (values.ci ? small.map(({ name }) => name) : []);
   if (names.length === 0) {
     console.log(HELP);
     return 3;
   }
   const mostStates = values.states === undefined ? undefined : Number(values.states);
   const replicas = names.filter(isReplicaConfiguration);
+  const covers = names.filter(isCoverConfiguration);
   const nodes = names
-    .filter((name) => !isPoolConfiguration(name) && !isReplicaConfiguration(name))
+    .filter((name) => !isPoolConfiguration(name) && !isReplicaConfiguration(name) && !isCoverConfiguration(name))
     .map((name) => configurationNamed(name).name);
   const pools = names.filter(isPoolConfiguration).map((name) => poolConfigurationNamed(name).name);
   const atOnce = Number(values.jobs ?? Math.min(MOST_JOBS, availableParallelism()));
@@ -84,12 +88,14 @@ export async function main(args: readonly string[]): Promise<number> {
   const checkedPools = await exploreAll<CheckedPool>(poolWorker, jobsFor(pools), atOnce);
   const replicaWorker = new URL('../replica-model/worker.js', import.meta.url);
   const checkedReplicas = await exploreAll<CheckedReplicas>(replicaWorker, jobsFor(replicas), atOnce);
-  const all = [...checked, ...checkedPools, ...checkedReplicas];
+  const coverWorker = new URL('../cover-model/worker.js', import.meta.url);
+  const checkedCovers = await exploreAll<CheckedCovers>(coverWorker, jobsFor(covers), atOnce);
+  const all = [...checked, ...checkedPools, ...checkedReplicas, ...checkedCovers];
   console.log(`${table(COUNTED, all.map(countsOf))}\n`);
   if (checked.length > 0) console.log(`${table(REACHED, checked.map(reachedOf))}\n`);
   if (checkedPools.length > 0) console.log(`${reachedTable(checkedPools)}\n`);
   for (const { story } of [...checked, ...checkedPools]) if (story !== undefined) report(story);
-  for (const { story, configuration } of checkedReplicas) {
+  for (const { story, configuration } of [...checkedReplicas, ...checkedCovers]) {
     if (story !== undefined) console.log(`FAILED  ${configuration.name}\n${story.lines.join('\n')}\n`);
   }
   const states = sum(all.map((one) => one.states));
@@ -108,6 +114,7 @@ function list(): number {
     ...[...CI_CONFIGURATIONS, ...LARGE_CONFIGURATIONS],
     ...[...POOL_CONFIGURATIONS, ...LARGE_POOL_CONFIGURATIONS],
     ...[...REPLICA_CONFIGURATIONS, ...LARGE_REPLICA_CONFIGURATIONS],
+    ...COVER_CONFIGURATIONS,
   ].map(({ name, purpose }) => [name, purpose]);
   console.log(table(['configuration', 'what for'], rows));
   return 0;
@@ -163,19 +170,28 @@ function reachedOf({ configuration, reached, reachability }: Checked): string[] 
 const FOUND = ['mutant', 'rule', 'configuration', 'what it breaks', 'steps', 'states until found', 's'];
 
 /** @param told also prints the run that shows each. */
-function findBugs(bugs: readonly (Bug | PoolBug)[], { told = false } = {}): number {
+function findBugs(bugs: readonly (Bug | PoolBug | CoverBug)[], { told = false } = {}): number {
   const rows: string[][] = [];
   let code = 0;
   for (const bug of bugs) {
-    const { story, isFound, states, seconds } = 'makers' in bug ? findPoolBug(bug) : findBug(bug);
+    const { violation, steps = '', isFound, states, seconds } = search(bug, told);
     if (!isFound) code = 1;
-    if (told && story !== undefined) report(story);
-    const harm = isFound ? (story?.violation.split(':')[0] ?? '') : 'MISSED';
-    const steps = story === undefined ? '' : String(story.steps.length);
-    rows.push([bug.name, String(bug.rule), bug.configuration, harm, steps, grouped(states), seconds.toFixed(1)]);
+    const harm = isFound ? (violation?.split(':')[0] ?? '') : 'MISSED';
+    rows.push([bug.name, String(bug.rule), bug.configuration, harm, `${steps}`, grouped(states), seconds.toFixed(1)]);
   }
   console.log(table(FOUND, rows));
   return code;
+}
+
+function search(bug: Bug | PoolBug | CoverBug, told: boolean) {
+  if ('parts' in bug) {
+    const { lines, ...found } = findCoverBug(bug);
+    if (told) console.log(`${lines.join('\n')}\n`);
+    return { ...found, violation: lines.at(-1), steps: found.isFound ? lines.length - 1 : undefined };
+  }
+  const { story, ...found } = 'makers' in bug ? findPoolBug(bug) : findBug(bug);
+  if (told && story !== undefined) report(story);
+  return { ...found, violation: story?.violation, steps: story?.steps.length };
 }
 
 function findBug({ name, make, configuration: where }: Bug) {

@@ -56,9 +56,10 @@ export function visitGraph(root: object, isShared: IsShared, visit: (object: obj
  * All values of the graph in one line: two graphs of the same classes have the same line only if they hold the same
  * values. Names are left out, since the classes fix their order. The order in which a Set or a Map was filled makes no
  * difference to the core, so it makes none here.
+ * @param numbersReferences is needed where a second reference to an object could mean one of several.
  */
-export function writeGraph(root: object, isShared: IsShared): string {
-  const seen = new Set<object>();
+export function writeGraph(root: object, isShared: IsShared, { numbersReferences = false } = {}): string {
+  const seen = new Map<object, number>();
   let line = '';
   function write(value: unknown): void {
     if (typeof value === 'object' && value !== null) writeObject(value);
@@ -68,10 +69,10 @@ export function writeGraph(root: object, isShared: IsShared): string {
   function writeObject(object: object): void {
     if (isShared(object)) return;
     if (seen.has(object)) {
-      line += '^';
+      line += numbersReferences ? `^${seen.get(object)},` : '^';
       return;
     }
-    seen.add(object);
+    seen.set(object, seen.size);
     if (object instanceof Float64Array || isListOfNumbers(object)) line += `${object.join()};`;
     else if (object instanceof Set) line += `{${[...object].sort().join()}}`;
     else if (object instanceof Map) {
