@@ -116,3 +116,13 @@ describe('a stand-alone replica with the name of the hosts', () => {
     expect(await hosts.create(1)).toEqual(['g0']);
   });
 });
+
+test('a group that has lost its majority advises a restore, not the recovery of a healthy cluster', async () => {
+  const hosts = await Hosts.start();
+  const map = await hosts.settle(hosts.host('a').open('x', { voters: ['a', 'b'] }));
+  await hosts.settle(map.set('key', 1));
+  hosts.kill('b');
+  await hosts.until(() => hosts.errors.length > 0);
+  const message = expect.stringMatching(/lost for good, restore the group with replace: true \([\w/.#]+\)$/);
+  expect(hosts.errors).toEqual([{ id: 'a', code: 'NO_LEADER', message }]);
+});
