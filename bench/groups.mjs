@@ -5,6 +5,7 @@ import { buildGoProgram } from './go/build.mjs';
 import * as measure from './groups/cases.mjs';
 import { GroupCluster, NotSettled } from './groups/cluster.mjs';
 import { rowsOf } from './groups/rows.mjs';
+import { table } from './report.mjs';
 import { median } from './statistics.mjs';
 
 /** What `--case` selects. `down` is `idle` after the kill of one host. */
@@ -20,6 +21,7 @@ const FULL = {
   ...{ calmMs: 1_000, idleTurns: 5, idleMs: 1_000, failovers: 3, limitMs: 120_000, peerLimitMs: 30_000 },
 };
 const TINY = {
+  isTiny: true,
   ...{ groups: 12, spreads: [3], warmUpMs: 10, turns: 1, turnMs: 20, readTurns: 1, newGroups: 1 },
   ...{ calmMs: 10, idleTurns: 1, idleMs: 120, failovers: 1, limitMs: 120_000, peerLimitMs: 120_000 },
 };
@@ -33,12 +35,13 @@ export const groups = {
     const plan = { ...(tiny ? TINY : FULL), ...(options.groups && { groups: options.groups }) };
     const why = (tiny && 'too little is measured to compare') || (withoutPeers && '--without-peers');
     const go = why ? { why } : buildGoProgram('dragonboat');
+    const run = new GroupsRun(plan, cases, await systemsOf(options, plan, go.program), options.progress);
+    if (go.program === undefined) run.notes.push(`dragonboat is left out: ${go.why}`);
     try {
-      const run = new GroupsRun(plan, cases, await systemsOf(options, plan, go.program), options.progress);
-      if (go.program === undefined) run.notes.push(`dragonboat is left out: ${go.why}`);
-      if (tiny) await Promise.all([run.many(), run.spread()]);
-      else await run.many().then(() => run.spread());
+      await run.all();
       return { rows: rowsOf(run.results, plan), notes: run.notes };
+    } catch (cause) {
+      throw new Error(`the run broke off after these figures:\n${table(rowsOf(run.results, plan))}`, { cause });
     } finally {
       go.program?.remove();
     }
@@ -85,9 +88,16 @@ class GroupsRun {
     this.#progress = progress;
   }
 
+  /** A tiny run saves time and processes where that would bias a real one. */
+  async all() {
+    if (this.#plan.isTiny) return void (await Promise.all([this.#many(), this.#separate()]));
+    if (this.#wants(...GROUP_CASES.filter((name) => name !== 'spread'))) await this.#many();
+    if (this.#wants('spread')) await this.#spread();
+    await this.#separate();
+  }
+
   /** The cases with many groups. An idle host costs too little to disturb another system's turn. */
-  async many() {
-    if (!this.#wants(...GROUP_CASES.filter((name) => name !== 'spread'))) return;
+  async #many() {
     await this.#with(['host', 'small', 'single'], async ({ host, small, single }) => {
       const plan = this.#plan;
       await Promise.all([host.grow(1), small.grow(1), single.grow(1)]);
@@ -108,9 +118,11 @@ class GroupsRun {
         await this.#kill({ quiescent }, QUIESCE_MS);
       });
       await this.#underLoad({ host, single });
-      await this.#failover(single);
+      if (plan.isTiny && this.#wants('spread')) await this.#spreadOver({ host, single });
       if (this.#wants('down')) small.kill(small.members[0]);
-      await this.#kill({ host, small }, plan.calmMs);
+      const failover = this.#failover(single);
+      if (!plan.isTiny) await failover;
+      await Promise.all([failover, this.#kill({ host, small }, plan.calmMs)]);
     });
     await this.#withPeer(
       'plain',
@@ -124,8 +136,7 @@ class GroupsRun {
   }
 
   /** The load spread over all groups of a cluster. */
-  async spread() {
-    if (!this.#wants('spread')) return;
+  async #spread() {
     const plan = this.#plan;
     await this.#with(['host', 'single'], async ({ host, single }) => {
       await Promise.all([host.grow(plan.spreads[0]), single.grow(1)]);
@@ -134,8 +145,11 @@ class GroupsRun {
       await this.#withPeer('plain', (plain) => this.#spreadOver({ host, single, plain }), ['spread']);
       await this.#spreadOver({ host, single });
     });
-    // These cannot take turns: at rest they would slow the others, and a pause would cost them their leases.
-    await this.#withPeer('separate', (separate) => this.#spreadOver({ separate }), ['spread']);
+  }
+
+  /** These cannot take turns: at rest they would slow the others, and a pause would cost them their leases. */
+  #separate() {
+    return this.#withPeer('separate', (separate) => this.#spreadOver({ separate }), ['spread']);
   }
 
   async #spreadOver(clusters) {

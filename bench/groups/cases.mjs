@@ -102,7 +102,7 @@ export async function newGroup(cluster, turns, { turnMs }) {
 
 /** Gives the first process `plan.groups` leaderships, and the others a tenth as many, so that they have leases to lose. */
 export async function gather(cluster, { groups }) {
-  await cluster.grow(Math.max(cluster.size, groups + Math.ceil(groups / 10)));
+  await cluster.grow(groups + Math.ceil(groups / 10));
   await cluster.arrange((group) => (group <= groups ? 0 : 1 + (group % 2)));
 }
 

@@ -6,6 +6,7 @@ import { freePort } from '../../scripts/free-port.mjs';
 import { Trio } from '../replica/trio.mjs';
 
 const POLL_MS = 50;
+const HEALTH_LIMIT_MS = 2_000;
 const TRANSFERS_AT_ONCE = 64;
 
 /** A system has not reached a state within its time limit. For a peer, that is a result and no failure. */
@@ -27,6 +28,7 @@ export const range = (first, last) => Array.from({ length: last - first + 1 }, (
  * - `transfer { groups, to }` tries to hand them to the process at that place.
  * - `memory`: `{ heap, rss }` in bytes, after a garbage collection.
  * - Ours also take `reads { groups, count }`, which returns the nanoseconds of one, `startProfile` and `saveProfile { file }`.
+ *   A host answers `health` with its `status()`.
  */
 export class GroupCluster {
   size = 0;
@@ -76,7 +78,7 @@ export class GroupCluster {
   /** Adds groups up to `size`. Returns the milliseconds until all have settled. */
   async grow(size) {
     const [first, begunMs] = [this.size + 1, performance.now()];
-    this.size = size;
+    this.size = Math.max(this.size, size);
     await this.limited(`start ${size} groups`, this.askAll({ kind: 'start', first, last: size }));
     await this.settle();
     return performance.now() - begunMs;
@@ -177,12 +179,22 @@ export class GroupCluster {
 
   /** @throws NotSettled if `promise` takes longer than the system's time limit. */
   async limited(what, promise) {
-    const { name, limitMs } = this.#system;
+    const { name, limitMs, config } = this.#system;
     let timer;
     const late = new Promise((_, reject) => {
       timer = setTimeout(() => reject(new NotSettled(`${name} did not ${what} within ${limitMs / 1_000} s`)), limitMs);
     });
-    return await Promise.race([promise, late]).finally(() => clearTimeout(timer));
+    try {
+      return await Promise.race([promise, late]);
+    } catch (error) {
+      if (error instanceof NotSettled && config.system === 'host') {
+        const health = await Promise.race([this.askAll({ kind: 'health' }), sleep(HEALTH_LIMIT_MS, 'no answer')]);
+        error.message += `. The status of the hosts: ${JSON.stringify(health)}`;
+      }
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   #allLed(all) {

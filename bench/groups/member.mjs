@@ -23,6 +23,7 @@ const common = { id: voters[place], timings, timeoutMs: 120_000, handler: { asyn
 
 /** The running replicas, by the number of their group. */
 const replicas = new Map();
+let host;
 let deposed = 0;
 const onDeposed = () => {
   deposed += 1;
@@ -44,7 +45,7 @@ async function connect() {
       return startReplica({ ...common, ...own, rpc: new NatsRpcDriver(source) }, group);
     };
   }
-  const host = await ReplicaHost.start({
+  host = await ReplicaHost.start({
     ...{ ...common, cluster: { name: 'bench', voters }, rpc: new NatsRpcDriver(source), directory },
     ...{ start: startReplica, maxGroups: 20_000, balance: false },
   });
@@ -71,7 +72,7 @@ await takeOrders({
     const startSome = async () => {
       while (next <= last) await startGroup(next++);
     };
-    await Promise.all(Array.from({ length: Math.min(CREATIONS_AT_ONCE, last - first + 1) }, startSome));
+    await Promise.all(Array.from({ length: Math.max(0, Math.min(CREATIONS_AT_ONCE, last - first + 1)) }, startSome));
     return true;
   },
   status() {
@@ -83,6 +84,7 @@ await takeOrders({
     }
     return { leading, led, deposed };
   },
+  health: () => host.status(),
   load({ groups, ...order }) {
     const next = inRotation(groups.map((group) => replicas.get(group)));
     return load(() => next().propose(payload), { ...order, most: Number.MAX_SAFE_INTEGER });

@@ -71,6 +71,10 @@ func (h *host) open() {
 		h.members[uint64(place)+1] = fmt.Sprint("127.0.0.1:", port)
 	}
 	expert := config.GetDefaultExpertConfig()
+	// Each worker syncs a log of its own. The default of 16 is for large servers, and batches badly on few cores.
+	workers := min(uint64(runtime.NumCPU()), expert.Engine.ExecShards)
+	expert.Engine.ExecShards, expert.Engine.CommitShards, expert.Engine.ApplyShards = workers, workers, workers
+	expert.LogDB.Shards = workers
 	h.NodeHost = must(dragonboat.NewNodeHost(config.NodeHostConfig{
 		NodeHostDir: h.Directory,
 		RaftAddress: h.members[h.Place+1],
