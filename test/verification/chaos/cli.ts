@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type Cast, describeNetwork } from './fault.js';
+import { runHosts } from './hosts/run.js';
 import { type ChaosOptions, HELP, parseOptions } from './options.js';
 import { report } from './report.js';
 import { CannotRun, run } from './run.js';
@@ -34,10 +35,8 @@ export async function main(args: readonly string[], provider: Provider): Promise
     console.log(HELP);
     return EXIT.ok;
   }
-  const cast = drawCast(options);
-  console.log(introduction(cast, options));
   try {
-    return await perform(cast, options, provider);
+    return await perform(options, provider);
   } catch (error) {
     if (!(error instanceof CannotRun)) throw error;
     console.error(error.message);
@@ -45,13 +44,17 @@ export async function main(args: readonly string[], provider: Provider): Promise
   }
 }
 
-async function perform(cast: Cast, options: ChaosOptions, provider: Provider): Promise<number> {
-  const { transport, pool, jetstream, replica, seed, minutes, trustsEvents } = options;
-  const what = pool ? 'pool' : jetstream ? 'jetstream' : replica ? `replica-${transport}` : transport;
+async function perform(options: ChaosOptions, provider: Provider): Promise<number> {
+  const { transport, pool, jetstream, replica, seed, minutes, trustsEvents, groups } = options;
+  const cast = drawCast(options);
+  if (groups === undefined) console.log(introduction(cast, options));
+  const prefix = groups === undefined ? (replica ? 'replica-' : '') : 'hosts-';
+  const what = pool ? 'pool' : jetstream ? 'jetstream' : `${prefix}${transport}`;
   const directory = resolve(options.out ?? join(provider.defaultFolder, `${what}-${seed}`));
   rmSync(join(directory, 'histories'), { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   const natsServer = transport === 'nats' ? await findServer(provider, jetstream) : undefined;
+  if (groups !== undefined) return await runHosts({ transport, groups, seed, directory, signal: provider.signal });
   const clock = await provider.clock();
   if ('missing' in clock) console.log(`The wall clock of ${cast.clockMember} will not jump: ${clock.missing}`);
   const record = await run({

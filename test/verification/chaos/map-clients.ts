@@ -97,7 +97,7 @@ export class MapClients {
   async #call(): Promise<void> {
     this.#calls += 1;
     const number = this.#calls;
-    const operation = (['read', 'read', 'write', 'compareAndSet'] as const)[Math.floor(Math.random() * 4)] ?? 'read';
+    const operation = drawOperation();
     // A read may be of any key since the beginning, so that nothing may ever be forgotten.
     const sinceUs = operation === 'read' && Math.random() < 0.5 ? this.#beganUs : nowUs();
     const atUs = sinceUs + Math.random() * (nowUs() - sinceUs);
@@ -105,29 +105,34 @@ export class MapClients {
     const value = `${process.pid}-${number}`;
     this.#history.say({ kind: 'call', number, operation, key, value });
     try {
-      const result = (await this.#carryOut(operation, key, value)) ?? null;
+      const result = (await operateOnRegister(this.#map, { operation, key, value })) ?? null;
       this.#history.say({ kind: 'return', number, result });
     } catch (error) {
       this.#history.say({ kind: 'failure', number, code: codeOf(error), message: String(error) });
     }
   }
+}
 
-  /** Resolves with the value that was read or replaced. */
-  async #carryOut(
-    operation: 'read' | 'write' | 'compareAndSet',
-    key: string,
-    value: string,
-  ): Promise<string | undefined> {
-    if (operation === 'read') return await this.#map.get(key);
-    if (operation === 'write') {
-      await this.#map.set(key, value);
-      return undefined;
-    }
-    let replaced: string | undefined;
-    await this.#map.update(key, (now) => {
-      replaced = now;
-      return value;
-    });
-    return replaced;
+export type Operation = 'read' | 'write' | 'compareAndSet';
+
+export function drawOperation(): Operation {
+  return (['read', 'read', 'write', 'compareAndSet'] as const)[Math.floor(Math.random() * 4)] ?? 'read';
+}
+
+/** Resolves with the value that was read or replaced. */
+export async function operateOnRegister(
+  map: ReplicatedMap<string>,
+  { operation, key, value }: { readonly operation: Operation; readonly key: string; readonly value: string },
+): Promise<string | undefined> {
+  if (operation === 'read') return await map.get(key);
+  if (operation === 'write') {
+    await map.set(key, value);
+    return undefined;
   }
+  let replaced: string | undefined;
+  await map.update(key, (now) => {
+    replaced = now;
+    return value;
+  });
+  return replaced;
 }

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { nowUs } from '../processes/clock.js';
 import type { ChaosEntry } from './entries.js';
 import { readHistory } from './history-file.js';
+import type { HostRequest } from './hosts/requests.js';
 import type { ProcessPlan } from './member-settings.js';
 
 /** More than a handover, the draining of work and the closing of a connection may take together. */
@@ -107,7 +108,7 @@ export class MemberLife {
    * Sends a request, one at a time. It has no timeout, since a paused process would still carry it out later.
    * @returns undefined if the process ends first.
    */
-  ask(request: MemberRequest): Promise<MemberAnswer | undefined> {
+  ask(request: MemberRequest | HostRequest): Promise<MemberAnswer | undefined> {
     return new Promise((resolve) => {
       this.#onAnswer = resolve;
       this.#child.send(request, (error) => error && resolve(undefined));

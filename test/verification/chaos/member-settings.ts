@@ -55,9 +55,21 @@ export interface ReplicaMemberSettings extends LeaderSettings, Pick<VoterProcess
   readonly beganUs: number;
 }
 
-/** A process of a run with its settings: a node, a replica, or a member or a voter of a pool. */
+/** Settings of a host of many groups. */
+export interface HostMemberSettings extends ProcessSettings, Pick<ReplicaMemberSettings, 'founders' | 'directory'> {
+  readonly groups: number;
+}
+
+/** Returns the option `join` for a process that is no founder. */
+export function joinTargets({ id, driver }: ProcessSettings): true | readonly string[] {
+  if (driver.transport === 'nats') return true;
+  return Object.entries(driver.peers).flatMap(([peer, address]) => (peer === id ? [] : [address]));
+}
+
+/** A process of a run with its settings: a node, a replica, a host, or a member or a voter of a pool. */
 export type ProcessPlan =
   | { readonly program: 'replica-member'; readonly settings: ReplicaMemberSettings }
+  | { readonly program: 'hosts/host-member'; readonly settings: HostMemberSettings }
   | { readonly program: 'member'; readonly settings: MemberSettings }
   | { readonly program: 'pool-member'; readonly settings: PoolMemberSettings }
   | { readonly program: 'pool-voter'; readonly settings: PoolVoterSettings };

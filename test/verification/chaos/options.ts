@@ -7,8 +7,10 @@ npm run chaos -- --transport grpc        the same over gRPC. Both also go with -
 npm run chaos -- --pool                  a pool: four members that lead, and voters that change
 npm run chaos -- --jetstream             a pool without voters: the servers keep the votes
 npm run chaos -- --replica               replicas of a map, with clients; members change, and disks are lost
+npm run chaos -- --hosts                 three hosts with many groups, on a fixed schedule. Goes with --transport
 
 --minutes N       0.4 to 60, default 5
+--groups N        for --hosts: 10 to 20000, default 3000
 --seed N          the faults: what, on whom, when. A whole number from 0 to 4294967295
 --out DIR         where report.json, timeline.svg and the histories go; default .cache/chaos/<what plays>-<seed>
 --trust-events    the twin: members believe their last event and ask no clock, and the register has no guard.
@@ -27,6 +29,8 @@ export interface ChaosOptions {
   readonly jetstream: boolean;
   /** Replicas of a map play, with clients that use it. */
   readonly replica: boolean;
+  /** Set if hosts play: the number of their groups. */
+  readonly groups: number | undefined;
   readonly out: string | undefined;
   readonly trustsEvents: boolean;
 }
@@ -42,6 +46,8 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
       pool: { type: 'boolean', default: false },
       jetstream: { type: 'boolean', default: false },
       replica: { type: 'boolean', default: false },
+      hosts: { type: 'boolean', default: false },
+      groups: { type: 'string' },
       out: { type: 'string' },
       'trust-events': { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -55,7 +61,13 @@ export function parseOptions(args: readonly string[], drawSeed: () => number): C
   if (pool && transport !== 'nats') throw new Error('--pool goes over NATS alone: leave --transport out');
   if (jetstream && (pool || transport !== 'nats')) throw new Error('--jetstream excludes --pool and --transport');
   if (replica && (pool || jetstream)) throw new Error('--replica excludes --pool and --jetstream');
+  const { hosts, groups = '3000' } = values;
+  if (hosts && (pool || jetstream || replica || values['trust-events'] || args.some((arg) => /^--minutes/.test(arg)))) {
+    throw new Error('--hosts goes only with --groups, --transport, --seed and --out');
+  }
+  if (!hosts && values.groups !== undefined) throw new Error('--groups needs --hosts');
   return {
+    groups: hosts ? wholeNumber('--groups', groups, { least: 10, most: 20_000 }) : undefined,
     minutes: number('--minutes', values.minutes, { least: 0.4, most: 60 }),
     seed: values.seed === undefined ? drawSeed() : wholeNumber('--seed', values.seed),
     transport,
@@ -77,8 +89,8 @@ function number(
   throw new Error(`${name} is ${text}: give a number from ${least} to ${most}`);
 }
 
-function wholeNumber(name: string, text: string): number {
-  const value = number(name, text, { least: 0, most: 2 ** 32 - 1 });
+function wholeNumber(name: string, text: string, range = { least: 0, most: 2 ** 32 - 1 }): number {
+  const value = number(name, text, range);
   if (Number.isInteger(value)) return value;
   throw new Error(`${name} is ${text}: give a whole number`);
 }

@@ -8,7 +8,7 @@ import { LeaderDuties } from './leader-duties.js';
 import { fullWhile } from './log-disk.js';
 import { MapClients } from './map-clients.js';
 import type { MemberAnswer, MemberRequest } from './member-life.js';
-import type { ReplicaMemberSettings } from './member-settings.js';
+import { joinTargets, type ReplicaMemberSettings } from './member-settings.js';
 import { codeOf, runProcess } from './run-process.js';
 
 /** The log may grow by this much before a snapshot is due: so little that there are some in each run. */
@@ -56,11 +56,6 @@ await runProcess(async (settings: ReplicaMemberSettings, { rpc, history }) => {
     await duties.end();
   };
 });
-
-function joinTargets({ id, driver }: ReplicaMemberSettings): true | readonly string[] {
-  if (driver.transport === 'nats') return true;
-  return Object.entries(driver.peers).flatMap(([peer, address]) => (peer === id ? [] : [address]));
-}
 
 async function carryOut({ replica }: ReplicatedMap<string>, request: MemberRequest): Promise<MemberAnswer> {
   if ('id' in request) {

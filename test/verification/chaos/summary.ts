@@ -17,7 +17,11 @@ export const EXIT = {
   crash: 5,
 } as const;
 
-export function exitCodeOf({ violations, crashes, isLedAtTheEnd }: Verdict): number {
+export function exitCodeOf({
+  violations,
+  crashes,
+  isLedAtTheEnd,
+}: Pick<Verdict, 'violations' | 'crashes' | 'isLedAtTheEnd'>): number {
   if (violations.length > 0) return EXIT.violation;
   if (crashes.length > 0) return EXIT.crash;
   return isLedAtTheEnd ? EXIT.ok : EXIT.noLeader;

@@ -19,7 +19,7 @@ const WITHOUT_EFFECT = ['NO_LEADER', 'NO_ANSWER', 'BUSY', 'NODE_CLOSED'];
 
 /** Returns the operations of one process, for `checkRegisters`. Entries of other kinds are skipped. */
 export function operationsIn(
-  entries: readonly (ClientEntry | { readonly kind: string; readonly number?: never })[],
+  entries: readonly (ClientEntry | { readonly kind: string })[],
 ): readonly RegisterOperation[] {
   const told = entries.filter(isOfClient);
   const ends = new Map(told.flatMap((entry) => (entry.kind === 'call' ? [] : [[entry.number, entry] as const])));
