@@ -36,6 +36,13 @@ export interface CatchingUp {
   neededAfter(newest: LogIndex): LogIndex;
 }
 
+export interface Compaction {
+  /** False to drop the entries since the previous snapshot too, which a shared log would have to move (rule G10, cleaning). */
+  readonly keepsEntries: boolean;
+}
+
+const USUAL: Compaction = Object.freeze({ keepsEntries: true });
+
 /** The backoff after a snapshot could not be written or installed. */
 export const BACKOFF_MS = 10_000;
 const PIECE_BYTES = 1_048_576;
@@ -68,10 +75,10 @@ export class SnapshotTaker {
   }
 
   /** Takes a snapshot unless one is in progress, or the last one has just failed. Reports a failure. */
-  takeSoon(): void {
+  takeSoon(compaction: Compaction = USUAL): void {
     const { clock, reporter } = this.#deps;
     if (this.#taking !== undefined || clock.nowMs() < this.#notBeforeMs) return;
-    this.take().catch((cause) => {
+    this.take(compaction).catch((cause) => {
       this.#notBeforeMs = clock.nowMs() + BACKOFF_MS;
       const error = toGraftError(cause, 'no snapshot could be written');
       // A replica that is closing has no use for the snapshot.
@@ -80,27 +87,29 @@ export class SnapshotTaker {
   }
 
   /** Takes a snapshot, after the one in progress. Rejects when it could not be written. */
-  async take(): Promise<void> {
+  async take(compaction: Compaction = USUAL): Promise<void> {
     while (this.#taking !== undefined) await this.#taking.catch(() => undefined);
     const permit = this.#deps.limits?.taking.acquire();
-    this.#taking = (permit?.then((release) => this.#take().finally(release)) ?? this.#take()).finally(() => {
+    const take = (): Promise<void> => this.#take(compaction);
+    this.#taking = (permit?.then((release) => take().finally(release)) ?? take()).finally(() => {
       this.#taking = undefined;
     });
     await this.#taking;
   }
 
-  async #take(): Promise<void> {
+  async #take({ keepsEntries }: Compaction): Promise<void> {
     const { clock, log, loop, queue } = this.#deps;
     const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined) return;
     try {
-      if (captured.index <= previous) return;
-      await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+      if (captured.index > previous) {
+        await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
+      } else if (keepsEntries) return;
     } finally {
       captured.chunks.close();
     }
-    const upTo = Math.min(previous, this.#retainedAfter(captured.index));
+    const upTo = Math.min(keepsEntries ? previous : captured.index, this.#retainedAfter(captured.index));
     if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
     this.#bytesBefore = log.diskBytes;
   }

@@ -62,6 +62,8 @@ export class Cleaner {
     this.#checkedAt = newest;
     const { diskBytes } = log;
     if (diskBytes <= Math.max(limits.afterBytes, this.#notBelowBytes)) return;
+    // Also if nothing can be freed yet. Thousands of groups could each stay below their own threshold for a snapshot.
+    this.#askForSnapshots();
     let liveBytes = 0;
     for (const { bytes } of log.index.copies.values()) liveBytes += bytes;
     if (diskBytes <= 2 * liveBytes) return;
@@ -80,13 +82,10 @@ export class Cleaner {
   }
 
   async #clean(): Promise<void> {
-    const { log, limits, ports } = this.#deps;
-    const { segments, copies } = log.index;
-    const older = segments.slice(0, Math.floor(segments.length / 2));
+    const { log, limits } = this.#deps;
+    const { copies } = log.index;
+    const older = this.#olderHalf();
     const boundary = older.at(-1)?.end ?? 0;
-    for (const [group, copy] of copies) {
-      if (this.#isLarge(group, copy) && copy.oldestAddress < boundary) ports.needsSnapshot(group);
-    }
     let neededFrom = oldestAddressOf(copies.values());
     for (const segment of older) {
       // A segment that nobody needs goes with the next one. A wait for each could not keep up with large writes.
@@ -96,6 +95,19 @@ export class Cleaner {
     }
     this.#hasReported = false;
     this.#notBelowBytes = log.diskBytes + limits.afterBytes / 4;
+  }
+
+  #olderHalf(): readonly AddressedSegment[] {
+    const { segments } = this.#deps.log.index;
+    return segments.slice(0, Math.floor(segments.length / 2));
+  }
+
+  #askForSnapshots(): void {
+    const { log, ports } = this.#deps;
+    const boundary = this.#olderHalf().at(-1)?.end ?? 0;
+    for (const [group, copy] of log.index.copies) {
+      if (copy.oldestAddress < boundary && this.#isLarge(group, copy)) ports.needsSnapshot(group);
+    }
   }
 
   #isLarge(group: GroupNumber, { bytes, state }: Copy): boolean {

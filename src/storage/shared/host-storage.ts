@@ -34,7 +34,7 @@ export interface HostStoragePorts {
   readonly report: (error: GraftError) => void;
   /** Called when the log was found damaged while it was reopened or cleaned. The host must close. */
   readonly corrupt: (error: GraftError) => void;
-  /** A hint that cleaning is about to move many entries of a group, which a snapshot could spare. It never waits for one. */
+  /** A hint that the log is large, and a snapshot would free many old entries of this group. Cleaning never waits for one. */
   readonly needsSnapshot: (group: GroupNumber) => void;
 }
 
