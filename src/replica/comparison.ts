@@ -1,6 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
+import type { CoverPort } from '../core/election/cover-port.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Checksum, Comparison } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
@@ -11,6 +12,8 @@ export interface ComparisonDeps extends MachineVersionDeps {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly channel: Pick<ReplicaChannel, 'send'>;
   readonly reporter: { report(error: GraftError): void };
+  /** Given in a group of a host. Thousands of those must not ask where no answer can decide anything (rule G8, idle groups). */
+  readonly covers?: Pick<CoverPort, 'isReachable'> | undefined;
   /** This replica differs from a majority, and must close. */
   readonly onFailure: (error: GraftError) => void;
 }
@@ -41,6 +44,8 @@ export class ReplicaComparison {
   #isClosed = false;
   #applied: LogIndex = 0;
   #verified: LogIndex = 0;
+  /** The index of the last command at the entry `#applied`. */
+  #commandIndex = 0;
   #divergedAt: LogIndex | undefined;
   /** This replica's `since`, when a member turned out to have another one. */
   #unmatchedSince: LogIndex | undefined;
@@ -62,7 +67,7 @@ export class ReplicaComparison {
   /** Whether the first command of a cluster has to wait, for one round at most, so that it gets the members' version. */
   get awaitsVersions(): boolean {
     if (!this.#isOpeningRound || this.#deps.state.hasCommands) return false;
-    return this.#peers.some((peer) => this.#round?.answers.has(peer) !== true);
+    return this.#peers.some((peer) => this.#round?.answers.has(peer) !== true && this.#isReachable(peer));
   }
 
   /** Whether the leader's next entry has to reset the checksum of outcomes, so that all members can be compared again. */
@@ -74,14 +79,24 @@ export class ReplicaComparison {
 
   /** Called after each entry, and after a snapshot has been restored. */
   applied(index: LogIndex): void {
+    const { state, covers } = this.#deps;
+    // The first entry of each leader changes no checksum. A host would compare thousands of them after a failover.
+    const isUnchanged = covers !== undefined && this.#isEnabled && state.commandIndex === this.#commandIndex;
+    if (isUnchanged && this.#verified === this.#applied) this.#verified = index;
     this.#applied = index;
-    if (this.#isEnabled) this.#deps.state.checksums.record(index);
+    this.#commandIndex = state.commandIndex;
+    if (this.#isEnabled) state.checksums.record(index);
+    this.#schedule();
+  }
+
+  /** In a group of a host, call it after each input: the leader or a member may be back. */
+  resume(): void {
     this.#schedule();
   }
 
   /** Call it outside a step of the loop, since it may append an entry. */
   leaderChanged(): void {
-    if (!this.#versions.couldRaise || this.#isClosed) return;
+    if (!this.#versions.couldRaise || !this.#isDue || this.#isClosed) return;
     this.#timer?.cancel();
     this.#onTimer();
     this.#isOpeningRound = true;
@@ -110,7 +125,14 @@ export class ReplicaComparison {
   }
 
   get #isDue(): boolean {
-    return (this.#isEnabled && this.#applied > this.#verified) || this.#versions.couldRaise;
+    const { covers, group } = this.#deps;
+    if (covers !== undefined && group.elector.leader === undefined) return false;
+    if (this.#isEnabled && this.#applied > this.#verified) return true;
+    return this.#versions.couldRaise && this.#peers.every((peer) => this.#isReachable(peer));
+  }
+
+  #isReachable(peer: NodeId): boolean {
+    return this.#deps.covers?.isReachable(peer) ?? true;
   }
 
   #schedule(): void {

@@ -12,7 +12,7 @@ export interface MachineVersionDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly state: Pick<
     ReplicatedState<unknown, unknown>,
-    'checksums' | 'codeVersion' | 'machineVersion' | 'defersVersion' | 'hasCommands'
+    'checksums' | 'codeVersion' | 'machineVersion' | 'defersVersion' | 'hasCommands' | 'commandIndex'
   >;
 }
 

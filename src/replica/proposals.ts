@@ -10,7 +10,6 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
-import type { HostLimits } from './host-limits.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
@@ -21,8 +20,6 @@ export interface ProposalDeps extends RequestDeps {
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
-  /** Given in a group of a host. */
-  readonly limits?: Pick<HostLimits, 'pending' | 'unapplied'> | undefined;
 }
 
 /** Commands that share a proposal, and their callers in the same order. */

@@ -7,6 +7,8 @@ import { instantOf, type Timer } from '../runtime/clock.js';
 import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 
+const MAX_EARLY_READS = 32;
+
 /**
  * Finds the index up to which a read has to see the log (docs/internals/replication.md, rule 24, reads). A follower asks the
  * leader. The leader answers by its lease, or after a {@link ReadIndex} round.
@@ -21,6 +23,8 @@ export class Reads {
   /** Lasts for a whole term. If the round numbers started again, a late response could pass for a new one. */
   #rounds: ReadIndex<ReadRequest> | undefined;
   #couldServe = false;
+  /** In a group of a host: the requests of followers that have arrived before this leader could serve. */
+  readonly #early: ReadRequest[] = [];
   /** The reads that will share the next request. One that is in flight is too old for them: its answer may miss a write. */
   #gathered: { readonly callers: Callers<LogIndex>; readonly turn: Timer } | undefined;
 
@@ -63,8 +67,9 @@ export class Reads {
   receive(message: ReadRequest | ReadAnswer | ReadRound | ReadRoundAnswer): void {
     const { group, channel } = this.#deps;
     if (message.kind === 'readAnswer') this.#requests.settle(message, message.index);
-    else if (message.kind !== 'readRound') this.#serve(message);
-    else if (group.replicator !== undefined) {
+    else if (message.kind !== 'readRound') {
+      if (!this.#serve(message) && message.kind === 'readRequest') this.#holdForFirstCommit(message);
+    } else if (group.replicator !== undefined) {
       const answer = answerRound(message, group.elector.term, group.replicator.configuration);
       if (answer !== undefined) channel.send(message.leader, answer);
     }
@@ -78,7 +83,16 @@ export class Reads {
   afterStep(): void {
     const couldServe = this.#couldServe;
     this.#couldServe = this.#deps.group.replicator?.readIndex !== undefined;
-    if (this.#couldServe && !couldServe) this.#requests.retryAll();
+    if (!this.#couldServe || couldServe) return;
+    this.#requests.retryAll();
+    for (const request of this.#early.splice(0)) this.#serve(request);
+  }
+
+  /** The first call to a new group always comes this early, and would wait for its retry (rule G3, new groups). */
+  #holdForFirstCommit(request: ReadRequest): void {
+    const { group, limits } = this.#deps;
+    if (limits === undefined || group.elector.heartbeats === undefined) return;
+    if (this.#early.push(request) > MAX_EARLY_READS) this.#early.shift();
   }
 
   close(): void {

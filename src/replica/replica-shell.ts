@@ -177,7 +177,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#restoring = deps;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
-    this.#comparison = new ReplicaComparison({ ...deps, onFailure }, options.compareChecksums);
+    this.#comparison = new ReplicaComparison({ ...deps, onFailure, covers: hosting?.covers }, options.compareChecksums);
     this.proposals = new Proposals({
       ...deps,
       reads: this.reads,
@@ -402,6 +402,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     super.afterStep();
     this.#channel.flush();
     this.reads.afterStep();
+    if (this.hosting !== undefined) this.#comparison.resume();
   }
 
   #write(write: WriteNumber, records: readonly LogRecord[]): void {

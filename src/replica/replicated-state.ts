@@ -79,6 +79,10 @@ export class ReplicatedState<Command, Result> {
     return this.#machine.defersVersion === true;
   }
 
+  get commandIndex(): number {
+    return this.#commandIndex;
+  }
+
   get hasCommands(): boolean {
     return this.#commandIndex > 0;
   }

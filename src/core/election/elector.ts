@@ -150,6 +150,11 @@ export class Elector {
     return this.#covers?.isCovering === true;
   }
 
+  /** Whether this node rests on the beats of its host, as a follower that covers or as a leader that sleeps. */
+  get isResting(): boolean {
+    return this.isCovering || this.#election.leaderState?.sleep !== undefined;
+  }
+
   /** When the election timeout fires unless a message arrives first (rule 5); `Infinity` for a leader. */
   get electionTimeoutAtMs(): number {
     return this.#election.deadlines.at(DUE.election);

@@ -83,10 +83,10 @@ export class Admission {
   }
 
   /**
-   * Records that this replica covers the leader of `term`, which confirms it as a member (rule G6, epochs). No hello is due
+   * Records that this replica rests on its host's beats in `term`, which confirms it as a member (rule G6, epochs). No hello is due
    * until that has been over for a while.
    */
-  onCovered(term: Term, { configuration }: OwnLog, nowMs: number): void {
+  onRested(term: Term, { configuration }: OwnLog, nowMs: number): void {
     this.#admittedVersion ||= configuration.saved?.version ?? 0;
     this.#servedInTerm = term;
     this.#notBeforeMs = nowMs + UNSERVED_MS;

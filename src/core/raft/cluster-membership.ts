@@ -44,7 +44,7 @@ export class ClusterMembership {
   #changes: MemberChanges | undefined;
   /** The last term whose leader has said that it can change members. */
   #termWithRoles: Term | undefined;
-  #wasCovering = false;
+  #wasResting = false;
 
   constructor(deps: MembershipDeps, { membership, incarnation }: RaftGroupOptions, parts: MembershipParts) {
     this.#state = deps.state;
@@ -76,7 +76,7 @@ export class ClusterMembership {
   }
 
   get nextDeadlineMs(): number {
-    if (this.#state.replicator === undefined || this.#state.elector.isCovering) return Number.POSITIVE_INFINITY;
+    if (this.#state.replicator === undefined || this.#state.elector.isResting) return Number.POSITIVE_INFINITY;
     return Math.min(this.#admission?.nextDeadlineMs ?? Number.POSITIVE_INFINITY, this.#succession.nextDeadlineMs);
   }
 
@@ -210,10 +210,11 @@ export class ClusterMembership {
     const replicator = this.#state.replicator;
     if (replicator === undefined) return;
     const leads = this.#state.leadsSinceMs !== undefined;
-    const { isCovering, term } = this.#state.elector;
-    // A leader refuses the cover of a replica that is not a member, so one that covers has nothing to ask.
-    if (isCovering || this.#wasCovering) admission.onCovered(term, replicator, at.nowMs);
-    this.#wasCovering = isCovering;
+    const { isResting, term } = this.#state.elector;
+    // A leader refuses the cover of a replica that is not a member, so one that rests has nothing to ask. Otherwise all groups
+    // of a host would say hello at once when it loses its epochs.
+    if (isResting || this.#wasResting) admission.onRested(term, replicator, at.nowMs);
+    this.#wasResting = isResting;
     const hello = admission.tick(replicator, leads, at.nowMs);
     if (hello !== undefined) this.#state.emit([hello]);
     if (!leads) this.#changes = undefined;

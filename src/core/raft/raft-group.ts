@@ -95,11 +95,6 @@ export class RaftGroup {
     return this.#rest?.isSettled === true;
   }
 
-  /** Whether its election rests on the beats of its host, as a follower that covers or as a leader that sleeps. */
-  get isResting(): boolean {
-    return this.elector.isCovering || this.elector.heartbeats?.sleep !== undefined;
-  }
-
   /** Whether the leader has said that this replica is not a member. */
   get isRemoved(): boolean {
     return this.#membership.isRemoved;

@@ -35,6 +35,7 @@ interface OpenBundle {
 
 /** As for the entries in one message of a replica. A longer frame travels alone. */
 const BUNDLE_BYTES = 40 * 1_024;
+const ALONE_AFTER_FRAMES = 8;
 const CODEC: Codec<Bundle> = { encode: encodeBundle, decode: decodeBundle };
 const NO_FRAMES: readonly GroupFrame[] = Object.freeze([]);
 
@@ -44,6 +45,9 @@ export class BundleLane {
   readonly #open = new Map<NodeId, OpenBundle>();
   #channel: Pick<TypedChannel<Bundle, NodeId>, 'send' | 'close' | 'longestPayload'> | undefined;
   #turn: Timer | undefined;
+  /** The group of the last frame, and how many frames in a row it had sent before. */
+  #lastGroup: GroupNumber = 0;
+  #streak = 0;
 
   constructor(options: BundleLaneOptions) {
     this.#options = options;
@@ -80,6 +84,7 @@ export class BundleLane {
   /** Nothing may change `payload` afterwards. */
   send(to: NodeId, group: GroupNumber, payload: Uint8Array): void {
     if (this.#channel === undefined) return;
+    this.#scheduleFlush(group);
     const bytes = payload.length + FRAME_OVERHEAD_BYTES;
     const open = this.#open.get(to);
     if (open !== undefined && open.bytes + bytes <= Math.min(BUNDLE_BYTES, this.longestPayload ?? BUNDLE_BYTES)) {
@@ -89,7 +94,14 @@ export class BundleLane {
     }
     if (open !== undefined) this.sendNow(to, open);
     this.#open.set(to, { frames: [{ group, payload }], bytes });
-    this.#turn ??= this.#options.clock.afterPendingInput(() => this.#flush());
+  }
+
+  /** A group that has the lane to itself has nothing to wait for, and would only lose the overlap of sending and writing. */
+  #scheduleFlush(group: GroupNumber): void {
+    this.#streak = group === this.#lastGroup ? this.#streak + 1 : 0;
+    this.#lastGroup = group;
+    if (this.#streak < ALONE_AFTER_FRAMES) this.#turn ??= this.#options.clock.afterPendingInput(this.#flush);
+    else if (this.#open.size === 0) void Promise.resolve().then(this.#flush);
   }
 
   sendNow(to: NodeId, { frames = NO_FRAMES, beat, answer }: Partial<Pick<Bundle, 'frames' | 'beat' | 'answer'>>): void {
@@ -98,18 +110,18 @@ export class BundleLane {
   }
 
   async close(): Promise<void> {
-    this.#turn?.cancel();
     this.#flush();
     const channel = this.#channel;
     this.#channel = undefined;
     await channel?.close();
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
+    this.#turn?.cancel();
     this.#turn = undefined;
     for (const [to, open] of this.#open) this.sendNow(to, open);
     this.#open.clear();
-  }
+  };
 
   /** The catalogue reports a second cluster with this name, so its bundles are only dropped. */
   #receive(bundle: Bundle, from: NodeId): void {

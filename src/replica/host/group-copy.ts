@@ -85,9 +85,9 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   get problem(): GroupProblem | undefined {
     const { replica } = this;
     if (replica === undefined) return this.failure === undefined ? 'starting' : 'failed';
-    if (replica.leader === undefined) return 'noLeader';
     const { elector, isSettled } = replica.group;
-    const { heartbeats, electorate, settings } = elector;
+    const { heartbeats, electorate, settings, leader } = elector;
+    if (leader === undefined) return 'noLeader';
     if (heartbeats === undefined) return isSettled ? undefined : 'catchingUp';
     return electorate.voters?.some((id) => id !== settings.id && heartbeats.isSilent(id)) ? 'voterSilent' : undefined;
   }
@@ -182,8 +182,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   // ---------------------------------------------------------------- RunListener
 
   onStep(replica: HostedReplica): void {
-    const { elector, isResting, isRemoved } = replica.group;
-    if (isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
+    const { elector, isRemoved } = replica.group;
+    if (elector.isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
     if (isRemoved && !this.isRemoved) {
       this.isRemoved = true;
       void Promise.resolve().then(() => replica.close());

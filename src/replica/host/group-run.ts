@@ -95,12 +95,12 @@ export class GroupRun implements DriverOwner {
     if (replica === undefined || this.#state === 'closed') return true;
     this.#listener.onStep(replica);
     const { elections, clock, headStartMs } = this.#context;
-    const { elector, isResting } = replica.group;
+    const { elector } = replica;
     // A leader's timers always run, since the loss of a lease must not wait.
     if (elector.leader !== undefined || elector.heartbeats !== undefined) {
       this.#hasHadLeader = true;
       // A turn lasts until the group costs nothing any more.
-      if (this.#state !== 'quiet' && (isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
+      if (this.#state !== 'quiet' && (elector.isResting || !elections.isActive(this))) this.#leaveQueue('quiet');
       return true;
     }
     if (this.#state === 'quiet') {

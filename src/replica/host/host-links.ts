@@ -10,7 +10,7 @@ import { StepLoop } from '../../runtime/step-loop.js';
 import type { Bundle } from '../../wire/host/codec.js';
 import { toGraftError } from '../replica-log.js';
 import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
-import { Pace } from './pace.js';
+import { HostPace } from './pace.js';
 
 /** Receives what the other hosts mean for this one's groups. */
 export interface LinkListener {
@@ -36,7 +36,7 @@ const MAX_EARLY_BYTES = 1_024;
 /** A host's connections to the others: runs its {@link Beats}, and carries the frames of its groups. */
 export class HostLinks {
   readonly beats: Beats;
-  readonly pace: Pace;
+  readonly pace: HostPace;
   readonly lanes: Readonly<Record<LaneName, BundleLane>>;
   /** The other hosts. */
   peers: readonly NodeId[] = [];
@@ -55,7 +55,7 @@ export class HostLinks {
       new BundleLane({ ...options, name, receive: (bundle) => this.#receive(name, bundle) });
     this.#options = options;
     this.beats = beats;
-    this.pace = new Pace(leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift));
+    this.pace = new HostPace(leaseDurationMs(timings.electionTimeoutMinMs, timings.maxClockDrift));
     this.lanes = { beats: lane('beats'), groups: lane('groups') };
     this.#loop = new StepLoop<BeatsInput, BeatsEffect>(clock, {
       handle: (input) => beats.handle({ ...instantOf(clock), ...input }),

@@ -1,7 +1,7 @@
 import { GraftError, type GraftErrorCode } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
 import { GROUP_PROBLEMS, type GroupsStatus, type UnhealthyGroup } from '../../base/states.js';
-import type { Clock } from '../../runtime/clock.js';
+import { type Clock, instantOf } from '../../runtime/clock.js';
 import { drawIncarnation, Host } from '../../runtime/host.js';
 import { within } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
@@ -79,7 +79,8 @@ export class HostShell<Group> implements LinkListener {
       timers: clock,
       report: (error) => host?.report(error),
       corrupt: (error) => host?.fail(error),
-      needsSnapshot: (group) => host?.groups.copies.get(group)?.replica?.snapshotTaker.takeSoon(),
+      needsSnapshot: (group) =>
+        host?.groups.copies.get(group)?.replica?.snapshotTaker.takeSoon({ keepsEntries: false }),
     });
     const settings = { ...parsed, catalogue: { ...parsed.catalogue, host: shared, clock, storage: log.storageOf(0) } };
     const front: HostFront = {
@@ -177,10 +178,11 @@ export class HostShell<Group> implements LinkListener {
   status(): GroupsStatus {
     const problems = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0 };
     const unhealthy: UnhealthyGroup[] = [];
+    const now = instantOf(this.clock);
     let [leading, resting] = [0, 0];
     for (const { name, problem, failure, replica } of this.groups.copies.values()) {
-      if (replica?.fencingToken !== undefined) leading += 1;
-      if (replica?.group.isResting === true) resting += 1;
+      if (replica?.elector.isLeader(now) === true) leading += 1;
+      if (replica?.elector.isResting === true) resting += 1;
       if (problem === undefined) continue;
       problems[problem] += 1;
       const code = failure instanceof GraftError ? failure.code : 'HANDLER_FAILED';
@@ -222,9 +224,11 @@ export class HostShell<Group> implements LinkListener {
       const { run, upkeep } = this.groups.copies.get(number) ?? {};
       if (run?.replica === undefined) continue;
       if (kind === 'changed' || upkeep === undefined) this.#notices.request(run, run.rank);
-      // The loss of a lease never waits. A leader that keeps it only has to name another successor.
-      else if (run.replica.fencingToken === undefined) this.#notify(run);
-      else upkeep.request(RANK.last);
+      // A leader that keeps its lease only has to name another successor.
+      else if (run.replica.fencingToken !== undefined) upkeep.request(RANK.last);
+      // Work is aborted at once. Other losses are announced in slices, or thousands of them would delay the next beats too.
+      else if (run.replica.eligibility.work === 'none') this.#notices.request(run, RANK.awaited);
+      else this.#notify(run);
     }
   }
 

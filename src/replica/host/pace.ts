@@ -21,7 +21,7 @@ interface BeatTimes {
  * too many for a slow machine: its beats come late, all groups lose their leases, and their elections keep it overloaded. So
  * the number grows while the beats are answered promptly, and is halved when they are late, like a congestion window.
  */
-export class Pace {
+export class HostPace {
   slots = FIRST_SLOTS;
   readonly #leaseMs: number;
   readonly #peers = new Map<NodeId, BeatTimes>();

@@ -44,6 +44,8 @@ interface OpenedParts {
   readonly marker: DurableMarker;
 }
 
+const ALONE_AFTER_CHANGES = 4;
+
 /** A shared log from one opening until it is closed or a write fails. It writes the changes of all groups in one order. */
 export class OpenLog {
   readonly index: SharedIndex;
@@ -60,6 +62,9 @@ export class OpenLog {
   #nextIndex: LogIndex;
   /** Whether a batch is being written, or about to be. */
   #isBusy = false;
+  /** The group of the last change, and how many changes in a row it had made before. */
+  #lastGroup: GroupNumber | undefined;
+  #streak = 0;
   #failure: GraftError | undefined;
   #closing: Promise<void> | undefined;
 
@@ -118,6 +123,8 @@ export class OpenLog {
     if (this.#failure !== undefined) settle?.(this.#failure);
     else {
       this.#queue.push({ index: this.#nextIndex++, change, settle });
+      this.#streak = change.group === this.#lastGroup ? this.#streak + 1 : 0;
+      this.#lastGroup = change.group;
       this.#schedule();
     }
   }
@@ -187,7 +194,8 @@ export class OpenLog {
   #schedule(): void {
     if (this.#isBusy || this.#queue.length === 0) return;
     this.#isBusy = true;
-    const { afterTurn } = this.#options;
+    // A group that has the log to itself has nobody to wait for.
+    const afterTurn = this.#streak < ALONE_AFTER_CHANGES ? this.#options.afterTurn : queueMicrotask;
     afterTurn(() => this.#writeBatch());
   }
 

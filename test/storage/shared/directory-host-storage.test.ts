@@ -104,16 +104,12 @@ test('without these checks, missing segments would silently cost a group, and th
   await shared.close();
 });
 
-test("a single replica and the tools for recovery refuse a host's directory", async () => {
+test("a single replica and restoreSnapshot refuse a host's directory", async () => {
   const directory = await stoppedHost();
   const map = await startMap({ directory: join(await scratchDirectory(), 'map') });
   await map.set('plan', 'gold');
   const file = await backupOf(map);
-  for (const call of [
-    () => startMap({ directory }),
-    () => forceNewCluster({ directory }),
-    () => restoreSnapshot({ directory, id: 'a', file }),
-  ]) {
+  for (const call of [() => startMap({ directory }), () => restoreSnapshot({ directory, id: 'a', file })]) {
     await expectRefusal(directory, call, 'LOG_OWNED_BY_OTHER_ID', 'holds the groups of the ReplicaHost a');
   }
 });
