@@ -18,10 +18,11 @@ const QUIESCE_MS = 22 * TIMINGS.electionTimeoutMinMs;
 
 const FULL = {
   ...{ groups: 3_000, spreads: [30, 300], warmUpMs: 6_000, turns: 9, turnMs: 500, readTurns: 30, newGroups: 31 },
+  readsPerTurn: 5_000,
   ...{ calmMs: 1_000, idleTurns: 5, idleMs: 1_000, failovers: 3, limitMs: 120_000, peerLimitMs: 30_000 },
 };
 const TINY = {
-  isTiny: true,
+  ...{ isTiny: true, readsPerTurn: 10 },
   ...{ groups: 12, spreads: [3], warmUpMs: 10, turns: 1, turnMs: 20, readTurns: 1, newGroups: 1 },
   ...{ calmMs: 10, idleTurns: 1, idleMs: 120, failovers: 1, limitMs: 120_000, peerLimitMs: 120_000 },
 };
@@ -88,9 +89,9 @@ class GroupsRun {
     this.#progress = progress;
   }
 
-  /** A tiny run saves time and processes where that would bias a real one. */
+  /** Starting processes is most of a tiny run, so it has only one host cluster and one replica, which serve all cases. */
   async all() {
-    if (this.#plan.isTiny) return void (await Promise.all([this.#many(), this.#separate()]));
+    if (this.#plan.isTiny) return await this.#many();
     if (this.#wants(...GROUP_CASES.filter((name) => name !== 'spread'))) await this.#many();
     if (this.#wants('spread')) await this.#spread();
     await this.#separate();
@@ -98,10 +99,11 @@ class GroupsRun {
 
   /** The cases with many groups. An idle host costs too little to disturb another system's turn. */
   async #many() {
-    await this.#with(['host', 'small', 'single'], async ({ host, small, single }) => {
-      const plan = this.#plan;
-      await Promise.all([host.grow(1), small.grow(1), single.grow(1)]);
-      await this.#atRest({ host, small }, plan.calmMs);
+    const plan = this.#plan;
+    await this.#with(['single', 'host', ...(plan.isTiny ? [] : ['small'])], async ({ single, ...hosts }) => {
+      const { host, small } = hosts;
+      await Promise.all([single.grow(1), host.grow(1), small?.grow(1)]);
+      await this.#atRest(hosts, plan.calmMs);
       // Before any load, so that the logs are short.
       await this.#each('restart', { host }, () => host.restart());
       if (this.#wants('busy', 'cold', 'new')) {
@@ -119,10 +121,10 @@ class GroupsRun {
       });
       await this.#underLoad({ host, single });
       if (plan.isTiny && this.#wants('spread')) await this.#spreadOver({ host, single });
-      if (this.#wants('down')) small.kill(small.members[0]);
+      if (this.#wants('down')) small?.kill(small.members[0]);
       const failover = this.#failover(single);
       if (!plan.isTiny) await failover;
-      await Promise.all([failover, this.#kill({ host, small }, plan.calmMs)]);
+      await Promise.all([failover, this.#kill(hosts, plan.calmMs)]);
     });
     await this.#withPeer(
       'plain',

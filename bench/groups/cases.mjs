@@ -59,10 +59,10 @@ export async function commits(clusters, count, { turns, turnMs }) {
 }
 
 /** Returns the nanoseconds of a linearizable read at the leader: in one group, and in all that it leads in rotation. */
-export async function reads(clusters, { readTurns }) {
+export async function reads(clusters, { readTurns, readsPerTurn }) {
   const samples = await inTurns(clusters, readTurns, async (cluster) => {
     const { leader, leading } = await cluster.leaderOf(1);
-    const read = (groups) => leader.ask({ kind: 'reads', groups, count: 5_000 });
+    const read = (groups) => leader.ask({ kind: 'reads', groups, count: readsPerTurn });
     return { one: await read([leading.at(-1)]), all: await read(leading) };
   });
   return samples.map((turns) => ({
@@ -72,10 +72,11 @@ export async function reads(clusters, { readTurns }) {
 }
 
 /** Saturates group 1. Returns its median latency, and the p99 of single proposals to other groups of the same leader. */
-export async function cold(clusters, { turns, turnMs }) {
+export async function cold(clusters, { groups, turns, turnMs }) {
+  const others = range(2, Math.min(groups, 1 + COLD_GROUPS));
+  for (const cluster of clusters) await cluster.arrange((group) => (group <= others.at(-1) ? 0 : undefined));
   const samples = await alone(clusters, turns, async (cluster) => {
-    const { leader, leading } = await cluster.leaderOf(1);
-    const others = leading.filter((group) => group !== 1).slice(0, COLD_GROUPS);
+    const { leader } = await cluster.leaderOf(1);
     const order = { kind: 'latencies', group: 1, cold: others, outstanding: OUTSTANDING, ms: turnMs };
     return await cluster.limited('commit in a cold group', leader.ask(order));
   });

@@ -94,6 +94,8 @@ await takeOrders({
     const timer = cold.length > 0 ? setInterval(() => probes.push(timed(next())), PROBE_INTERVAL_MS) : undefined;
     await load(async () => busy.push(await timed(group)), { outstanding, ms, most: Number.MAX_SAFE_INTEGER });
     clearInterval(timer);
+    // A short turn may be over before it has begun.
+    if (busy.length === 0) busy.push(await timed(group));
     if (cold.length > 0) probes.push(timed(next()));
     return { medianMs: median(busy), coldMs: await Promise.all(probes) };
   },
