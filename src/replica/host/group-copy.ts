@@ -39,6 +39,8 @@ export interface CopyContext<Group> extends RunContext, UpkeepContext {
 
 /** A catch-up keeps its slot this long at most, since one that never ends must not block the others. */
 const CATCH_UP_MS = 60_000;
+/** How a start fails while the shared log is being reopened, or if a write of another group fails during it. */
+const SHARED_LOG_FAILURES: ReadonlySet<string> = new Set(['LOG_READ_FAILED', 'LOG_WRITE_FAILED']);
 
 /** A host's copy of one group. It keeps a replica running on that copy, until the host stops it. */
 export class GroupCopy<Group> implements HostTask, RunListener {
@@ -53,6 +55,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   failure: unknown;
   /** Set when the leader has said that this copy is not a member. */
   isRemoved = false;
+  /** Set while the replica asks to be added even if it was removed, which it does until it is a member. */
+  isInsisting = false;
   /** When this host's last replica of this name has stopped (rule G3, new groups). */
   stoppedAtMs: number;
   readonly #context: CopyContext<Group>;
@@ -108,6 +112,12 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     return await untilAborted(this.#started.promise, signal);
   }
 
+  /** Closes the replica once it has started, so that it is started again. */
+  restart(): void {
+    this.isInsisting = false;
+    void this.#busy?.then(() => this.replica?.close());
+  }
+
   /** Closes the replica for good. Never rejects. */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -144,6 +154,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const joining = { join: ALL_HOSTS, ...context.joiningOf(this) };
     this.run = run;
     this.isRemoved = false;
+    this.isInsisting = joining.rejoin === true;
     this.#abortStart = aborts;
     try {
       const options = { ...context.options, ...joining, rpc: run.driver, storage, handler, signal: aborts.signal };
@@ -184,6 +195,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
   onStep(replica: HostedReplica): void {
     const { elector, isRemoved } = replica.group;
     if (elector.isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
+    if (elector.isResting) this.isInsisting = false;
     if (isRemoved && !this.isRemoved) {
       this.isRemoved = true;
       void Promise.resolve().then(() => replica.close());
@@ -213,7 +225,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     if (this.isRemoved) context.onRemoved();
     if (this.#started !== undefined) this.queueStart(RANK.awaited);
     else if (this.failure === undefined && !this.isRemoved) this.queueStart(RANK.normal);
-    else if (this.failure instanceof GraftError && this.failure.code === 'LOG_READ_FAILED') context.retryLater(this);
+    else if (this.failure instanceof GraftError && SHARED_LOG_FAILURES.has(this.failure.code)) context.retryLater(this);
   }
 
   #endCatchUp(): void {

@@ -154,6 +154,8 @@ export class LocalGroups<Group> {
     for (const listing of this.#catalogue.machine.listings.values()) {
       const copy = this.copies.get(listing.number);
       if (copy?.isRemoved === true && copy.run === undefined) copy.queueStart(RANK.last);
+      // The leader would add and remove it for ever. It is started again without `rejoin`.
+      if (copy?.isInsisting === true && !this.#joiningOf(copy).rejoin) copy.restart();
       if (copy === undefined && (this.#log.has(listing.number) || this.belongsHere(listing))) missing.push(listing);
     }
     // In the order of their numbers, so that the mark passes no group whose seat is still to be taken.

@@ -1,6 +1,6 @@
 // Hosts on a network, disks and clocks in memory, in simulated time.
 import { onTestFinished } from 'vitest';
-import { ReplicaHost } from '../../../src/replica/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../../src/replica/index.js';
 import {
   MemoryNetwork,
   MockRpcDriver,
@@ -9,6 +9,12 @@ import {
   SimulatedHostStorage,
   seededRng,
 } from '../../../src/testing/index.js';
+import { BusyClock } from './busy-clock.js';
+
+/** A `start` function whose maps have the property `driver`, through which a test reaches the inside of a group. */
+export async function startKeepingDriver(options) {
+  return Object.assign(await ReplicatedMap.start(options), { driver: options.rpc });
+}
 
 export class Hosts {
   clock = new SimulatedClock();
@@ -59,9 +65,10 @@ export class Hosts {
     const handler = { asyncError: (error) => void this.errors.push({ id, code: error.code, message: error.message }) };
     const cluster = this.voters.includes(id) ? { name: 'shop', voters: this.voters } : { name: 'shop' };
     const join = !this.voters.includes(id);
-    const own = { id, cluster, join, rpc, clock, rng, handler, storage: this.disks.get(id) };
+    const cpu = new BusyClock(clock, this.clock);
+    const own = { id, cluster, join, rpc, clock: cpu, rng, handler, storage: this.disks.get(id) };
     const host = await ReplicaHost.start({ ...own, ...this.options, ...options });
-    this.processes.set(id, { host, clock, rpc });
+    this.processes.set(id, { host, clock, cpu, rpc });
     return host;
   }
 
@@ -140,6 +147,26 @@ export class Hosts {
   /** The hosts that lead a group at this instant. */
   leadersOf(name) {
     return this.ids.filter((id) => this.host(id).peek(name)?.replica.election.isLeader());
+  }
+
+  electionOf(id, name) {
+    return this.host(id).peek(name).replica.election;
+  }
+
+  /** Makes a host the leader of a group, or else of the catalogue. */
+  async handTo(to, name) {
+    const electionOf = (id) => (name === undefined ? this.host(id).election : this.electionOf(id, name));
+    const from = this.ids.find((id) => electionOf(id).isLeader());
+    if (from === to) return;
+    // The leader must have heard from its successor.
+    await this.clock.advance(10);
+    await this.settle(electionOf(from).transfer({ to }));
+  }
+
+  /** Cuts the link between two hosts, in both directions. */
+  cut(one, other) {
+    this.network.cut({ from: one, to: other });
+    this.network.cut({ from: other, to: one });
   }
 
   membersOf(name, id = this.leadersOf(name)[0]) {
