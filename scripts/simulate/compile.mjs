@@ -10,6 +10,7 @@ const MUTANTS = [
   'test/core/pool/mutants',
   'test/core/replication/mutants',
   'test/verification/simulation/replica-bugs',
+  'test/verification/simulation/host-bugs',
 ];
 const PARTS = [
   'src',

@@ -16,6 +16,7 @@ import { BALANCE_SCENARIO } from '../balance/scenario.js';
 import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS } from '../bugs/pool-bugs.js';
 import { coreScenario } from '../cores/core-world.js';
+import { HOST_BUGS } from '../host-bugs/host-bugs.js';
 import { HOST_SCENARIO } from '../hosts/scenario.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
@@ -71,7 +72,7 @@ export const SCENARIOS = {
   nodes: entry('', nodeScenario(), 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
-  hosts: { ...entry('--hosts', HOST_SCENARIO, 15), ciSeeds: [{ from: 1, count: 150 }] },
+  hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 150 }] },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),

@@ -50,7 +50,7 @@ export interface MachineListener extends HostReports {
   onClosedItself(machine: HostMachine): void;
 }
 
-export const HOSTS_CLUSTER_NAME = 'world';
+const HOSTS_CLUSTER_NAME = 'world';
 /** A call that polls notices within this time that its host has closed. */
 const LAST_POLL_MS = 101;
 const SEGMENT_BYTES = 16_384;

@@ -12,7 +12,6 @@ import { LeaseWatch } from './lease-watch.js';
 import {
   CALL_TIMEOUT,
   type Handle,
-  HOSTS_CLUSTER_NAME,
   type HostEvent,
   HostMachine,
   type HostProcess,
@@ -205,10 +204,10 @@ export class HostWorld extends Simulation<HostPlan, HostFault, HostEvent, HostVi
 
 /** Decodes a frame, unless it belongs to the catalogue. */
 export function bundleIn({
-  cluster,
+  message,
   bytes,
 }: FrameFacts): { readonly lane: string; readonly bundle: Bundle } | undefined {
-  if (cluster === HOSTS_CLUSTER_NAME) return undefined;
+  if (message !== undefined) return undefined;
   const { subject, payload } = publishedIn(bytes);
   const lane = subject.split('.host.')[1];
   return lane === undefined ? undefined : { lane, bundle: decodeBundle(payload) };

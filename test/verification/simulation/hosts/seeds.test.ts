@@ -1,0 +1,23 @@
+// Worlds of hosts. `npm run simulate -- --hosts` runs more seeds.
+import { expect, test } from 'vitest';
+import { describeRun } from '../../../../src/testing/engine/report.js';
+import { runScenario } from '../../../../src/testing/engine/runner.js';
+import { runsAll } from '../../../support/rounds.js';
+import { HOST_SCENARIO } from './scenario.js';
+
+/** The seeds that have found a bug. */
+const SEEDS = [
+  [361, 'a namesake has greater tokens although a wall clock was set back'],
+  [185, 'a copy that is moved away while it joins is not added and removed for ever'],
+  [340, 'a host that joins a group again while it is being removed is taken out again'],
+  [68, 'a leader learns the priority of a follower whose log has reopened'],
+  [82, 'a restore replaces no newer group'],
+  [56, 'a leader that is closed reports the end of its leadership'],
+  [991, 'a copy is started again if the shared log fails during its start'],
+] as const;
+
+test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {
+  const report = await runScenario(HOST_SCENARIO, seed);
+  const command = 'npm run simulate -- --hosts';
+  expect(report.verdict === 'passed' ? undefined : describeRun(HOST_SCENARIO, report, { command })).toBeUndefined();
+});
