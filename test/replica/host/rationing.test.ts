@@ -1,7 +1,7 @@
 // A host lets only so many groups campaign at once (docs/internals/groups.md, rule G11, rationing).
 import { afterEach, expect, test, vi } from 'vitest';
 import { GroupDriver } from '../../../src/replica/host/group-driver.js';
-import { Pace } from '../../../src/replica/host/pace.js';
+import { HostPace } from '../../../src/replica/host/pace.js';
 import { runsAll } from '../../support/rounds.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
 
@@ -9,7 +9,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** Gives each host two slots, as on a slow machine, so that a few groups have to queue. */
 function keepTwoSlots() {
-  vi.spyOn(Pace.prototype, 'adjust').mockImplementation(function () {
+  vi.spyOn(HostPace.prototype, 'adjust').mockImplementation(function () {
     this.slots = 2;
   });
 }

@@ -45,6 +45,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
     by: { module: `${HERE}/host-members`, className: 'RemovesUnconfirmed' },
     breaks: ['all rest after healing'],
     isSoughtIn: has('removeHost'),
+    likelySeed: 154,
     withinSeeds: 200,
   },
 ];
