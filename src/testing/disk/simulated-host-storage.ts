@@ -1,10 +1,13 @@
+import { parseClusterName, parseNodeId } from '../../base/names.js';
 import type { CleaningLimits } from '../../storage/shared/cleaner.js';
 import type { HostStorage, HostStoragePorts, SharedLog } from '../../storage/shared/host-storage.js';
 import { SegmentedSharedLog } from '../../storage/shared/shared-log.js';
 import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.js';
 
 /** Options of {@link SimulatedHostStorage}. */
-export interface SimulatedHostStorageOptions extends SimulatedLogStorageOptions {
+export interface SimulatedHostStorageOptions extends Omit<SimulatedLogStorageOptions, 'owner'> {
+  /** The cluster's name and the host's id. */
+  readonly owner: { readonly cluster: string; readonly id: string };
   /** Default: cleaning starts at 16 segments and moves a quarter of a segment at a time, so that short tests reach it. */
   readonly cleaning?: Partial<CleaningLimits> | undefined;
 }
@@ -15,7 +18,8 @@ export interface SimulatedHostStorageOptions extends SimulatedLogStorageOptions 
  */
 export class SimulatedHostStorage extends SimulatedStorage<SimulatedHostStorageOptions> implements HostStorage {
   open(ports: HostStoragePorts): Promise<SharedLog> {
-    const { owner, segmentBytes = SIMULATED_SEGMENT_BYTES } = this.options;
+    const { segmentBytes = SIMULATED_SEGMENT_BYTES } = this.options;
+    const owner = { cluster: parseClusterName(this.options.owner.cluster), id: parseNodeId(this.options.owner.id) };
     const cleaning = { afterBytes: 16 * segmentBytes, pieceBytes: segmentBytes / 4, ...this.options.cleaning };
     const process = { release: async () => undefined, nowMs: () => 0, afterTurn: queueMicrotask };
     return SegmentedSharedLog.open(

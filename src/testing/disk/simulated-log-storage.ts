@@ -18,7 +18,7 @@ export interface SimulatedLogStorageOptions {
 export const SIMULATED_SEGMENT_BYTES = 16_384;
 
 /** A simulated disk, and the processes that use it one after another. */
-export class SimulatedStorage<Options extends SimulatedLogStorageOptions> {
+export class SimulatedStorage<Options extends Pick<SimulatedLogStorageOptions, 'rng' | 'passage'>> {
   readonly disk: SimulatedDisk;
   protected readonly options: Options;
   /** The number of processes that have ended. */
