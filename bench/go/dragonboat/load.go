@@ -28,7 +28,7 @@ func keepBusy(o order, write func(writer int)) {
 	begun := time.Now()
 	for writer := range o.Outstanding {
 		writers.Go(func() {
-			for time.Since(begun).Milliseconds() < o.Ms {
+			for time.Since(begun).Seconds()*1000 < o.Ms {
 				write(writer)
 			}
 		})

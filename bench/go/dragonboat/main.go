@@ -32,7 +32,7 @@ type order struct {
 	First, Last, Group, To uint64
 	Groups, Cold           []uint64
 	Outstanding            int
-	Ms                     int64
+	Ms                     float64
 }
 
 type host struct {
