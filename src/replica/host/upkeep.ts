@@ -36,7 +36,7 @@ const RETRY_AFTER_MS = 1_000;
  * follow). Hosts that are missing join by themselves. A vote is taken only once they have theirs, so that the group never
  * has fewer copies than before. A host that is leaving does not wait for one that is down.
  */
-export function nextMemberStep(
+function nextMemberStep(
   members: readonly RosterMember[],
   placement: Placement,
   hosts: { isStaying(id: NodeId): boolean; isReachable(id: NodeId): boolean },

@@ -29,7 +29,7 @@ export interface Route {
 }
 
 /** The fixed routes, by the part of the path that follows the prefix. */
-export const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
+const ROUTES: ReadonlyMap<string, Route> = new Map<string, Route>([
   ...(Object.keys(MESSAGE_ROUTES) as MessageKind[])
     .filter((kind) => kind !== 'presence')
     .map((kind) => [MESSAGE_ROUTES[kind], { method: 'POST', use: kind }] as const),
