@@ -135,7 +135,7 @@ function diverged(nodes: readonly NodeReport[]): readonly string[] {
 const GROUP_ADVICE: Readonly<Record<GroupProblem, string>> = {
   failed: 'has groups that have failed: see its log, and "Hosts" in docs/operations/recovery.md',
   starting: 'has groups that have not started yet: keep all other hosts running',
-  noLeader: 'has groups without a leader: start the hosts on which they are placed',
+  noLeader: 'has groups without a leader: if that lasts, start the hosts on which they are placed',
   catchingUp: 'has groups that are catching up: keep all other hosts running',
   voterSilent: 'leads groups in which a voter does not answer: start the other hosts, or see their logs',
 };

@@ -19,10 +19,12 @@ import type { GroupCopy } from './group-copy.js';
 import { assertOpen, type GroupFinder, type HostParts } from './group-finder.js';
 import { notHere } from './local-groups.js';
 import { type BackupOptions, parseGroupName, type RestoreAllOptions, type RestoreGroupOptions } from './options.js';
+import { type HostPace, MAX_SLOTS } from './pace.js';
 
 export interface BackupHost<Group> extends HostParts<Group> {
   readonly log: SharedLog;
   readonly finder: GroupFinder<Group>;
+  readonly pace: Pick<HostPace, 'slots'>;
   isReachable(id: NodeId): boolean;
 }
 
@@ -34,9 +36,8 @@ interface RestorePlan {
 
 /** How many files are encoded or verified at once. Each takes a time slice in every turn of the event loop. */
 const FILES_AT_ONCE = 8;
-/** How many restored groups are written at once, and how many may wait for their members, which takes about a second. */
+/** How many restored groups are written at once. */
 const WRITES_AT_ONCE = 16;
-const RESTORES_AT_ONCE = 128;
 const POLL_MS = 100;
 
 /** Backs up and restores the groups of a running host (docs/internals/groups.md, rule G19, backup and recovery). */
@@ -46,9 +47,16 @@ export class GroupBackups<Group> {
   /** The restores that have asked for a reservation, and have neither published it nor failed. */
   readonly #reserving = new Set<{ readonly name: string }>();
   #isCancelling = false;
+  /** The restores that have begun, and those that wait for a turn. */
+  #running = 0;
+  #waiting = 0;
 
   constructor(host: BackupHost<Group>) {
     this.#host = host;
+  }
+
+  get waiting(): number {
+    return this.#waiting;
   }
 
   /** See `ReplicaHost.snapshot`. */
@@ -118,7 +126,7 @@ export class GroupBackups<Group> {
     });
     const { listings } = await catalogue.read({ signal });
     const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
-    await forEachAtOnce(groups, RESTORES_AT_ONCE, async ({ name, file, voters: pinned }) => {
+    await forEachAtOnce(groups, MAX_SLOTS, async ({ name, file, voters: pinned }) => {
       const hasHosts =
         pinned === undefined || (pinned.length > 0 && catalogue.placementOf({ voters: pinned }).size === pinned.length);
       if (!replace && listings.has(name)) existing.push(name);
@@ -168,10 +176,32 @@ export class GroupBackups<Group> {
 
   /** @returns the error of the replica, if the group was created and cannot start. */
   async #restore(name: string, file: string | Uint8Array, plan: RestorePlan): Promise<unknown> {
-    const release = await this.#writes.acquire();
-    const number = await this.#publish(name, file, plan).finally(release);
-    await this.#host.groups.sync(plan.signal);
-    return await this.#untilCopied(number, plan.signal);
+    await this.#takeTurn(plan.signal);
+    try {
+      const release = await this.#writes.acquire();
+      const number = await this.#publish(name, file, plan).finally(release);
+      await this.#host.groups.sync(plan.signal);
+      return await this.#untilCopied(number, plan.signal);
+    } finally {
+      this.#running -= 1;
+    }
+  }
+
+  /**
+   * A restored group is awake for the second or two until its members have joined. Many have to overlap, but a fixed number
+   * would overload a slow machine, whose groups then never finish (rule G11, rationing).
+   */
+  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+    this.#waiting += 1;
+    try {
+      while (this.#running >= this.#host.pace.slots) {
+        await untilAborted(timePassed(this.#host.clock, POLL_MS), signal);
+        assertOpen(this.#host, 'restore');
+      }
+      this.#running += 1;
+    } finally {
+      this.#waiting -= 1;
+    }
   }
 
   /** Fills a copy that nobody knows of, and then lists it in one step. */

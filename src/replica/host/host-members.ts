@@ -137,7 +137,7 @@ export class HostMembers implements ReplicaMembers {
     const count = this.#countGroupsWith(ids);
     const progress = count > 0 ? `: ${count} groups of this host still have it as a member` : '';
     const text = `the removal of ${ids.join(', ')} has not ended within ${this.#deps.timeoutMs} ms${progress}`;
-    const advice = 'It goes on, so keep that host running, and repeat the call to wait. members.add() cancels it';
+    const advice = 'It goes on, so keep that host running, and repeat this to wait. Adding the host again cancels it';
     return new GraftError('OUTCOME_UNKNOWN', `${text}. ${advice}`);
   }
 }

@@ -19,6 +19,7 @@ import { HostLinks, type LinkListener } from './host-links.js';
 import { HostMembers } from './host-members.js';
 import { endLeadership, LocalGroups } from './local-groups.js';
 import { type GroupOptions, type HostOptions, type HostSettings, parseHostOptions } from './options.js';
+import type { HostPace } from './pace.js';
 import { RANK, RationedQueue } from './rationed-queue.js';
 import { StrangerWatch } from './stranger-watch.js';
 import type { HostTask } from './upkeep.js';
@@ -170,6 +171,10 @@ export class HostShell<Group> implements LinkListener {
     return this.#closing === undefined && this.catalogue.shell.isOpen;
   }
 
+  get pace(): HostPace {
+    return this.#links.pace;
+  }
+
   /** Whether that host is this one, or answers its beats. */
   isReachable(id: NodeId): boolean {
     return id === this.id || this.#links.beats.isReachable(id);
@@ -242,7 +247,7 @@ export class HostShell<Group> implements LinkListener {
     if (this.#closing !== undefined) return;
     const { list, hosts, machine, isCurrent } = this.catalogue;
     const queues = [this.#elections, this.#work];
-    const isWanted = queues.some(({ waiting }) => waiting > 0);
+    const isWanted = [...queues, this.backups].some(({ waiting }) => waiting > 0);
     this.#links.pace.adjust(isWanted, this.clock.nowMs());
     for (const queue of queues) queue.resume();
     this.members.advance();

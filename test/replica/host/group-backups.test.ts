@@ -3,7 +3,8 @@ import { copyFile, readdir, readFile, rm, stat, truncate, writeFile } from 'node
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { HostPace } from '../../../src/replica/host/pace.js';
 import { Replica, ReplicatedMap, verifySnapshot } from '../../../src/replica/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Hosts } from './hosts.js';
@@ -132,6 +133,22 @@ describe('restore', () => {
     const replacing = hosts.host('b').restoreAll(directory, { replace: true });
     expect(await settle(hosts, replacing)).toMatchObject({ restored: names, existing: [] });
     expect(await hosts.get('c', 'g0', 'name')).toBe('g0');
+  });
+
+  test('a host whose beats are late begins only a few at once', async () => {
+    const hosts = await Hosts.start({}, ['a']);
+    await hosts.create(1);
+    const backup = await hosts.settle(hosts.host('a').snapshot('g0').then(buffer));
+    const adjust = vi.spyOn(HostPace.prototype, 'adjust').mockImplementation(function () {
+      this.slots = 2;
+    });
+    onTestFinished(() => adjust.mockRestore());
+    await hosts.clock.advance(200);
+    const all = Promise.all(['x', 'y', 'z'].map((name) => hosts.host('a').restore(name, backup)));
+    await hosts.clock.advance(50);
+    expect(hosts.host('a').status().listed).toBe(3);
+    await hosts.settle(all);
+    expect(await hosts.get('a', 'z', 'name')).toBe('g0');
   });
 
   test('a group that cannot start on its backup is named', async () => {
