@@ -46,7 +46,8 @@ export type CatalogueCommand =
     }
   | ({ readonly op: 'publish'; readonly replace: boolean } & Placed & Pick<Listing, 'number' | 'firstTerm'>)
   | { readonly op: 'cancel'; readonly name: string; readonly number: GroupNumber }
-  | { readonly op: 'retire'; readonly ids: readonly NodeId[] }
+  /** `voters` are the voting hosts, of which one must stay. */
+  | { readonly op: 'retire'; readonly ids: readonly NodeId[]; readonly voters: readonly NodeId[] }
   | { readonly op: 'confirm'; readonly id: NodeId; readonly by: NodeId }
   /** Ends a retirement, because the host is gone or is to stay. */
   | { readonly op: 'release'; readonly id: NodeId }
@@ -113,7 +114,7 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
         if (this.reservations.get(command.name)?.number !== command.number) return undefined;
         return this.#drop(this.reservations, command.name);
       case 'retire':
-        this.#retire(command.ids);
+        this.#retire(command);
         return undefined;
       case 'confirm':
         this.#confirm(command.id, command.by);
@@ -206,8 +207,12 @@ export class CatalogueMachine implements StateMachine<CatalogueCommand, Catalogu
     return listing;
   }
 
-  #retire(ids: readonly NodeId[]): void {
+  #retire({ ids, voters: voting }: Extract<CatalogueCommand, { op: 'retire' }>): void {
     const stays = (id: NodeId): boolean => !ids.includes(id);
+    if (!voting.some((id) => stays(id) && !this.retirements.has(id))) {
+      const text = `cannot remove ${ids.join(', ')}: all other voting hosts are being removed`;
+      throw new GraftError('UNSAFE_CHANGE', `${text}. Add a host first`);
+    }
     const pinned = [...this.listings.values()].filter(({ voters }) => voters?.every(stays) === false);
     const orphans = pinned.filter(({ voters }) => voters?.some(stays) === false).map(({ name }) => describe(name));
     if (orphans.length > 0) {

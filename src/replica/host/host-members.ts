@@ -82,7 +82,9 @@ export class HostMembers implements ReplicaMembers {
     const plan = catalogue.list && planChange(rosterOf(catalogue.list), { ...change, address: undefined });
     // The catalogue has the right errors for unknown ids and for the last voter.
     if (plan?.kind !== 'step') return await this.#members.remove(...change.ids);
-    await catalogue.propose({ op: 'retire', ids: remaining() });
+    // Another removal may have begun since the read, so the catalogue checks again that a voter stays.
+    const voters = catalogue.hosts.filter(({ role }) => role === 'voter').map(({ id }) => id);
+    await catalogue.propose({ op: 'retire', ids: remaining(), voters });
     while (remaining().length > 0 && !catalogue.shell.group.isRemoved) {
       if (clock.nowMs() >= endsAtMs || !catalogue.shell.isOpen) throw this.#unfinished(remaining());
       await timePassed(clock, POLL_MS);

@@ -188,6 +188,15 @@ describe('hosts come and go', () => {
     for (const name of names) expect(await hosts.get('a', name, 'name')).toBe(name);
   });
 
+  test('of two hosts that are removed at once, one stays', async () => {
+    const hosts = await Hosts.start({}, ['a', 'b']);
+    await hosts.create(1);
+    const removals = ['b', 'a'].map((id) => hosts.host('a').members.remove(id));
+    const [first, second] = await hosts.settle(Promise.allSettled(removals));
+    expect([first.status, second.reason?.code]).toEqual(['fulfilled', 'UNSAFE_CHANGE']);
+    expect(hosts.host('a').status().retiring).not.toContain('a');
+  });
+
   test('a dead host is removed', async () => {
     const hosts = await Hosts.start();
     const names = await hosts.create(3);
