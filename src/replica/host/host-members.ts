@@ -85,7 +85,9 @@ export class HostMembers implements ReplicaMembers {
     // Another removal may have begun since the read, so the catalogue checks again that a voter stays.
     const voters = catalogue.hosts.filter(({ role }) => role === 'voter').map(({ id }) => id);
     await catalogue.propose({ op: 'retire', ids: remaining(), voters });
-    while (remaining().length > 0 && !catalogue.shell.group.isRemoved) {
+    // A removed host gets no further configuration, so it knows of its own removal, but not of any that follow.
+    const { group } = catalogue.shell;
+    while (remaining().some((id) => id !== this.#deps.id || !group.isRemoved)) {
       if (clock.nowMs() >= endsAtMs || !catalogue.shell.isOpen) throw this.#unfinished(remaining());
       await timePassed(clock, POLL_MS);
     }

@@ -197,6 +197,28 @@ describe('hosts come and go', () => {
     expect(hosts.host('a').status().retiring).not.toContain('a');
   });
 
+  test('a host that is removed meanwhile does not report the removal of another as done', async () => {
+    const hosts = await Hosts.start();
+    await hosts.settle(hosts.host('c').open('x', { voters: ['a', 'c'] }));
+    // The group cannot let c go while its two hosts are apart.
+    await hosts.handTo('b');
+    hosts.cut('a', 'c');
+    await hosts.start('d');
+    await hosts.until(() => hosts.host('d').election.status().replica.counts);
+    const removal = hosts
+      .host('d')
+      .members.remove('c')
+      .catch((error) => error);
+    await hosts.clock.advance(100);
+    await hosts.settle(
+      hosts
+        .host('b')
+        .members.remove('d')
+        .catch(() => undefined),
+    );
+    expect(await hosts.settle(removal)).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  });
+
   test('a dead host is removed', async () => {
     const hosts = await Hosts.start();
     const names = await hosts.create(3);

@@ -15,6 +15,7 @@ const SEEDS = [
   [56, 'a leader that is closed reports the end of its leadership'],
   [991, 'a copy is started again if the shared log fails during its start'],
   [1701, 'two removals at once leave a host'],
+  [1212, 'a host that is removed first reports no other removal as done'],
 ] as const;
 
 test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {
