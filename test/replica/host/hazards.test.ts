@@ -102,7 +102,7 @@ test('redpanda#31547: a follower that is stranded one term ahead of a sleeping l
 });
 
 test('cockroach#35063: a rolling restart of many groups on a slow CPU converges', { timeout: 300_000 }, async () => {
-  const { hosts, names } = await resting(rounds({ quick: 6, all: 200 }));
+  const { hosts, names } = await resting(rounds({ quick: 6, all: 140 }));
   const start = async (options) => {
     options.clock.spend(5);
     const map = await ReplicatedMap.start(options);

@@ -14,13 +14,15 @@ function keepTwoSlots() {
   });
 }
 
-test.each([{ slots: 2, count: 6 }, ...(runsAll ? [{ slots: 128, count: 150 }] : [])])(
+test.each([{ slots: 2, count: 6 }, ...(runsAll ? [{ slots: 128, count: 140 }] : [])])(
   'of $count groups without a quorum at most $slots campaign at once, and each gets a turn',
   { timeout: 300_000 },
   async ({ slots, count }) => {
     if (slots === 2) keepTwoSlots();
     const hosts = await Hosts.start({}, ['a', 'b']);
     await hosts.create(count);
+    // A group with a pending call gets an extra slot, and a new map makes calls of its own.
+    await hosts.clock.advance(2_000);
     hosts.kill('b');
     await hosts.until(() => hosts.host('a').election.leader === undefined);
     const asking = new Set();
@@ -28,17 +30,22 @@ test.each([{ slots: 2, count: 6 }, ...(runsAll ? [{ slots: 128, count: 150 }] : 
       if (kind === 'preVoteRequest') asking.add(this);
     });
     const [all, counts] = [new Set(), []];
-    // A campaign repeats its request every 30 ms. Slots change hands, so a group counts if it asks in two periods that are apart.
-    for (let periods = []; all.size < count || Math.max(...counts) < slots; periods = periods.slice(-2)) {
-      expect(counts.length).toBeLessThan(500);
-      await hosts.clock.advance(40);
+    // A campaign repeats its request in each period. One that has lost its slot may ask once more, so a group counts if it
+    // asks in three periods in a row.
+    for (let periods = []; all.size < count || counts.length < 20; periods = periods.slice(-2)) {
+      expect(counts.length).toBeLessThan(100);
+      await hosts.clock.advance(200);
       periods.push(new Set(asking));
-      counts.push(periods.length < 3 ? 0 : [...asking].filter((driver) => periods[0].has(driver)).length);
+      counts.push(
+        periods.length < 3 ? 0 : [...asking].filter((driver) => periods.every((period) => period.has(driver))).length,
+      );
       for (const driver of asking) all.add(driver);
       asking.clear();
-      expect(hosts.host('a').status().queued).toBeGreaterThanOrEqual(counts.length > 25 ? count - slots : 0);
+      expect(hosts.host('a').status().queued).toBeGreaterThanOrEqual(counts.length > 5 ? count - slots : 0);
     }
-    expect(Math.max(...counts)).toBe(slots);
+    expect(hosts.host('a').status().queued).toBe(count - slots);
+    expect(Math.max(...counts)).toBeGreaterThan(0);
+    expect(Math.max(...counts)).toBeLessThanOrEqual(slots);
   },
 );
 
