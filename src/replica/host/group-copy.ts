@@ -2,7 +2,8 @@ import { causeText, GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber } from '../../base/names.js';
 import type { GroupProblem } from '../../base/states.js';
 import { RECOVERY_ADVICE } from '../../core/raft/majority-watch.js';
-import { untilAborted } from '../../runtime/timeouts.js';
+import { CLOSE_TIMEOUT_MS } from '../../node/shell.js';
+import { untilAborted, within } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import type { HostedReplica } from '../hosting.js';
 import { ALL_HOSTS } from './group-driver.js';
@@ -159,7 +160,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     try {
       const options = { ...context.options, ...joining, rpc: run.driver, storage, handler, signal: aborts.signal };
       run.startCheck = new StartCheck(options, context.usedMachines);
-      const handle = await context.start(options, this.name);
+      const handle = await this.#callStart(options, aborts.signal);
       if (run.replica === undefined) throw wrongStart('has returned without starting a replica on its options');
       if (handle === undefined) throw wrongStart('has returned nothing');
       this.#running = { handle };
@@ -177,6 +178,18 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     }
     run.startCheck = undefined;
     this.#abortStart = undefined;
+  }
+
+  /** The user's function may ignore the signal. Waiting for it would block `close()` and every later change of the copies. */
+  async #callStart(options: GroupOptions, signal: AbortSignal): Promise<Group> {
+    const starting = Promise.resolve(this.#context.start(options, this.name));
+    try {
+      return await untilAborted(starting, signal);
+    } catch (error) {
+      // An aborted replica needs time to close its log.
+      if (signal.aborted) await within(this.#context.clock, CLOSE_TIMEOUT_MS, Promise.allSettled([starting]));
+      throw error;
+    }
   }
 
   #fail(cause: unknown): void {

@@ -180,6 +180,8 @@ export class LocalGroups<Group> {
   async #delete(number: GroupNumber): Promise<void> {
     const copy = this.copies.get(number);
     if (copy !== undefined) {
+      // A stopped copy never runs again, so a deletion that fails is repeated even if the group is moved back.
+      this.#discarded.add(number);
       if (copy.replica !== undefined && this.isGone(number, copy.name)) endLeadership(copy.replica);
       await copy.stop();
       this.#noteStopped(copy);

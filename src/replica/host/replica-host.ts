@@ -119,18 +119,22 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   }
 
   /**
-   * Deletes this host's copy of a group, which the leader then fills again. It is for a copy that has failed.
-   * @throws GraftError `UNSAFE_CHANGE` if no other host has the group; `NOT_HERE`; `UNKNOWN_GROUP`; as `Replica.read`.
+   * Deletes this host's copy of a group, which the leader then fills again. It is for a copy that has failed. Refill
+   * another copy of the group only once this one has caught up.
+   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters; `NOT_HERE`; `UNKNOWN_GROUP`; as `Replica.read`.
    */
   async refill(name: string, options: Waiting = {}): Promise<void> {
     const signal = this.#check('refill', options);
-    const { catalogue, groups } = this.#shell;
+    const { catalogue, groups, log } = this.#shell;
     const copy = await this.#shell.finder.find(parseGroupName(name), { signal });
     const listing = catalogue.machine.listings.get(name);
     const others = [...(listing ? catalogue.placementOf(listing) : [])].filter(
       ([id, role]) => id !== this.id && role === 'voter',
     );
-    if (others.length < 2) {
+    // After a move or a restore, the placement names hosts that have nothing of the group yet.
+    const seats = log.votersOf(copy.number)?.seats ?? [];
+    const isIndispensable = seats.length < 3 && seats.some(({ voter }) => voter === this.id);
+    if (others.length < 2 || isIndispensable) {
       const text = `group ${describe(name)} would have no quorum without this copy, so nobody could fill it again`;
       throw new GraftError('UNSAFE_CHANGE', `${text}. Restore the group from a backup instead`);
     }

@@ -1,5 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
+import type { SeatList } from '../../core/membership/seats.js';
 import type { LogRecord } from '../../core/replication/log.js';
 import type { LogStorage } from '../segments/log-storage.js';
 
@@ -62,6 +63,9 @@ export interface SharedLog {
   copies(): readonly { readonly group: GroupNumber; readonly label: string }[];
 
   has(group: GroupNumber): boolean;
+
+  /** The configuration that a copy has saved, if any. The copy need not be open, nor its snapshot intact. */
+  votersOf(group: GroupNumber): SeatList | undefined;
 
   /**
    * Writes the copies in the given order, and resolves when all are durable. A crash or a failure leaves a prefix of them.

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
+import type { SeatList } from '../../core/membership/seats.js';
 import { logFailure } from '../files/file-system.js';
 import { indexAfter } from '../segments/entry-places.js';
 import type { LogPorts, LogStorage, StoredLog } from '../segments/log-storage.js';
@@ -100,6 +101,10 @@ export class SegmentedSharedLog implements SharedLog {
 
   has(group: GroupNumber): boolean {
     return this.#current.log.index.copies.has(group);
+  }
+
+  votersOf(group: GroupNumber): SeatList | undefined {
+    return this.#current.log.index.copies.get(group)?.state.voters;
   }
 
   async create(copies: readonly NewCopy[]): Promise<void> {

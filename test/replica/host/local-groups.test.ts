@@ -1,5 +1,5 @@
 // A host keeps its copies in line with the catalogue, without any request (docs/internals/groups.md, rules G2 and G17).
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { ReplicatedMap } from '../../../src/replica/index.js';
 import { Hosts } from './hosts.js';
@@ -23,4 +23,70 @@ test.each(['LOG_READ_FAILED', 'LOG_WRITE_FAILED'])('a copy whose start meets %s 
   const hosts = await Hosts.start({ start }, ['a']);
   await expect(hosts.settle(hosts.host('a').open('x'))).rejects.toMatchObject({ code });
   await hosts.until(() => hosts.leadersOf('x').length === 1, 5_000);
+});
+
+describe('a start function that never returns', () => {
+  async function startHanging(when) {
+    let hasHung = false;
+    const start = async (options, name) => {
+      if (name !== 'x') return await ReplicatedMap.start(options);
+      if (when === 'after') await ReplicatedMap.start(options);
+      hasHung = true;
+      return await new Promise(() => undefined);
+    };
+    const hosts = await Hosts.start({ start }, ['a']);
+    const opening = hosts
+      .host('a')
+      .open('x')
+      .catch(({ code }) => code);
+    await hosts.until(() => hasHung);
+    return { hosts, opening };
+  }
+
+  test.each(['before', 'after'])('%s its replica has started lets the host close', async (when) => {
+    const { hosts, opening } = await startHanging(when);
+    await hosts.settle(hosts.host('a').close(), 20_000);
+    expect(await opening).toBe('NODE_CLOSED');
+  });
+
+  test.each(['before', 'after'])('%s its replica has started lets groups be removed and created', async (when) => {
+    const { hosts } = await startHanging(when);
+    expect(await hosts.settle(hosts.host('a').remove('x'), 20_000)).toBe(true);
+    await hosts.create(1);
+    expect(hosts.host('a').status().local).toBe(1);
+  });
+});
+
+test('a copy whose deletion has failed runs again when its group is moved back', async () => {
+  const hosts = await Hosts.start();
+  await hosts.handTo('a');
+  const map = await hosts.settle(hosts.host('a').open('x'));
+  await hosts.settle(map.set('k', 1));
+  const storage = hosts.disks.get('c');
+  const open = storage.open.bind(storage);
+  let removals = 0;
+  storage.open = async (ports) => {
+    const log = await open(ports);
+    const remove = log.remove.bind(log);
+    const failure = new GraftError('LOG_WRITE_FAILED', 'the disk is full');
+    log.remove = (group) => (++removals === 1 ? Promise.reject(failure) : remove(group));
+    return log;
+  };
+  hosts.kill('c');
+  await hosts.start('c');
+  await hosts.untilResting();
+  await hosts.settle(hosts.host('a').move('x', { voters: ['a', 'b'] }));
+  await hosts.until(() => removals === 1);
+  await hosts.settle(hosts.host('a').move('x'));
+  await hosts.until(() => hosts.membersOf('x').join() === 'a,b,c', 20_000);
+  expect(await hosts.get('c', 'x', 'k')).toBe(1);
+});
+
+test('refill() keeps the only copy of a group whose members have not followed a move yet', async () => {
+  const hosts = await Hosts.start();
+  const map = await hosts.settle(hosts.host('a').open('x', { voters: ['a'] }));
+  await hosts.settle(map.set('k', 1));
+  await hosts.settle(hosts.host('a').move('x'));
+  await expect(hosts.settle(hosts.host('a').refill('x'))).rejects.toMatchObject({ code: 'UNSAFE_CHANGE' });
+  expect(await hosts.get('b', 'x', 'k')).toBe(1);
 });
