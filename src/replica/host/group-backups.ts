@@ -217,9 +217,9 @@ export class GroupBackups<Group> {
     try {
       const reserve = { op: 'reserve', name, by: id, replace, limit: settings.maxGroups } as const;
       const { number = 0, turn = 0, firstTerm = 0 } = (await catalogue.propose(reserve, { signal })) ?? {};
-      await groups.createUnpublished(number, { name, turn });
       const target = { storage: log.storageOf(number), id, name: election.membership.name };
-      const { term } = await restoreSnapshot({ file, ...target, clock: notBefore(firstTerm, clock), rng });
+      const fill = () => restoreSnapshot({ file, ...target, clock: notBefore(firstTerm, clock), rng });
+      const { term } = await groups.createUnpublished(number, { name, turn }, fill);
       await catalogue.propose({ op: 'publish', name, number, firstTerm: term, voters, replace }, { signal });
       return number;
     } finally {

@@ -77,10 +77,16 @@ export class LocalGroups<Group> {
     return this.#byName.get(name);
   }
 
-  /** Creates an empty copy for a restore. It is started when the catalogue lists it, and deleted if that never happens. */
-  async createUnpublished(group: GroupNumber, label: CopyLabel): Promise<void> {
-    this.#unpublished.set(group, label);
-    await this.#log.create([this.#emptyCopy(group, { ...label, isRestored: true })]);
+  /** Creates and fills a copy for a restore. It is started when the catalogue lists it, and deleted if that never happens. */
+  async createUnpublished<Result>(group: GroupNumber, label: CopyLabel, fill: () => Promise<Result>): Promise<Result> {
+    try {
+      await this.#log.create([this.#emptyCopy(group, { ...label, isRestored: true })]);
+      return await fill();
+    } finally {
+      // Not earlier, since the reservation may be dropped at any time, and an open copy cannot be deleted.
+      this.#unpublished.set(group, label);
+      this.requestSync();
+    }
   }
 
   /** Deletes a copy, so that it is filled again by the group's leader. */

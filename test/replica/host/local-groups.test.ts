@@ -1,4 +1,5 @@
 // A host keeps its copies in line with the catalogue, without any request (docs/internals/groups.md, rules G2 and G17).
+import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { ReplicatedMap } from '../../../src/replica/index.js';
@@ -57,23 +58,30 @@ describe('a start function that never returns', () => {
   });
 });
 
+/** Restarts a host, and lets `change` replace methods of its shared log. */
+async function restartWithLog(hosts, id, change) {
+  const storage = hosts.disks.get(id);
+  const open = storage.open.bind(storage);
+  storage.open = async (ports) => {
+    const log = await open(ports);
+    change(log);
+    return log;
+  };
+  hosts.kill(id);
+  await hosts.start(id);
+}
+
 test('a copy whose deletion has failed runs again when its group is moved back', async () => {
   const hosts = await Hosts.start();
   await hosts.handTo('a');
   const map = await hosts.settle(hosts.host('a').open('x'));
   await hosts.settle(map.set('k', 1));
-  const storage = hosts.disks.get('c');
-  const open = storage.open.bind(storage);
   let removals = 0;
-  storage.open = async (ports) => {
-    const log = await open(ports);
+  await restartWithLog(hosts, 'c', (log) => {
     const remove = log.remove.bind(log);
     const failure = new GraftError('LOG_WRITE_FAILED', 'the disk is full');
     log.remove = (group) => (++removals === 1 ? Promise.reject(failure) : remove(group));
-    return log;
-  };
-  hosts.kill('c');
-  await hosts.start('c');
+  });
   await hosts.untilResting();
   await hosts.settle(hosts.host('a').move('x', { voters: ['a', 'b'] }));
   await hosts.until(() => removals === 1);
@@ -89,4 +97,32 @@ test('refill() keeps the only copy of a group whose members have not followed a 
   await hosts.settle(hosts.host('a').move('x'));
   await expect(hosts.settle(hosts.host('a').refill('x'))).rejects.toMatchObject({ code: 'UNSAFE_CHANGE' });
   expect(await hosts.get('b', 'x', 'k')).toBe(1);
+});
+
+test('a name that is removed while it is being restored does not hold up other groups', async () => {
+  const hosts = await Hosts.start({}, ['a']);
+  const paused: (() => void)[] = [];
+  let pausesNext = false;
+  await restartWithLog(hosts, 'a', (log) => {
+    const storageOf = log.storageOf.bind(log);
+    const open = async (group, ports) => {
+      const view = await storageOf(group).open(ports);
+      if (pausesNext && paused.length === 0) await new Promise<void>((resolve) => paused.push(resolve));
+      return view;
+    };
+    log.storageOf = (group) => ({ format: 2, open: (ports) => open(group, ports) });
+  });
+  const host = hosts.host('a');
+  await hosts.create(1);
+  const file = await hosts.settle(host.snapshot('g0').then(buffer));
+  const before = await hosts.snapshotsOf('a');
+  pausesNext = true;
+  const restoring = host.restore('x', file).catch(({ code }) => code);
+  await hosts.until(() => paused.length > 0);
+  expect(await hosts.settle(host.remove('x'))).toBe(false);
+  await hosts.settle(host.open('y'));
+  for (const resume of paused) resume();
+  expect(await hosts.settle(restoring)).toBe('BUSY');
+  await hosts.clock.advance(1_000);
+  expect(await hosts.snapshotsOf('a')).toEqual(before);
 });
