@@ -158,15 +158,15 @@ async function printShrunk(
 
 /** Checks determinism: two runs of a seed must have the same trace, byte for byte. */
 async function compareRuns(worlds: ScenarioName, { print }: CommandDeps): Promise<number> {
-  const { run } = SCENARIOS[worlds];
+  const { run, comparedSeeds = COMPARED_SEEDS } = SCENARIOS[worlds];
   const digest = async (seed: number) => (await digestOf((trace) => run(seed, { trace }))).digest;
-  for (let seed = 1; seed <= COMPARED_SEEDS; seed++) {
+  for (let seed = 1; seed <= comparedSeeds; seed++) {
     const [one, other] = [await digest(seed), await digest(seed)];
     if (one === other) continue;
     print(`seed ${seed} ran in two ways: ${one} and ${other}`);
     return EXIT.crash;
   }
-  print(`${COMPARED_SEEDS} seeds ran twice, byte for byte the same`);
+  print(`${comparedSeeds} seeds ran twice, byte for byte the same`);
   return EXIT.passed;
 }
 

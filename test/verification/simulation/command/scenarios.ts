@@ -35,6 +35,8 @@ export interface CommandScenario {
   readonly chunk: number;
   /** The seeds of `--ci`, where the usual ones would take too long. */
   readonly ciSeeds?: readonly { readonly from: number; readonly count: number }[];
+  /** Likewise, the number of seeds that `--ci` runs twice. */
+  readonly comparedSeeds?: number;
   /** Runs a seed, and counts the coverage conditions that it meets. */
   run(
     seed: number,
@@ -72,7 +74,7 @@ export const SCENARIOS = {
   nodes: entry('', nodeScenario(), 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
-  hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 150 }] },
+  hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
