@@ -1,8 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { SnapshotStream } from '../../base/backups.js';
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
+import type { NodeId } from '../../base/names.js';
 import type { GroupsStatus } from '../../base/states.js';
 import type { ElectionNode } from '../../node/election-node.js';
 import { checkWaiting, type Waiting } from '../../runtime/timeouts.js';
@@ -27,6 +26,7 @@ import {
   type RestoreAllOptions,
   type RestoreGroupOptions,
 } from './options.js';
+import { refill } from './refill.js';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
 const MAP_HISTORY_BYTES = 65_536;
@@ -119,26 +119,14 @@ export class ReplicaHost<Group> implements AsyncDisposable {
   }
 
   /**
-   * Deletes this host's copy of a group, which the leader then fills again. It is for a copy that has failed. Refill
-   * another copy of the group only once this one has caught up.
-   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters; `NOT_HERE`; `UNKNOWN_GROUP`; as `Replica.read`.
+   * Deletes this host's copy of a group, and resolves when the leader has filled it again. It is for a copy that has
+   * failed. Refill another copy of the group only after that.
+   * @throws GraftError `UNSAFE_CHANGE` unless the group has two other voters; `OUTCOME_UNKNOWN` after `timeoutMs`, when the
+   *   refill goes on; as {@link open}.
    */
   async refill(name: string, options: Waiting = {}): Promise<void> {
     const signal = this.#check('refill', options);
-    const { catalogue, groups, log } = this.#shell;
-    const copy = await this.#shell.finder.find(parseGroupName(name), { signal });
-    const listing = catalogue.machine.listings.get(name);
-    const others = [...(listing ? catalogue.placementOf(listing) : [])].filter(
-      ([id, role]) => id !== this.id && role === 'voter',
-    );
-    // After a move or a restore, the placement names hosts that have nothing of the group yet.
-    const seats = log.votersOf(copy.number)?.seats ?? [];
-    const isIndispensable = seats.length < 3 && seats.some(({ voter }) => voter === this.id);
-    if (others.length < 2 || isIndispensable) {
-      const text = `group ${describe(name)} would have no quorum without this copy, so nobody could fill it again`;
-      throw new GraftError('UNSAFE_CHANGE', `${text}. Restore the group from a backup instead`);
-    }
-    await groups.discard(copy, signal);
+    await refill(this.#shell, parseGroupName(name), signal);
   }
 
   /**

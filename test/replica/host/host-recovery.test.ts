@@ -89,7 +89,8 @@ test('a group is lost if its copy is damaged, and a removal of the survivor is c
 test('a copy that was being filled is named', async () => {
   const hosts = await Hosts.start();
   await hosts.create(1);
-  await hosts.settle(hosts.host('a').refill('g0'));
+  void hosts.host('a').refill('g0');
+  await hosts.until(() => hosts.host('a').peek('g0') === undefined);
   await hosts.until(() => hosts.host('a').peek('g0')?.replica.election.status().replica.appliedIndex > 0);
   loseMajority(hosts);
   expect((await recover(hosts, 'a')).groups).toMatchObject({ recovered: 1, incomplete: ['g0'] });

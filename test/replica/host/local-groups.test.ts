@@ -126,3 +126,10 @@ test('a name that is removed while it is being restored does not hold up other g
   await hosts.clock.advance(1_000);
   expect(await hosts.snapshotsOf('a')).toEqual(before);
 });
+
+test('refill() on one host after the other loses nothing', async () => {
+  const hosts = await Hosts.start();
+  await hosts.create(1);
+  for (const id of hosts.ids) await hosts.settle(hosts.host(id).refill('g0'));
+  expect(await hosts.get('a', 'g0', 'name')).toBe('g0');
+});

@@ -32,7 +32,9 @@ withAndWithout(
     await hosts.clock.advance(1_500);
     await hosts.settle(hosts.host('a').peek('g0').set('k', 'acknowledged'));
     if (isMutant) vi.spyOn(LocalGroups.prototype, 'mayTakeSeat').mockReturnValue(true);
-    await hosts.settle(hosts.host('a').refill('g0'));
+    // While c is cut off, only the mutant's refill can end.
+    const refilled = await hosts.settle(hosts.host('a').refill('g0').catch(codeOf));
+    expect(refilled).toBe(isMutant ? undefined : 'OUTCOME_UNKNOWN');
     hosts.kill('b');
     hosts.network.heal();
     return (await hosts.settle(hosts.host('c').peek('g0').get('k').catch(codeOf))) ?? 'the write is lost';
