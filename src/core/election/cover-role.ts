@@ -35,8 +35,13 @@ export class CoverRole {
   #standing: StandingAnswer | undefined;
   /** The priority that the leader was told in the last heartbeat response; undefined if none was sent since a cover ended. */
   #toldPriority: number | undefined;
-  /** The leadership and successor that the heartbeats name, and the round that followers must have seen for that. */
-  #named: { readonly by: LeaderState; readonly heir: unknown; readonly round: number } | undefined;
+  /**
+   * The round that a covering member must have answered: the newest one when leadership, successor or covers last changed.
+   * The member knows the successor then, and the leader knows its priority even if an earlier response was lost.
+   */
+  #named:
+    | { readonly by: LeaderState; readonly heir: unknown; readonly covers: unknown; readonly round: number }
+    | undefined;
   /** The covers that were last checked for refusal, and what they were checked against. */
   #checked: { readonly covers: unknown; readonly by: unknown; readonly seats: unknown } | undefined;
   #prioritySeats: Seats | undefined;
@@ -81,7 +86,9 @@ export class CoverRole {
     if (this.#standing !== undefined) deadlines.clear(DUE.election);
     this.refuseStaleCovers();
     if (leaderState === undefined) return;
-    if (this.#named?.by !== leaderState || this.#named.heir !== leaderState.heir) this.#noteNamed(leaderState);
+    const named = this.#named;
+    const isSame = named?.by === leaderState && named.heir === leaderState.heir && named.covers === this.port.received;
+    if (!isSame) this.#noteNamed(leaderState);
     // The host reports a support that runs out.
     if (leaderState.sleep !== undefined) deadlines.clear(DUE.lease);
   }
@@ -136,7 +143,7 @@ export class CoverRole {
   }
 
   #noteNamed(by: LeaderState): void {
-    this.#named = { by, heir: by.heir, round: by.rounds.newest };
+    this.#named = { by, heir: by.heir, covers: this.port.received, round: by.rounds.newest };
   }
 
   /** Rule G8: sleeps in place of the heartbeat that is due, if every member is either covered or silent. */

@@ -16,6 +16,7 @@ const SEEDS = [
   [991, 'a copy is started again if the shared log fails during its start'],
   [1701, 'two removals at once leave a host'],
   [1212, 'a host that is removed first reports no other removal as done'],
+  [3477, 'a leader does not fall asleep before it knows the priority behind a new cover'],
 ] as const;
 
 test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {
