@@ -67,9 +67,9 @@ test('rule G7: on the cover of a directory that is not listed, a leader sleeps w
     network.hosts.push(second);
     seat(second, 9);
     const sideOf = (host: CoverHost) => host === a || host === second;
-    // Across the partition, `a` and `b` still exchange heartbeats until `a` has had its chance to sleep.
+    // Across the partition, `a` still exchanges heartbeats with both until it has had its chance to sleep.
     network.delayOf = ({ message }, sender, receiver) => {
-      const isHeartbeat = message.kind === 'election' && [sender, receiver].every((end) => end === a || end === b);
+      const isHeartbeat = message.kind === 'election' && sender !== second && receiver !== second;
       return isHeartbeat || sideOf(sender) === sideOf(receiver) ? 0 : LOST;
     };
     network.run(1_500);
