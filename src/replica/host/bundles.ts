@@ -43,7 +43,7 @@ const NO_FRAMES: readonly GroupFrame[] = Object.freeze([]);
 export class BundleLane {
   readonly #options: BundleLaneOptions;
   readonly #open = new Map<NodeId, OpenBundle>();
-  #channel: Pick<TypedChannel<Bundle, NodeId>, 'send' | 'close' | 'longestPayload'> | undefined;
+  #channel: Pick<TypedChannel<Bundle, NodeId>, 'sendEncoded' | 'close' | 'longestPayload'> | undefined;
   #turn: Timer | undefined;
   /** The group of the last frame, and how many frames in a row it had sent before. */
   #lastGroup: GroupNumber = 0;
@@ -70,7 +70,7 @@ export class BundleLane {
       get longestPayload() {
         return channel.longestPayload;
       },
-      send: (to, bundle) => channel.send(subjectOf(to), bundle),
+      sendEncoded: (to, payload) => channel.sendEncoded(subjectOf(to), payload),
       close: () => channel.close(),
     };
   }
@@ -105,8 +105,12 @@ export class BundleLane {
   }
 
   sendNow(to: NodeId, { frames = NO_FRAMES, beat, answer }: Partial<Pick<Bundle, 'frames' | 'beat' | 'answer'>>): void {
+    this.#channel?.sendEncoded(to, this.#encode({ frames, beat, answer }));
+  }
+
+  #encode({ frames, beat, answer }: Pick<Bundle, 'frames' | 'beat' | 'answer'>): Uint8Array {
     const { id, clusterId } = this.#options;
-    this.#channel?.send(to, { from: id, clusterId: clusterId(), frames, beat, answer });
+    return encodeBundle({ from: id, clusterId: clusterId(), frames, beat, answer });
   }
 
   async close(): Promise<void> {
@@ -119,7 +123,16 @@ export class BundleLane {
   readonly #flush = (): void => {
     this.#turn?.cancel();
     this.#turn = undefined;
-    for (const [to, open] of this.#open) this.sendNow(to, open);
+    // A leader's followers mostly get the same frames.
+    let last: { readonly frames: readonly GroupFrame[]; readonly payload: Uint8Array } | undefined;
+    for (const [to, { frames }] of this.#open) {
+      const isSame =
+        last?.frames.length === frames.length &&
+        last.frames.every(({ payload }, at) => payload === frames[at]?.payload);
+      if (last === undefined || !isSame)
+        last = { frames, payload: this.#encode({ frames, beat: undefined, answer: undefined }) };
+      this.#channel?.sendEncoded(to, last.payload);
+    }
     this.#open.clear();
   };
 
