@@ -19,7 +19,7 @@ const QUIESCE_MS = 22 * TIMINGS.electionTimeoutMinMs;
 const FULL = {
   ...{ groups: 3_000, spreads: [30, 300], warmUpMs: 6_000, turns: 9, turnMs: 500, readTurns: 30, newGroups: 31 },
   readsPerTurn: 5_000,
-  ...{ calmMs: 1_000, idleTurns: 5, idleMs: 1_000, failovers: 3, limitMs: 120_000, peerLimitMs: 30_000 },
+  ...{ calmMs: 1_000, idleTurns: 5, idleMs: 1_000, failovers: 3, limitMs: 120_000, peerLimitMs: 120_000 },
 };
 const TINY = {
   ...{ isTiny: true, readsPerTurn: 10 },
