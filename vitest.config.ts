@@ -52,6 +52,7 @@ const expensive = [
   'test/bench/command-line.test.ts',
   'test/verification/chaos/{command-line,nats-network}.test.ts',
   'test/cli/live/{exclusive,first-process}.test.ts',
+  'test/cli/commands/hosts.test.ts',
   'test/client/accounts.test.ts',
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
