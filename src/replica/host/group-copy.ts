@@ -40,8 +40,11 @@ export interface CopyContext<Group> extends RunContext, UpkeepContext {
 
 /** A catch-up keeps its slot this long at most, since one that never ends must not block the others. */
 const CATCH_UP_MS = 60_000;
-/** How a start fails while the shared log is being reopened, or if a write of another group fails during it. */
-const SHARED_LOG_FAILURES: ReadonlySet<string> = new Set(['LOG_READ_FAILED', 'LOG_WRITE_FAILED']);
+/**
+ * How a start fails while the shared log is being reopened, if a write of another group fails during it, or while a stalled
+ * write of the previous replica keeps the copy open.
+ */
+const SHARED_LOG_FAILURES: ReadonlySet<string> = new Set(['LOG_READ_FAILED', 'LOG_WRITE_FAILED', 'LOG_LOCKED']);
 
 /** A host's copy of one group. It keeps a replica running on that copy, until the host stops it. */
 export class GroupCopy<Group> implements HostTask, RunListener {
