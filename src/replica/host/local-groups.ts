@@ -97,12 +97,12 @@ export class LocalGroups<Group> {
 
   /** Brings the copies in line with the catalogue soon. */
   requestSync(): void {
-    this.sync(undefined).catch(() => this.#retryLater(undefined));
+    void this.sync(undefined);
   }
 
   /**
    * Resolves when the copies agree with the catalogue as it is now.
-   * @throws GraftError `LOG_WRITE_FAILED`, which the log has reported.
+   * @throws GraftError `LOG_WRITE_FAILED`, which the log has reported; `LOG_LOCKED` while the disk stalls. It is retried.
    */
   sync(signal: AbortSignal | undefined): Promise<void> {
     if (!this.#isSyncDue || this.#syncing === undefined) {
@@ -110,6 +110,8 @@ export class LocalGroups<Group> {
       const run = (): Promise<void> => this.#sync();
       // Never during the catalogue's `apply`, and one at a time.
       this.#syncing = (this.#syncing ?? Promise.resolve()).then(run, run);
+      // Also if a caller gets the error. A copy that was stopped for deletion would otherwise stay stopped.
+      this.#syncing.catch(() => this.#retryLater(undefined));
     }
     return signal === undefined ? this.#syncing : untilAborted(this.#syncing, signal);
   }
