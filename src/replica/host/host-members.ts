@@ -110,7 +110,7 @@ export class HostMembers implements ReplicaMembers {
     if (!catalogue.hosts.some((host) => host.id === id)) {
       if (leads) await catalogue.propose({ op: 'release', id });
     } else if (leads && this.isConfirmedForAll(confirmedBy)) await this.#members.remove(id);
-    else if (!confirmedBy.includes(own) && this.#countGroupsWith([id]) === 0) {
+    else if (!confirmedBy.includes(own) && this.#mayConfirm(id)) {
       await catalogue.propose({ op: 'confirm', id, by: own });
     }
   }
@@ -122,6 +122,12 @@ export class HostMembers implements ReplicaMembers {
       const placement = catalogue.placementOf(listing);
       return confirmedBy.some((id) => placement.has(id));
     });
+  }
+
+  /** A host that is still joining has no groups yet, and would confirm for all that it is about to get. */
+  #mayConfirm(id: NodeId): boolean {
+    const { catalogue, id: own } = this.#deps;
+    return catalogue.placementOf({}).has(own) && this.#countGroupsWith([id]) === 0;
   }
 
   /** Counts the groups on this host that have one of these members, or whose members it does not know yet. */

@@ -19,6 +19,7 @@ const SEEDS = [
   [3477, 'a leader does not fall asleep before it knows the priority behind a new cover'],
   [4939, 'a copy that was closed while the disk stalled is started again'],
   [13677, 'a refill that meets a stalled disk is repeated'],
+  [17354, 'a host that is still joining does not confirm a removal'],
 ] as const;
 
 test.each(runsAll ? SEEDS : SEEDS.slice(0, 2))('seed %i: %s', { timeout: 120_000 }, async (seed) => {
