@@ -55,7 +55,7 @@ export abstract class HostedDriver {
   abstract readonly hosting: Hosting;
 }
 
-/** What the replica of a host's catalogue offers to operators in place of its own. All are undefined until the host has started. */
+/** What the replica of a host's catalogue offers to operators instead of its own. All are undefined until the host has started. */
 export interface HostFront {
   members(): ReplicaMembers | undefined;
   groups(): GroupsStatus | undefined;

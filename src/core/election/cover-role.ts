@@ -146,7 +146,7 @@ export class CoverRole {
     this.#named = { by, heir: by.heir, covers: this.port.received, round: by.rounds.newest };
   }
 
-  /** Rule G8: sleeps in place of the heartbeat that is due, if every member is either covered or silent. */
+  /** Rule G8: sleeps instead of sending the heartbeat that is due, if every member is either covered or silent. */
   #tryToSleep(leaderState: LeaderState, at: Instant): void {
     const { deadlines, electorate } = this.state;
     const covers: ReceivedCover[] = [];

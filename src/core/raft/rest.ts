@@ -26,7 +26,7 @@ export class RaftRest {
     this.#deps = deps;
   }
 
-  /** Whether this replica has nothing to catch up on, and no change of members or of leadership is under way. */
+  /** Whether this replica has nothing to catch up on, and no change of members or of leadership is in progress. */
   get isSettled(): boolean {
     return this.#mayRest;
   }

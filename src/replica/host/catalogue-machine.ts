@@ -66,7 +66,7 @@ interface CatalogueHead {
 }
 
 const LISTINGS_PER_CHUNK = 256;
-/** How many terms a group may use while the log's time stands still, as it does after a wall clock was set back. */
+/** How many terms a group may use while the log's time does not advance, as it does after a wall clock was set back. */
 const SPARE_TERMS = 1_000;
 /** How many names an error lists. */
 const MAX_NAMED = 5;

@@ -250,7 +250,7 @@ export class LocalGroups<Group> {
   }
 }
 
-/** The records with which every host begins a new group, in place of the first start of rule 22. */
+/** The records with which every host begins a new group, instead of the first start of rule 22. */
 function firstRecords({ number, firstTerm, seats }: Listing): readonly LogRecord[] {
   const members = seats.map(
     ({ voter: id, storageId }) => ({ id, storageId, role: 'voter', address: undefined }) as const,

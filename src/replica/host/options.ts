@@ -27,7 +27,7 @@ export interface GroupOptions extends ReplicationOptions {}
  */
 export interface HostOptions<Group = unknown>
   extends Omit<ReplicationOptions, 'storage' | 'keepSnapshots' | 'priority'> {
-  /** A `SimulatedHostStorage`, in place of `directory`. */
+  /** A `SimulatedHostStorage`, instead of `directory`. */
   readonly storage?: HostStorage | undefined;
   /**
    * Starts this host's replica of a group, and resolves with what `open` returns. It is called for every group of the host,
