@@ -2,12 +2,14 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
+import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { JetstreamBucketDriver, ObservedBucket } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
 import { decodeMemberReport, encodeRecord, MEMBERS_EAR, type MemberReport } from '../../wire/pool/bucket-json.js';
 import type { Report } from '../../wire/pool/codec.js';
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
+import { DEFAULT_BUCKET } from '../member/options.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { VoterReports } from './voter-reports.js';
 
@@ -122,8 +124,13 @@ export class VoterClient implements PoolClient {
 export class BucketClient implements PoolClient {
   readonly #inbox = randomUUID();
   readonly #reports = new Map<Session, MemberReport>();
+  readonly #bucketName: string;
   #bucket: ObservedBucket | undefined;
   #refusal: GraftError | undefined;
+
+  private constructor(bucketName: string) {
+    this.#bucketName = bucketName;
+  }
 
   /** Rejects with `DRIVER_*` if the connection cannot be opened. */
   static async open(
@@ -131,7 +138,7 @@ export class BucketClient implements PoolClient {
     { pool, bucket }: { readonly pool: PoolName; readonly bucket: string },
     signal: AbortSignal,
   ): Promise<BucketClient> {
-    const client = new BucketClient();
+    const client = new BucketClient(bucket);
     const onError = (error: GraftError): void => {
       if (error.code === 'DRIVER_FAILED') client.#refusal = error;
     };
@@ -171,13 +178,21 @@ export class BucketClient implements PoolClient {
       await pause(QUIET_MS, signal);
       signal.throwIfAborted();
       if (this.#refusal !== undefined) throw this.#refusal;
-      const overview = overviewOfMembers(pool, [...this.#reports.values()], bucket, election);
+      const overview = overviewOfMembers(pool, this.#ownReports(), bucket, election);
       const isComplete =
         member === undefined
           ? overview.elections.length > 0 && isAllLed(overview)
           : overview.members.some((each) => each.member === member);
       if (performance.now() >= endMs || (isComplete && received === this.#reports.size)) return overview;
     }
+  }
+
+  /** Leaves out independent pools of the same name, so that a command for staging does not act on production. */
+  #ownReports(): readonly MemberReport[] {
+    const all = [...this.#reports.values()];
+    const own = all.filter(({ bucket }) => bucket === undefined || bucketNameOf(bucket) === this.#bucketName);
+    // Without --bucket, the commands also reach a pool that does not use the default one.
+    return this.#bucketName === DEFAULT_BUCKET && own.every(({ bucket }) => bucket === undefined) ? all : own;
   }
 
   get refusal(): GraftError | undefined {

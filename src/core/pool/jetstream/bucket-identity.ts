@@ -143,19 +143,33 @@ interface ForeignMember {
   readonly seenMs: number;
 }
 
-/** The members of this pool that use a different bucket (rule J13, one bucket). */
+/**
+ * The members that use this pool's name with a different bucket (rule J13, one bucket). A bucket of the same name is a
+ * rival: it was recreated, or is in another domain by mistake. One of another name belongs to an independent pool.
+ */
 export class OtherBuckets {
   readonly #members = new Map<Session, ForeignMember>();
+  readonly #independent = new Set<Session>();
   #isBlocked = false;
   #mustResign = false;
   #conflict: BucketNotice | undefined;
 
-  /** This member must not campaign: another bucket has a leader, or is older. */
+  /** The sessions of independent pools, as of the last {@link update}. */
+  get independent(): ReadonlySet<Session> {
+    return this.#independent;
+  }
+
+  /** Whether there are other buckets, and none of them is a rival. */
+  get areAllIndependent(): boolean {
+    return this.#independent.size > 0 && this.#independent.size === this.#members.size;
+  }
+
+  /** This member must not campaign: a rival bucket has a leader, or is older. */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
 
-  /** This member must not lead either: an older bucket has a leader. */
+  /** This member must not lead either: an older rival has a leader. */
   get mustResign(): boolean {
     return this.#mustResign;
   }
@@ -189,22 +203,37 @@ export class OtherBuckets {
     this.#isBlocked = false;
     this.#mustResign = false;
     this.#conflict = undefined;
+    this.#independent.clear();
+    let independentConflict: BucketNotice | undefined;
     for (const [session, { notice, firstSeenMs, seenMs }] of this.#members) {
       if (nowMs >= seenMs + notice.everyMs * NOTICES_MISSED || isSameBucket(notice.bucket, own)) {
         this.forget(session);
         continue;
       }
+      const isLasting = seenMs >= firstSeenMs + notice.promiseMs;
+      if (bucketNameOf(notice.bucket) !== bucketNameOf(own)) {
+        this.#independent.add(session);
+        if (isLasting) independentConflict ??= notice;
+        continue;
+      }
       const hasPrecedence = isOlder(notice.bucket, own);
       this.#isBlocked ||= notice.isLeading || hasPrecedence;
       this.#mustResign ||= notice.isLeading && hasPrecedence;
-      if (seenMs >= firstSeenMs + notice.promiseMs) this.#conflict ??= notice;
+      if (isLasting) this.#conflict ??= notice;
     }
+    this.#conflict ??= independentConflict;
   }
 }
 
 /** Compares the location too, because a bucket that was restored from a backup has the id of its original. */
 export function isSameBucket(one: KnownBucket, other: KnownBucket): boolean {
   return one.id === other.id && one.location === other.location;
+}
+
+/** A location is `NAME` or `NAME in domain DOMAIN`, and a name has no spaces. */
+export function bucketNameOf({ location }: KnownBucket): string {
+  const end = location.indexOf(' ');
+  return end < 0 ? location : location.slice(0, end);
 }
 
 export function describeBucket({ id, location }: KnownBucket): string {

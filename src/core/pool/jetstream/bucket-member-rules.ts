@@ -52,7 +52,7 @@ export class BucketMemberRules {
   #everyMs: number;
   /** `undefined` when the next announcement of the bucket is due. */
   #announced: BucketNotice | undefined;
-  #isConflictReported = false;
+  #reportedConflict: 'rival' | 'independent' | undefined;
   /** The earliest time of the next pass over all elections. */
   #passMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
@@ -92,11 +92,11 @@ export class BucketMemberRules {
     const [own, { conflict: other, isBlocked }] = [this.bucket, this.#otherBuckets];
     if (own === undefined || other === undefined) return undefined;
     const { name } = this.#settings;
-    return (
-      `${name} uses ${describeBucket(own)}, but ${other.member} uses ${describeBucket(other.bucket)}, so ` +
-      `${isBlocked ? name : other.member} does not campaign: give all members the same bucket and JetStream domain ` +
-      '(jetstreamDomain, --js-domain)'
-    );
+    const consequence = this.#otherBuckets.independent.has(other.session)
+      ? 'each bucket has its own leaders: give the members of one pool the same bucket, and separate pools different names'
+      : `${isBlocked ? name : other.member} does not campaign: give all members the same bucket and JetStream domain ` +
+        '(jetstreamDomain, --js-domain)';
+    return `${name} uses ${describeBucket(own)}, but ${other.member} uses ${describeBucket(other.bucket)}, so ${consequence}`;
   }
 
   get isHandingOver(): boolean {
@@ -303,16 +303,24 @@ export class BucketMemberRules {
     this.#otherBuckets.update(bucket, nowMs);
     if (this.#otherBuckets.mustResign) this.#elections.resign();
     const { conflict } = this;
-    if (conflict !== undefined && !this.#isConflictReported) this.#outbox.report('BUCKET_DIFFERS', conflict);
-    this.#isConflictReported = conflict !== undefined;
+    const { conflict: other, independent } = this.#otherBuckets;
+    const kind = other && (independent.has(other.session) ? 'independent' : 'rival');
+    if (conflict !== undefined && kind !== this.#reportedConflict) this.#outbox.report('BUCKET_DIFFERS', conflict);
+    this.#reportedConflict = kind;
+    // Their presence notices arrive here too, but they would never take a turn or a shard in this bucket.
+    for (const session of independent) this.#others.noteAbsence(session);
   }
 
   /** Announces the bucket unless it may be gone, which would block members of its successor for nothing. */
-  #announce(bucket: KnownBucket, at: Instant): void {
-    const { isLeading } = this.#elections;
+  #announce(own: KnownBucket, at: Instant): void {
+    // Members of release 0.3 yield to any bucket that is older or has a leader, whatever its name. Claiming neither
+    // keeps them leading in an independent pool. A rival's first notice is answered with the real values.
+    const { areAllIndependent } = this.#otherBuckets;
+    const isLeading = this.#elections.isLeading && !areAllIndependent;
     if (this.#announced?.isLeading === isLeading || this.#identity.leaseLeftMs(at) <= 0) return;
     const { name: member, promiseMs } = this.#settings;
     const { session } = this;
+    const bucket = areAllIndependent ? { ...own, createdMs: Number.MAX_SAFE_INTEGER } : own;
     this.#announced = { kind: 'bucket', session, member, bucket, isLeading, promiseMs, everyMs: this.#everyMs };
     this.#outbox.send({ kind: 'notify', notice: this.#announced });
   }

@@ -92,10 +92,10 @@ export class BucketStage {
   }
 
   /** Makes a bucket. With an `identity`, the pool has used it before. */
-  addBucket(identity?: IdentityRecord): SimulatedBucket {
+  addBucket(identity?: IdentityRecord, location?: string): SimulatedBucket {
     const weather = new Weather<BucketFault>([]);
     weather.calmDown();
-    const bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random });
+    const bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random, location });
     if (identity === undefined) return bucket;
     const [election = ELECTION] = this.#elections;
     const former = { session: 1, member: parseNodeId('former'), term: 0, promiseMs: this.promiseMs };

@@ -22,6 +22,7 @@ export interface SimulatedBucketOptions {
   readonly timeline: Timeline;
   readonly weather: Weather<BucketFault>;
   readonly random: () => number;
+  readonly location?: string | undefined;
 }
 
 /** The longest time for which a replaced server answers with old states. */
@@ -113,7 +114,10 @@ export class SimulatedBucket {
       revision,
       session: record !== undefined && 'renewal' in record ? record : undefined,
       election: record !== undefined && 'term' in record ? record : undefined,
-      bucket: record !== undefined && 'id' in record ? { ...record, location: 'graft-pools' } : undefined,
+      bucket:
+        record !== undefined && 'id' in record
+          ? { ...record, location: this.#options.location ?? 'graft-pools' }
+          : undefined,
     };
   }
 
