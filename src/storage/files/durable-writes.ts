@@ -1,4 +1,4 @@
-import type { FileIdentity, LogFileHandle, LogFileSystem } from './file-system.js';
+import type { BasicFileHandle, FileIdentity, LogFileSystem } from './file-system.js';
 import { unlessMissing } from './file-system.js';
 
 /** The mode that Go graft gives its vote file, so that a service's group can share it. */
@@ -9,7 +9,7 @@ export interface Replacement {
   /** Must be in the same directory, so that the rename is atomic. Overwritten if it exists. */
   readonly temporaryFile: string;
   /** The directory of both files. The caller keeps it open, which saves an open and a close per write. */
-  readonly directory: LogFileHandle;
+  readonly directory: BasicFileHandle;
   readonly bytes: Uint8Array;
 }
 
@@ -18,9 +18,9 @@ export interface Replacement {
  * new ones. Rejects with the system error, after trying to remove the temporary file.
  * @returns the new file, open for writing.
  */
-export async function replaceFile(fs: LogFileSystem, replacement: Replacement): Promise<LogFileHandle> {
+export async function replaceFile(fs: LogFileSystem, replacement: Replacement): Promise<BasicFileHandle> {
   const { temporaryFile, bytes } = replacement;
-  let handle: LogFileHandle | undefined;
+  let handle: BasicFileHandle | undefined;
   try {
     handle = await createFile(fs, temporaryFile);
     await handle.writeFile(bytes);
@@ -33,7 +33,7 @@ export async function replaceFile(fs: LogFileSystem, replacement: Replacement): 
 }
 
 /** Creates an empty file, or empties an existing one. */
-export async function createFile(fs: LogFileSystem, path: string): Promise<LogFileHandle> {
+export async function createFile(fs: LogFileSystem, path: string): Promise<BasicFileHandle> {
   const handle = await fs.open(path, 'w', LOG_FILE_MODE);
   try {
     // The mode passed to open is reduced by the umask.
@@ -48,7 +48,7 @@ export async function createFile(fs: LogFileSystem, path: string): Promise<LogFi
 /** Gives a temporary file its final name, and resolves once content and name are durable. */
 export async function publishFile(
   fs: LogFileSystem,
-  handle: LogFileHandle,
+  handle: BasicFileHandle,
   { file, temporaryFile, directory }: Omit<Replacement, 'bytes'>,
 ): Promise<void> {
   // Sync first: a file system may reorder the write and the rename, leaving the new name on an empty file.
@@ -59,7 +59,7 @@ export async function publishFile(
 }
 
 /** Closes and removes a temporary file. Never rejects, so that the first error is reported. A leftover file is harmless. */
-export async function discardFile(fs: LogFileSystem, handle: LogFileHandle | undefined, path: string): Promise<void> {
+export async function discardFile(fs: LogFileSystem, handle: BasicFileHandle | undefined, path: string): Promise<void> {
   await handle?.close().catch(() => undefined);
   await fs.rm(path, { force: true }).catch(() => undefined);
 }
@@ -79,10 +79,10 @@ export interface Overwrite {
 export class OverwrittenFile {
   readonly #fs: LogFileSystem;
   readonly #path: string;
-  readonly #handle: LogFileHandle;
+  readonly #handle: BasicFileHandle;
   readonly #identity: FileIdentity;
 
-  private constructor(fs: LogFileSystem, path: string, handle: LogFileHandle, identity: FileIdentity) {
+  private constructor(fs: LogFileSystem, path: string, handle: BasicFileHandle, identity: FileIdentity) {
     this.#fs = fs;
     this.#path = path;
     this.#handle = handle;
@@ -90,7 +90,7 @@ export class OverwrittenFile {
   }
 
   /** @param handle a handle of the file that `path` names, open for writing. {@link close} closes it. */
-  static async of(fs: LogFileSystem, path: string, handle: LogFileHandle): Promise<OverwrittenFile> {
+  static async of(fs: LogFileSystem, path: string, handle: BasicFileHandle): Promise<OverwrittenFile> {
     return new OverwrittenFile(fs, path, handle, await handle.stat({ bigint: true }));
   }
 

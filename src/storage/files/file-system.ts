@@ -5,7 +5,7 @@ import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/
  * All but `overwrite` behave as in `node:fs/promises`.
  */
 export interface LogFileSystem {
-  open(path: string, flags: 'r' | 'r+' | 'w', mode?: number): Promise<LogFileHandle>;
+  open(path: string, flags: 'r' | 'r+' | 'w', mode?: number): Promise<BasicFileHandle>;
   rename(from: string, to: string): Promise<void>;
   rm(path: string, options: { readonly force: boolean }): Promise<void>;
   stat(path: string, options: { readonly bigint: true }): Promise<FileIdentity>;
@@ -13,17 +13,18 @@ export interface LogFileSystem {
 
 /** The operations of a log that consists of several files. */
 export interface SegmentFileSystem extends LogFileSystem {
+  open(path: string, flags: 'r' | 'r+' | 'w', mode?: number): Promise<LogFileHandle>;
   /** Reads a range of a file; returns fewer bytes if the file ends first. */
   readAt(path: string, range: ByteRange): Promise<Uint8Array>;
   readdir(path: string): Promise<readonly string[]>;
 }
 
 /** An open file. The caller may reuse a write's buffer once the write has settled. */
-export interface LogFileHandle {
+export interface BasicFileHandle {
   chmod(mode: number): Promise<void>;
   readFile(): Promise<Uint8Array>;
-  /** Reads a range, also after the file has been removed; returns fewer bytes if the file ends first. */
-  readAt(range: ByteRange): Promise<Uint8Array>;
+  /** `FileLog` never calls it, so a user's file system may leave it out. */
+  readAt?(range: ByteRange): Promise<Uint8Array>;
   /** Writes from the beginning. The file is empty. */
   writeFile(bytes: Uint8Array): Promise<void>;
   /**
@@ -34,6 +35,12 @@ export interface LogFileHandle {
   sync(): Promise<void>;
   stat(options: { readonly bigint: true }): Promise<FileIdentity>;
   close(): Promise<void>;
+}
+
+/** An open file of a {@link SegmentFileSystem}. */
+export interface LogFileHandle extends BasicFileHandle {
+  /** Reads a range, also after the file has been removed; returns fewer bytes if the file ends first. */
+  readAt(range: ByteRange): Promise<Uint8Array>;
 }
 
 export interface ByteRange {

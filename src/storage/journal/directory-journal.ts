@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
-import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
+import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
 import { logFailure, readIfThere } from '../files/file-system.js';
 import { makeDirectory, nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
@@ -131,10 +131,10 @@ export class JournalFile {
   /** The voter mutates this object, and every new file starts with its contents. */
   readonly durable: VoterDurableState;
   readonly #start: JournalFileOptions;
-  readonly #directory: LogFileHandle;
+  readonly #directory: BasicFileHandle;
   #file: BatchFile | undefined;
 
-  private constructor(start: JournalFileOptions, directory: LogFileHandle, durable: VoterDurableState) {
+  private constructor(start: JournalFileOptions, directory: BasicFileHandle, durable: VoterDurableState) {
     this.#start = start;
     this.#directory = directory;
     this.durable = durable;

@@ -4,7 +4,7 @@ import type { LogPosition } from '../../core/replication/log.js';
 import { decodeStateHeader, formatOf } from '../../wire/replica/codec.js';
 import { ByteQueue, ChunkSplitter } from '../../wire/replica/state-chunks.js';
 import { createFile, discardFile, publishFile } from '../files/durable-writes.js';
-import { type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
+import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
 import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
 import type { LogDirectory } from './segments.js';
@@ -145,7 +145,7 @@ class UnfinishedFile {
   /** Set until the state's header, which determines the version, is complete. */
   #splitter: ChunkSplitter | undefined = new ChunkSplitter();
   #version: 1 | 2 = 1;
-  #handle: LogFileHandle | undefined;
+  #handle: BasicFileHandle | undefined;
   /** Whether there may be a file with the temporary name. */
   #exists = false;
   #firstBlock: Uint8Array | undefined;
@@ -209,7 +209,7 @@ class UnfinishedFile {
     return frameState({ ...this.#last, cluster: this.#log.owner.cluster, version: this.#version }, this.#digest);
   }
 
-  async #open(): Promise<LogFileHandle> {
+  async #open(): Promise<BasicFileHandle> {
     this.#exists = true;
     this.#handle ??= await createFile(this.#log.fs, this.#path);
     return this.#handle;

@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { type Overwrite, OverwrittenFile, replaceFile } from '../files/durable-writes.js';
-import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
+import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
 import { errnoOf, logFailure } from '../files/file-system.js';
 import { nodeFileSystem } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
@@ -143,7 +143,7 @@ interface Place {
 type InParts = (whole: Overwrite) => readonly Overwrite[];
 
 interface OpenedFile {
-  readonly handle: LogFileHandle;
+  readonly handle: BasicFileHandle;
   readonly isWritable: boolean;
 }
 
@@ -157,10 +157,10 @@ interface OpenedFile {
 export class TermFile {
   readonly #fs: LogFileSystem;
   readonly #file: string;
-  readonly #directory: LogFileHandle;
+  readonly #directory: BasicFileHandle;
   #place: Place | undefined;
 
-  private constructor(fs: LogFileSystem, file: string, directory: LogFileHandle) {
+  private constructor(fs: LogFileSystem, file: string, directory: BasicFileHandle) {
     this.#fs = fs;
     this.#file = file;
     this.#directory = directory;
@@ -275,7 +275,7 @@ export class TermFile {
   }
 
   /** Keeps `handle` open, so that the next save can overwrite in place. */
-  async #keep(handle: LogFileHandle, save: number): Promise<void> {
+  async #keep(handle: BasicFileHandle, save: number): Promise<void> {
     this.#place = { file: await OverwrittenFile.of(this.#fs, this.#file, handle), save };
   }
 }

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { OverwrittenFile, replaceFile } from '../files/durable-writes.js';
-import type { LogFileHandle, LogFileSystem } from '../files/file-system.js';
+import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
 
 /**
@@ -224,7 +224,7 @@ export interface NewBatchFile {
   /** The file's name until it is durable. Overwritten if it exists. */
   readonly temporaryFile: string;
   /** The open directory of the file. The caller keeps it open. */
-  readonly directory: LogFileHandle;
+  readonly directory: BasicFileHandle;
   /** The first batch. */
   readonly payload: Uint8Array;
   /** The minimum room for further batches. */

@@ -118,9 +118,9 @@ export class PeerInquirer implements Inquirer {
     }
   }
 
-  /** {@inheritDoc Inquirer.audience} It grows while replicas name further members. */
-  get audience(): readonly NodeId[] | undefined {
-    return this.#pendingEndpoints.size > 0 ? undefined : [...(this.#asked ?? this.#peers.keys())];
+  /** {@inheritDoc Inquirer.audience} It is empty while an endpoint is being asked, and grows as replicas name members. */
+  get audience(): readonly NodeId[] {
+    return this.#pendingEndpoints.size > 0 ? [] : [...(this.#asked ?? this.#peers.keys())];
   }
 
   /** {@inheritDoc Inquirer.obstacle} */
