@@ -1,4 +1,4 @@
-// Access to test/fixtures/stored-03c27d7, whose README describes the samples.
+// Access to test/fixtures/stored-03c27d7 and stored-413ddf5, whose READMEs describe the samples.
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
@@ -8,10 +8,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll } from 'vitest';
 
-const FIXTURES = fileURLToPath(new URL('../fixtures/stored-03c27d7', import.meta.url));
+export const FIXTURES = fileURLToPath(new URL('../fixtures', import.meta.url));
 const DAY_MS = 86_400_000;
 
 interface Sample {
+  /** Relative to test/fixtures. */
   readonly file: string;
   readonly writtenAtMs: number;
 }
@@ -38,6 +39,8 @@ export interface PoolSample extends Sample {
   readonly pool: string;
   readonly elections: readonly string[];
   readonly shards: number;
+  /** The named shards of the group `tenant`. */
+  readonly tenants?: readonly string[];
   /** The last fencing token of each named election and each shard. */
   readonly tokens: Readonly<Record<string, number>>;
 }
@@ -49,7 +52,15 @@ export const SAMPLES: {
   readonly kv: ReplicaSample<readonly KvEntry[]> & { readonly lastVersion: number };
   readonly voters: PoolSample;
   readonly bucket: PoolSample;
-} = JSON.parse(readFixture('expected.json'));
+} = readSamples('stored-03c27d7');
+
+export const SAMPLES_413DDF5 = readSamples('stored-413ddf5');
+
+function readSamples(folder: string) {
+  const samples = JSON.parse(readFixture(join(folder, 'expected.json')));
+  for (const sample of Object.values<{ file: string }>(samples)) sample.file = join(folder, sample.file);
+  return samples;
+}
 
 /** Options of `vi.waitFor`. The limit is generous because the machine may be busy. */
 export const EVENTUALLY = { timeout: 40_000, interval: 20 };
@@ -96,8 +107,13 @@ export class UnpackedSample implements AsyncDisposable {
  * @returns the environment that sets the clock of a child process back in the same way.
  */
 export function setWallClockBack(): Readonly<Record<string, string>> {
+  return setWallClock(Math.min(...Object.values(SAMPLES).map(({ writtenAtMs }) => writtenAtMs)) - DAY_MS);
+}
+
+/** Like {@link setWallClockBack}, for the calling suite. The clock runs on from `wallMs`. */
+export function setWallClock(wallMs: number): Readonly<Record<string, string>> {
   const realNow = Date.now;
-  const offsetMs = Math.min(...Object.values(SAMPLES).map(({ writtenAtMs }) => writtenAtMs)) - DAY_MS - realNow();
+  const offsetMs = wallMs - realNow();
   beforeAll(() => {
     Date.now = () => realNow() + offsetMs;
   });

@@ -8,6 +8,7 @@ import {
   type NodeSample,
   Running,
   SAMPLES,
+  SAMPLES_413DDF5,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
@@ -49,6 +50,7 @@ function storedToken({ logs }: NodeSample): number {
 }
 
 describe.concurrent.each([
+  { release: '413ddf5', sample: SAMPLES_413DDF5.node },
   { release: '03c27d7', sample: SAMPLES.node },
   { release: 'd0ad369', sample: SAMPLES['node-d0ad369'] },
 ])('The vote files of $release', ({ sample }) => {

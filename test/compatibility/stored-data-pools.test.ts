@@ -1,6 +1,6 @@
-// The voter directories and the JetStream bucket of release 03c27d7 open in this one: no fencing token of a pool falls.
+// The voter directories and the JetStream buckets of earlier releases open in this one: no fencing token of a pool falls.
 //
-// Both samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
+// The samples record a promise of three seconds, which has to run out before anybody leads. So the tests run
 // concurrently.
 import { describe, expect, test, vi } from 'vitest';
 import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
@@ -13,17 +13,21 @@ import {
   Running,
   readFixture,
   SAMPLES,
+  SAMPLES_413DDF5,
+  setWallClock,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
 
-setWallClockBack();
-
 /** Takes part in all elections and shards of the sample. Resolves when the pool has been closed. */
-async function leadAll(pool: Pool, { elections, shards }: PoolSample): Promise<void> {
+async function leadAll(pool: Pool, { elections, shards, tenants }: PoolSample): Promise<void> {
   const work = ({ signal }: Leadership) =>
     new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
-  await Promise.all([...elections.map((name) => pool.lead(name, work)), pool.lead({ shards }, work)]);
+  await Promise.all([
+    ...elections.map((name) => pool.lead(name, work)),
+    pool.lead({ shards }, work),
+    tenants && pool.lead({ name: 'tenant', shards: tenants }, work),
+  ]);
 }
 
 /** Joins the pool as its only member, and returns the elections whose first token is greater than the stored one. */
@@ -37,9 +41,46 @@ async function electionsWithGreaterToken(sample: PoolSample, backend: Partial<Po
   return Object.entries(sample.tokens).flatMap(([name, stored]) => (Number(tokens.get(name)) > stored ? [name] : []));
 }
 
-describe.concurrent('Stored pools of 03c27d7', () => {
-  describe('The voter directories', () => {
-    const sample = SAMPLES.voters;
+async function createBucket(server: JetstreamCluster, { bucket, stream, keys }): Promise<void> {
+  expect(await server.ask(`$JS.API.STREAM.CREATE.${stream.name}`, stream)).not.toHaveProperty('error');
+  for (const [key, value] of Object.entries<string>(keys)) {
+    // ask() serializes the body again, so check that the bucket gets exactly the stored text.
+    expect(JSON.stringify(JSON.parse(value))).toBe(value);
+    expect(await server.ask(`$KV.${bucket}.${key}`, JSON.parse(value))).toHaveProperty('seq');
+  }
+}
+
+describe('Stored schedules', () => {
+  const sample = SAMPLES_413DDF5.schedules;
+  setWallClock(sample.clockMs);
+
+  test('repeat an interrupted run, and make up the missed ones after a finished or failed run', async () => {
+    const stored = JSON.parse(readFixture(sample.file));
+    await using server = await JetstreamCluster.start(1);
+    await createBucket(server, stored);
+    await using pool = await Pool.join({
+      name: sample.pool,
+      bucket: stored.bucket,
+      jetstream: { servers: server.urls },
+    });
+    const checks = Object.entries(sample.schedules).map(async ([name, { pattern, timezone, firstRun }]) => {
+      const stop = new AbortController();
+      const { scheduledAt, attempt } = await new Promise((resolve, reject) => {
+        pool
+          .schedule(name, pattern, resolve, { timezone, catchUpMs: 2 * 86_400_000, signal: stop.signal })
+          .catch(reject);
+      });
+      stop.abort();
+      expect({ atMs: scheduledAt.getTime(), attempt }, name).toEqual(firstRun);
+    });
+    await Promise.all(checks);
+  });
+});
+
+describe.concurrent('Stored pools', () => {
+  setWallClockBack();
+
+  describe.each([SAMPLES.voters, SAMPLES_413DDF5.voters])('The voter directories in $file', (sample) => {
     const voters = ['v1', 'v2', 'v3'];
 
     function startVoter(server: NatsServer, files: UnpackedSample, id: string): Promise<Voter> {
@@ -95,18 +136,12 @@ describe.concurrent('Stored pools of 03c27d7', () => {
     });
   });
 
-  describe('The JetStream bucket', () => {
-    const sample = SAMPLES.bucket;
+  describe.each([SAMPLES.bucket, SAMPLES_413DDF5.bucket])('The JetStream bucket in $file', (sample) => {
     const { bucket, stream, keys } = JSON.parse(readFixture(sample.file));
 
     async function electInBucket(values: Readonly<Record<string, string>>): Promise<string[]> {
       await using server = await JetstreamCluster.start(1);
-      expect(await server.ask(`$JS.API.STREAM.CREATE.${stream.name}`, stream)).not.toHaveProperty('error');
-      for (const [key, value] of Object.entries(values)) {
-        // ask() serializes the body again, so check that the bucket gets exactly the stored text.
-        expect(JSON.stringify(JSON.parse(value))).toBe(value);
-        expect(await server.ask(`$KV.${bucket}.${key}`, JSON.parse(value))).toHaveProperty('seq');
-      }
+      await createBucket(server, { bucket, stream, keys: values });
       return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 1000 });
     }
 

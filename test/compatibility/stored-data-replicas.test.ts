@@ -1,4 +1,4 @@
-// Replica directories of release 03c27d7 open in this one, through ReplicatedMap and through `graft kv`.
+// Replica directories of earlier releases open in this one, through ReplicatedMap and through `graft kv`.
 //
 // A replica that failed to read its directory would be refilled by the others, and would then serve the right values.
 // So each replica is first checked while it has no peer: it must be a voter, in the stored term, with its whole log.
@@ -9,11 +9,13 @@ import { ReplicatedMap } from '../../src/replica/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { NatsServer } from '../support/nats-server.js';
+import { runsAll } from '../support/rounds.js';
 import {
   EVENTUALLY,
   type KvEntry,
   Running,
   SAMPLES,
+  SAMPLES_413DDF5,
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
@@ -36,6 +38,8 @@ const KV_LOGS: StoredLogs = {
   c: { term: 2, lastIndex: 278 },
 };
 
+const onAll = (log: StoredLogs[string]): StoredLogs => ({ a: log, b: log, c: log });
+
 const clockSetBack = setWallClockBack();
 
 function expectWholeLog(status: Pick<NodeReport, 'id' | 'term' | 'replica'>, logs: StoredLogs): void {
@@ -48,9 +52,10 @@ function storedToken(sample: { readonly term: number }, logs: StoredLogs): numbe
   return Math.max(sample.term, ...Object.values(logs).map(({ term }) => term));
 }
 
-describe.concurrent('The ReplicatedMap directories of 03c27d7', () => {
-  const sample = SAMPLES.map;
-
+describe.concurrent.each([
+  { sample: SAMPLES.map, logs: MAP_LOGS, votes: MAP_VOTES },
+  { sample: SAMPLES_413DDF5.map, logs: onAll({ term: 3, lastIndex: 30 }), votes: { a: 'a', c: 'a' } },
+])('The ReplicatedMap directories in $sample.file', ({ sample, logs, votes }) => {
   function startMap(server: NatsServer, files: UnpackedSample, id: string): Promise<ReplicatedMap<unknown>> {
     return ReplicatedMap.start({
       cluster: { name: sample.cluster, voters: VOTERS },
@@ -66,8 +71,8 @@ describe.concurrent('The ReplicatedMap directories of 03c27d7', () => {
     await using server = await NatsServer.start();
     for (const id of VOTERS) {
       await using map = await startMap(server, files, id);
-      expectWholeLog(map.replica.election.status(), MAP_LOGS);
-      expect(map.replica.election.vote, `the vote of ${id}`).toBe(MAP_VOTES[id]);
+      expectWholeLog(map.replica.election.status(), logs);
+      expect(map.replica.election.vote, `the vote of ${id}`).toBe(votes[id]);
     }
   }
 
@@ -93,7 +98,7 @@ describe.concurrent('The ReplicatedMap directories of 03c27d7', () => {
       expect(Object.fromEntries(map.peekAll()), `the values of ${map.replica.id}`).toEqual(sample.values);
     }
     const tokens = () => maps.all.flatMap(({ replica }) => replica.election.fencingToken ?? []);
-    expect(await vi.waitUntil(() => tokens()[0], EVENTUALLY)).toBeGreaterThan(storedToken(sample, MAP_LOGS));
+    expect(await vi.waitUntil(() => tokens()[0], EVENTUALLY)).toBeGreaterThan(storedToken(sample, logs));
 
     // update() is a compare-and-set, so it also depends on the stored version of the key.
     for (const map of maps.all) await map.update('counter', (count) => Number(count) + 1);
@@ -101,9 +106,11 @@ describe.concurrent('The ReplicatedMap directories of 03c27d7', () => {
   });
 });
 
-describe.concurrent('The `graft kv` directories of 03c27d7', () => {
-  const sample = SAMPLES.kv;
-
+describe.concurrent.each([
+  { sample: SAMPLES.kv, logs: KV_LOGS },
+  // It unpacks to 110 MB.
+  ...(runsAll ? [{ sample: SAMPLES_413DDF5.kv, logs: onAll({ term: 1, lastIndex: 277 }) }] : []),
+])('The `graft kv` directories in $sample.file', ({ sample, logs }) => {
   function startKv(server: NatsServer, files: UnpackedSample, id: string): Promise<GraftProcess> {
     const node = ['--cluster', sample.cluster, '--voters', VOTERS.join(','), '--id', id, '--dir', files.path(id)];
     return GraftProcess.start(['kv', ...node, '--serve', '0'], { env: { ...clockSetBack, NATS_URL: server.url } });
@@ -140,7 +147,7 @@ describe.concurrent('The `graft kv` directories of 03c27d7', () => {
     for (const id of VOTERS) {
       const kv = processes.add(await startKv(server, files, id));
       await urlOf(kv);
-      expectWholeLog(await reportOf(server, id), KV_LOGS);
+      expectWholeLog(await reportOf(server, id), logs);
       kv.signal('SIGSTOP');
     }
     for (const kv of processes.all) kv.signal('SIGCONT');
@@ -152,7 +159,7 @@ describe.concurrent('The `graft kv` directories of 03c27d7', () => {
       expect(entries).toMatchObject(sample.values);
       for (const key of sample.absent) expect((await read(`${url}/${key}`)).status, key).toBe(404);
     }
-    for (const id of VOTERS) expect((await reportOf(server, id)).term).toBeGreaterThan(storedToken(sample, KV_LOGS));
+    for (const id of VOTERS) expect((await reportOf(server, id)).term).toBeGreaterThan(storedToken(sample, logs));
 
     const written = await vi.waitFor(async () => {
       const response = await fetch(`${urls[0]}/next`, { method: 'PUT', body: 'value' });

@@ -1,0 +1,23 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { FIXTURES, SAMPLES, SAMPLES_413DDF5 } from './stored-data-fixtures.js';
+
+const tests = readdirSync(import.meta.dirname)
+  .filter((name) => /^stored-data-.*\.test\.ts$/.test(name))
+  .map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'))
+  .join('\n');
+
+test.each([
+  ['stored-03c27d7', 'SAMPLES', SAMPLES],
+  ['stored-413ddf5', 'SAMPLES_413DDF5', SAMPLES_413DDF5],
+])('every file of %s has expected content, and a test that uses it', (folder, constant, samples) => {
+  const files = readdirSync(join(FIXTURES, folder)).filter((name) => !['README.md', 'expected.json'].includes(name));
+  expect(
+    Object.values(samples)
+      .map(({ file }) => file)
+      .sort(),
+  ).toEqual(files.map((name) => join(folder, name)).sort());
+  const used = [...tests.matchAll(new RegExp(`${constant}(?:\\.|\\[')([\\w-]+)`, 'g'))].map(([, name]) => name);
+  expect(new Set(used)).toEqual(new Set(Object.keys(samples)));
+});
