@@ -8,6 +8,7 @@
 // that a real upgrade does not have: a member that has just stepped down waits before it campaigns again.
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { freePort } from '../../scripts/free-port.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { NatsServer } from '../support/nats-server.js';
 import { Deployment } from './rolling-upgrade/deployment.js';
@@ -36,6 +37,16 @@ async function expectNoLostWrites(deployment: Deployment): Promise<void> {
   expect(acknowledged.filter(({ key, value }) => values[key] !== value)).toEqual([]);
 }
 
+/** Checks that no second lacks a run, and that a run was repeated only as a further attempt. */
+function expectEveryRun({ services }: Deployment): void {
+  const runs = services.flatMap((service) => service.reports('run')).sort((a, b) => a.atUs - b.atUs);
+  expect(runs).not.toEqual([]);
+  const times = [...new Set(runs.map(({ scheduledMs }) => scheduledMs))];
+  expect(times).toEqual(times.map((_, index) => times[0] + index * 1_000));
+  const attempts = runs.map(({ scheduledMs, attempt }) => `${scheduledMs}/${attempt}`);
+  expect(attempts).toEqual([...new Set(attempts)]);
+}
+
 function useRelease(commit: string): () => Installation {
   let release: Installation;
   beforeAll(async () => {
@@ -56,21 +67,62 @@ async function upgradeNodes(release: Installation, settings = {}): Promise<void>
   await upgrade.end();
 }
 
-describe('A rolling upgrade from 03c27d7', () => {
-  const release = useRelease('03c27d7');
+async function upgradeReplicas(release: Installation, program: 'replica' | 'host', transport: object): Promise<void> {
+  await using deployment = await Deployment.create({ ...transport, voters: ['a', 'b', 'c'] });
+  const upgrade = new Upgrade(deployment, current, program === 'host' ? ['main', 'busy', 'idle'] : ['main']);
+  await upgrade.begin(release, { a: program, b: program, c: program });
+  await upgrade.replace('a', 'SIGTERM');
+  await upgrade.replace('b', 'SIGKILL');
+  await upgrade.replace('c', 'SIGTERM');
+  await expectNoLostWrites(deployment);
+  await upgrade.end();
+}
+
+describe('A rolling upgrade of what 413ddf5 added', () => {
+  const release = useRelease('413ddf5');
+
+  test('three hosts lose no acknowledged write, and each group has one acting leader at a time', LIMIT, async () => {
+    await using server = await NatsServer.start();
+    await upgradeReplicas(release(), 'host', { servers: server.url });
+  });
+
+  test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
+    const peers: Record<string, string> = {};
+    for (const id of ['a', 'b', 'c']) peers[id] = `grpc://127.0.0.1:${await freePort()}`;
+    await upgradeReplicas(release(), 'replica', { peers });
+  });
+
+  test('a schedule on JetStream loses no run, and repeats one only as a further attempt', LIMIT, async () => {
+    await using server = await JetstreamCluster.start(1);
+    const settings = { servers: server.urls, isOnJetstream: true, schedule: '* * * * * *', ...POOL };
+    await using deployment = await Deployment.create(settings);
+    // The record passes from the release to the current code, back, and forth again.
+    let previous = await deployment.start('m0', 'pool-member', release());
+    for (const [id, build, signal] of [
+      ['m1', current, 'SIGTERM'],
+      ['m2', release(), 'SIGKILL'],
+      ['m3', current, 'SIGKILL'],
+    ] as const) {
+      await deployment.until(`${previous.name} runs the job`, () => previous.reports('run').length > 0);
+      await deployment.stop(previous, signal);
+      // Only a successor that has read the record makes up the run that is missed here.
+      const missedMs = Date.now() + 1_000;
+      await deployment.until('a run is missed', () => Date.now() > missedMs);
+      previous = await deployment.start(id, 'pool-member', build);
+    }
+    await deployment.until(`${previous.name} runs the job`, () => previous.reports('run').length > 1);
+    expectEveryRun(deployment);
+  });
+});
+
+describe.each(['413ddf5', '03c27d7'])('A rolling upgrade from %s', (commit) => {
+  const release = useRelease(commit);
 
   test('of three nodes keeps one acting leader at a time, with rising tokens', LIMIT, () => upgradeNodes(release()));
 
   test('of three replicas loses no acknowledged write, and all agree at the end', LIMIT, async () => {
     await using server = await NatsServer.start();
-    await using deployment = await Deployment.create({ servers: server.url, voters: ['a', 'b', 'c'] });
-    const upgrade = new Upgrade(deployment, current);
-    await upgrade.begin(release(), { a: 'replica', b: 'replica', c: 'replica' });
-    await upgrade.replace('a', 'SIGTERM');
-    await upgrade.replace('b', 'SIGKILL');
-    await upgrade.replace('c', 'SIGTERM');
-    await expectNoLostWrites(deployment);
-    await upgrade.end();
+    await upgradeReplicas(release(), 'replica', { servers: server.url });
   });
 
   test('of three voters and two members keeps one acting leader per election, with rising tokens', LIMIT, async () => {
@@ -89,12 +141,14 @@ describe('A rolling upgrade from 03c27d7', () => {
 
   test('of two members on JetStream keeps one acting leader per election, with rising tokens', LIMIT, async () => {
     await using server = await JetstreamCluster.start(1);
-    await using deployment = await Deployment.create({ servers: server.urls, isOnJetstream: true, ...POOL });
+    const schedule = commit === '03c27d7' ? undefined : '* * * * * *';
+    await using deployment = await Deployment.create({ servers: server.urls, isOnJetstream: true, schedule, ...POOL });
     const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
     await upgrade.begin(release(), { m1: 'pool-member', m2: 'pool-member' });
     await upgrade.replace('m1', 'SIGTERM');
     await upgrade.replace('m2', 'SIGKILL');
     await upgrade.end();
+    if (schedule !== undefined) expectEveryRun(deployment);
   });
 });
 

@@ -12,7 +12,7 @@ import type { Installation } from './installation.js';
 
 const LIMIT_MS = 60_000;
 
-export type Program = 'node' | 'replica' | 'voter' | 'pool-member';
+export type Program = 'node' | 'replica' | 'host' | 'voter' | 'pool-member';
 
 /** A line that a program prints, with the time on the monotonic clock that all processes share. */
 export type Report = { readonly atUs: number } & (
@@ -22,6 +22,8 @@ export type Report = { readonly atUs: number } & (
   /** An acknowledged write. */
   | { readonly kind: 'written'; readonly key: string; readonly value: number }
   | { readonly kind: 'values'; readonly values: Readonly<Record<string, number>> }
+  /** The start of a scheduled run. */
+  | { readonly kind: 'run'; readonly scheduledMs: number; readonly attempt: number }
   | { readonly kind: 'inStep' }
   | { readonly kind: 'error'; readonly code: string; readonly message: string }
 );

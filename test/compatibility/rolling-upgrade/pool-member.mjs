@@ -1,9 +1,9 @@
 // A member of a pool, with voters or on JetStream. It takes part in a named election and in a group of shards.
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Pool } from 'graft-election/pool';
-import { followOrders, reportError, serve, settings, work } from './service.mjs';
+import { followOrders, report, reportError, serve, settings, work } from './service.mjs';
 
-const { id, servers, shards, promiseMs, isOnJetstream } = settings;
+const { id, servers, shards, promiseMs, isOnJetstream, schedule } = settings;
 const backend = isOnJetstream ? { jetstream: { servers }, promiseMs } : { rpc: new NatsRpcDriver({ servers }) };
 const pool = await Pool.join({ name: 'orders', member: id, ...backend });
 pool.on('asyncError', reportError);
@@ -13,4 +13,8 @@ void followOrders(async () => pool.isLeader('main') && (await pool.stepDown('mai
 await Promise.all([
   pool.lead('main', (leadership) => work('main', leadership)),
   pool.lead({ shards }, (leadership) => work(`shard.${leadership.shard}`, leadership)),
+  schedule &&
+    pool.schedule('tick', schedule, ({ scheduledAt, attempt }) =>
+      report({ kind: 'run', scheduledMs: scheduledAt.getTime(), attempt }),
+    ),
 ]);

@@ -1,15 +1,14 @@
 // A service with a ReplicatedMap. It writes new keys until the test ends the load, and then reports its values.
 import { setTimeout } from 'node:timers/promises';
-import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicatedMap } from 'graft-election/replica';
-import { followOrders, orders, report, reportError, serve, settings, work } from './service.mjs';
+import { createDriver, followOrders, orders, report, reportError, serve, settings, work } from './service.mjs';
 
-const { id, voters, path, servers } = settings;
+const { id, voters, path } = settings;
 const map = await ReplicatedMap.start({
   cluster: { name: 'owners', voters },
   id,
   directory: path,
-  rpc: new NatsRpcDriver({ servers }),
+  rpc: await createDriver(),
   // Small, so that an upgraded replica starts from a snapshot that the earlier release wrote.
   snapshotAfterBytes: 16_384,
   handler: { asyncError: reportError },

@@ -31,6 +31,13 @@ export function serve(resource) {
   report({ kind: 'started', library: LIBRARY });
 }
 
+/** Uses gRPC if the settings have `peers`. It is imported on demand, since not every release has it. */
+export async function createDriver() {
+  const { peers, servers } = settings;
+  if (peers === undefined) return new (await import('graft-election/nats')).NatsRpcDriver({ servers });
+  return new (await import('graft-election/grpc')).GrpcRpcDriver({ peers });
+}
+
 /** Reads the test's current `Orders`. */
 export function orders() {
   return JSON.parse(readFileSync(settings.ordersFile, 'utf8'));

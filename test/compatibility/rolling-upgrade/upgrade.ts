@@ -97,7 +97,7 @@ export class Upgrade {
         running.some((service) => service.electionsLedSince(sinceUs).has(election)),
       );
     }
-    for (const replica of running.filter(({ program }) => program === 'replica')) {
+    for (const replica of running.filter(({ program }) => program === 'replica' || program === 'host')) {
       await this.#deployment.until(
         `${replica.name} writes`,
         (sinceUs) => replica.reports('written', sinceUs).length > 2,
