@@ -9,7 +9,7 @@ import { madeOnce } from './compiled-once.mjs';
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The commit of each release, oldest first. */
-export const RELEASES = ['d0ad369', '03c27d7'];
+export const RELEASES = ['d0ad369', '03c27d7', '413ddf5'];
 
 /**
  * Builds a release with its own lock file and build script, once for each checkout.

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 
 /** The packages that a user installs beside ours. Each build gets the versions of its own lock file. */
-const PEERS = ['nats', '@nats-io/transport-node', 'prom-client', 'undici', '@types/node'];
+const PEERS = ['nats', '@nats-io/transport-node', 'prom-client', 'undici', 'croner', '@grpc/grpc-js', '@types/node'];
 
 interface Manifest {
   readonly exports: Readonly<Record<string, unknown>>;

@@ -29,6 +29,28 @@ async function expectToCompileAndSucceed(project: ConsumerProject, release: stri
   await expectToSucceed(project, folder, program.replace(/ts$/, 'js'));
 }
 
+// Programs of d0ad369 and 413ddf5 build a NodeReport without `host`, and programs of 03c27d7 pass one where `host` is
+// required. A property is either optional or not, so no declaration accepts both.
+test('a NodeReport can be built without host, which excludes passing it where host is required', async () => {
+  const source = [
+    "import type { NodeReport } from 'graft-election/client';",
+    "export const build = (rest: Omit<NodeReport, 'host' | 'pid' | 'work'>): NodeReport => rest;",
+    'export const pass = (report: NodeReport): { host: string | undefined } => report;',
+    'export const portable = (report: NodeReport): { host?: string | undefined } => report;',
+  ];
+  const rejectedLines = async (build: string) => {
+    await using project = await ConsumerProject.create(build);
+    const config = { compilerOptions: COMPILER_OPTIONS, files: ['report.mts'] };
+    await writeFile(join(project.directory, 'tsconfig.json'), JSON.stringify(config));
+    await writeFile(join(project.directory, 'report.mts'), source.join('\n'));
+    const { stdout } = await project.start('node', [TSC, '--pretty', 'false']).ended;
+    return [...stdout.matchAll(/^report\.mts\((\d+),/gm)].map(([, line]) => Number(line));
+  };
+  expect(await rejectedLines(builtRelease('03c27d7'))).toEqual([2]);
+  expect(await rejectedLines(builtRelease('413ddf5'))).toEqual([3]);
+  expect(await rejectedLines(await builtPackage())).toEqual([3]);
+}, 900_000);
+
 describe.each(RELEASES)('a program for release %s', { timeout: TEST_LIMIT_MS }, (release) => {
   let own: ConsumerProject;
   let current: ConsumerProject;

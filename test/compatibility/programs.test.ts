@@ -25,8 +25,8 @@ test('no program of a release has been edited or removed', () => {
   expect(checksums.sort(), 'see test/compatibility/programs/README.md').toEqual(recorded.sort());
 });
 
-/** These start many processes each, and run only with `--all`. */
-const EXPENSIVE = runsAll ? [] : ['command.mjs', 'pool.mjs'];
+/** These start many processes or replicas each, and run only with `--all`. */
+const EXPENSIVE = runsAll ? [] : ['command.mjs', 'pool.mjs', 'pool-command.mjs', 'hosts.mjs'];
 
 describe.concurrent.each(RELEASES)('a program for release %s works with the current code', (release) => {
   const programs = programsOf(release, 'JavaScript').filter((name) => !EXPENSIVE.includes(name));

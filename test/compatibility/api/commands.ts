@@ -14,7 +14,8 @@ export function isOfVariant(subject: string): boolean {
  * @param hints text that names the variants to try.
  */
 export async function readCommands(project: ConsumerProject, hints: string): Promise<Surface> {
-  const commands = captures(await project.outputOf('graft', ['--help']), /^ {2}([a-z-]+) {2}/gm);
+  // The longest name, force-new-cluster, is followed by a single space.
+  const commands = captures(await project.outputOf('graft', ['--help']), /^ {2}([a-z-]+) /gm);
   const variant = new RegExp(`(?:\`|^command )graft ((?:${commands.join('|')}) (?:--pool|[a-z][a-z-]*))[ \`,]`, 'gm');
   const surface = new Map<string, string[]>();
 

@@ -5,7 +5,7 @@ import type { ConsumerProject } from '../consumer-project.js';
 import { captures, type Surface } from './surface.js';
 
 /** PUT comes first and DELETE last, so that the key of `graft kv` exists for every request. */
-const METHODS = ['PUT', 'GET', 'HEAD', 'POST', 'DELETE'];
+const METHODS = ['PUT', 'GET', 'HEAD', 'POST', 'PATCH', 'DELETE'];
 /** Paths as the docs write them (`POST /stepdown`, `/ready`), and as the report does. */
 const PATH_HINT = /(?:`(?:[A-Z]+ )?|^route .*, (?:\/cluster)?)(\/[a-z-]*(?:\/KEY)?)[`:]/gm;
 /** No page of the docs names these, since only the dashboard's own script requests them. */
