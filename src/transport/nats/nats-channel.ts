@@ -4,15 +4,13 @@
 //   one per user     shared
 import { GraftError } from '../../base/errors.js';
 import { Attempt, TimeLimit } from '../../runtime/timeouts.js';
-import type { Channel, ChannelContext } from '../channel-driver.js';
+import type { ChannelContext } from '../channel-driver.js';
 import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.js';
 import { OutageReporter, readClientFailure } from './connection-monitor.js';
 import type { LinkedConnection, NatsLink } from './nats-link.js';
 
 /** The delay before a denied subscription is retried. */
 const RESUBSCRIBE_MS = 2_000;
-/** About 100 KB. */
-const MAX_RECENT_SUBJECTS = 1_000;
 
 export interface ChannelTimeouts {
   readonly openTimeoutMs: number;
@@ -25,6 +23,8 @@ export interface SubjectListener {
   readonly receive: (message: NatsMessageLike) => void;
   /** Makes the subscription optional, and describes what is lost if the server denies it. */
   readonly ifDenied?: string;
+  /** For a wildcard: the subscriptions that replace it if the server denies it. */
+  readonly fallback?: readonly SubjectListener[];
 }
 
 export interface NatsChannelOptions extends ChannelTimeouts, Pick<ChannelContext, 'report' | 'permissions'> {
@@ -139,6 +139,10 @@ export class NatsChannel {
     }
   }
 
+  unsubscribe(subject: string): void {
+    for (const subscription of this.#subscriptions) if (subscription.subject === subject) subscription.end();
+  }
+
   /**
    * Aborts a pending `open`, unsubscribes, flushes, and releases the link. Takes at most `closeTimeoutMs`, even if the
    * server is silent. Idempotent; never rejects.
@@ -187,11 +191,7 @@ export class NatsChannel {
   async #subscribe({ connection, monitor }: LinkedConnection, attempt: Attempt): Promise<void> {
     if (connection.isClosed()) throw new GraftError('DRIVER_FAILED', CONNECTION_CLOSED);
     try {
-      for (const listener of this.#options.listeners) {
-        const receive = (message: NatsMessageLike): void => this.#deliver(listener, message);
-        const denied = (cause: Error): void => this.#onSubscribeDenied(listener, cause);
-        this.#subscriptions.push(new RetryingSubscription(connection, listener.subject, receive, denied));
-      }
+      for (const listener of this.#options.listeners) this.#listen(connection, listener);
     } catch (cause) {
       const text = `the NATS connection rejects subscriptions: ${readClientFailure(cause).text}`;
       throw new GraftError('DRIVER_FAILED', text, { cause });
@@ -199,12 +199,34 @@ export class NatsChannel {
     for (;;) {
       const reconnected = monitor.nextReconnect();
       try {
-        return await attempt.settle(confirmSubscriptions(connection));
+        const count = this.#subscriptions.length;
+        await attempt.settle(confirmSubscriptions(connection));
+        // A fallback adds subscriptions, which need another flush.
+        if (this.#subscriptions.length <= count) return;
       } catch {
         // The client resends its subscriptions after a reconnect, so repeat the flush then.
         attempt.check();
         await attempt.settle(reconnected);
       }
+    }
+  }
+
+  #listen(connection: NatsConnectionLike, listener: SubjectListener): void {
+    const { subject, fallback } = listener;
+    const receive = (message: NatsMessageLike): void => this.#deliver(listener, message);
+    const denied = (cause: Error): void => {
+      if (fallback === undefined) this.#onSubscribeDenied(listener, cause);
+      else this.#replace(connection, subject, fallback);
+    };
+    this.#subscriptions.push(new RetryingSubscription(connection, subject, receive, denied));
+  }
+
+  #replace(connection: NatsConnectionLike, subject: string, listeners: readonly SubjectListener[]): void {
+    try {
+      this.unsubscribe(subject);
+      for (const listener of listeners) this.#listen(connection, listener);
+    } catch (cause) {
+      this.#fail(`the NATS connection rejects subscriptions: ${readClientFailure(cause).text}`, cause);
     }
   }
 
@@ -253,65 +275,13 @@ export class NatsChannel {
 
 const CONNECTION_CLOSED = 'the NATS connection is closed: give the driver an open one';
 
-/** Implements `ChannelDriver.openChannel`. */
-export async function openByteChannel(
-  link: NatsLink,
-  timeouts: ChannelTimeouts,
-  { subjects, receive, report, ended, permissions }: ChannelContext,
-  signal: AbortSignal | undefined,
-): Promise<Channel> {
-  const published = new RecentSubjects();
-  const channel = new NatsChannel(link, {
-    ...{ ...timeouts, report, ended, permissions },
-    listeners: subjects.map((subject) => ({ subject, receive: (message) => receive(message.subject, message.data) })),
-    kindOf: (subject) => (published.has(subject) ? subject.split('.', 2).join('.') : undefined),
-  });
-  await channel.open(signal);
-  return {
-    get longestPayload() {
-      return channel.linked?.connection.info?.max_payload;
-    },
-    // The clients pass messages to iterators that read them later, so they cannot reuse that memory.
-    payloadsMayBeKept: true,
-    publish: (subject, payload) => {
-      published.add(subject);
-      channel.publish(subject, payload, { what: `${payload.length} bytes` });
-    },
-    close: () => channel.close(),
-  };
-}
-
-/**
- * The subjects that a channel published to most recently, to tell its own permission errors from those of other users
- * of the connection. Such an error arrives one round trip after the message, so old subjects can be evicted.
- */
-class RecentSubjects {
-  /** Least recently used first. */
-  readonly #subjects = new Set<string>();
-  #newest: string | undefined;
-
-  add(subject: string): void {
-    if (subject === this.#newest) return;
-    this.#newest = subject;
-    this.#subjects.delete(subject);
-    this.#subjects.add(subject);
-    if (this.#subjects.size <= MAX_RECENT_SUBJECTS) return;
-    const [oldest] = this.#subjects;
-    if (oldest !== undefined) this.#subjects.delete(oldest);
-  }
-
-  has(subject: string): boolean {
-    return this.#subjects.has(subject);
-  }
-}
-
 /**
  * A subscription that is retried after the server has denied it. Revoking a permission ends the subscription, and
  * neither the server nor the client restores it when the permission is granted again.
  */
 class RetryingSubscription {
   readonly #connection: NatsConnectionLike;
-  readonly #subject: string;
+  readonly subject: string;
   readonly #callback: (error: Error | null, message: NatsMessageLike) => void;
   #subscription: NatsSubscriptionLike;
   #retry: TimeLimit | undefined;
@@ -326,19 +296,21 @@ class RetryingSubscription {
     denied: (error: Error) => void,
   ) {
     this.#connection = connection;
-    this.#subject = subject;
+    this.subject = subject;
     this.#callback = (error, message) => {
       if (error === null) return receive(message);
       if (this.#hasEnded) return;
-      if (!this.#isDenied) denied(error);
-      this.#isDenied = true;
       this.#retry?.end();
       this.#retry = new TimeLimit(RESUBSCRIBE_MS, () => void this.#resubscribe());
+      // This comes after the timer is set, since it may end the subscription.
+      if (!this.#isDenied) denied(error);
+      this.#isDenied = true;
     };
     this.#subscription = connection.subscribe(subject, { callback: this.#callback });
   }
 
   end(): void {
+    if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#retry?.end();
     this.#subscription.unsubscribe();
@@ -348,7 +320,7 @@ class RetryingSubscription {
     const retry = this.#retry;
     try {
       this.#subscription.unsubscribe();
-      this.#subscription = this.#connection.subscribe(this.#subject, { callback: this.#callback });
+      this.#subscription = this.#connection.subscribe(this.subject, { callback: this.#callback });
       await confirmSubscriptions(this.#connection);
       if (this.#retry === retry) this.#isDenied = false;
     } catch {

@@ -9,7 +9,9 @@ import { ControlServer } from '../control/control-server.js';
 import type { QuestionKind } from '../control/protocol.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
 import type { NatsMessageLike, NatsSource } from './connection-like.js';
-import { type ChannelTimeouts, NatsChannel, openByteChannel, type SubjectListener } from './nats-channel.js';
+import { openByteChannel } from './nats-byte-channel.js';
+import { type ChannelTimeouts, NatsChannel, type SubjectListener } from './nats-channel.js';
+import { SharedHellos } from './nats-hellos.js';
 import { NatsLink } from './nats-link.js';
 import { tolerantSource } from './options.js';
 import { ClusterSubjects, isBroadcast, isDirect } from './subjects.js';
@@ -60,6 +62,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
   readonly format = 2;
   readonly #link: NatsLink;
   readonly #settings: Settings;
+  readonly #hellos = new SharedHellos();
   #session: NodeSession | undefined;
   #closing: Promise<void> | undefined;
 
@@ -87,7 +90,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
       const text = 'this NatsRpcDriver serves or served a node: give each node its own driver';
       throw new GraftError('DRIVER_IN_USE', text);
     }
-    this.#session = new NodeSession(this.#link, this.#settings, context);
+    this.#session = new NodeSession(this.#link, this.#settings, this.#hellos, context);
     try {
       await this.#session.channel.open(signal);
     } catch (error) {
@@ -124,7 +127,7 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
    * @throws GraftError `DRIVER_FAILED` with advice, as {@link init}.
    */
   openChannel(context: ChannelContext, signal?: AbortSignal): Promise<Channel> {
-    return openByteChannel(this.#link, this.#settings, context, signal);
+    return openByteChannel(this.#link, this.#settings, this.#hellos, context, signal);
   }
 
   /**
@@ -150,12 +153,19 @@ class NodeSession {
   #windowStartMs = Number.NEGATIVE_INFINITY;
   #requestsInWindow = 0;
 
-  constructor(link: NatsLink, { isShared, allowStepDown, allowAdmin, ...timeouts }: Settings, context: DriverContext) {
+  constructor(
+    link: NatsLink,
+    { isShared, allowStepDown, allowAdmin, ...timeouts }: Settings,
+    sharedHellos: SharedHellos,
+    context: DriverContext,
+  ) {
     const { cluster, interop, report, ended } = context;
     this.#context = context;
     this.#subjects = new ClusterSubjects(cluster, { interop });
     this.control = new ControlServer(context, { allowStepDown, allowAdmin });
-    const listeners = isShared && !interop ? this.#wildcardListeners() : this.#exactListeners();
+    const hellos = sharedHellos.takeOver(this.#subjects.hellos());
+    const listeners =
+      isShared && !interop ? this.#wildcardListeners(hellos) : this.#withHellos(this.#exactListeners(), hellos);
     this.channel = new NatsChannel(link, {
       ...{ ...timeouts, report, ended },
       listeners: [...listeners, ...this.#adminListeners()],
@@ -198,11 +208,25 @@ class NodeSession {
   }
 
   /**
+   * Serves hellos and status requests with one wildcard. The election keeps its exact subjects, so that a missing permission
+   * for one of them fails the start. The cost is that its broadcasts arrive twice, and are dropped here undecoded.
+   */
+  #withHellos(exact: readonly SubjectListener[], hellos: SubjectListener | undefined): readonly SubjectListener[] {
+    if (hellos === undefined) return exact;
+    const merged = [hellos, ...exact.filter(({ subject }) => subject === this.#subjects.status())];
+    const receive = (message: NatsMessageLike): void =>
+      merged.find(({ subject }) => subject === message.subject)?.receive(message);
+    const wildcard = { subject: this.#subjects.broadcastWildcard(), receive, fallback: merged };
+    return [...exact.filter((listener) => !merged.includes(listener)), wildcard];
+  }
+
+  /**
    * Covers all subjects of this node with two subscriptions. A client needs a kilobyte for each, and a process may have
    * a thousand nodes. The cost is that a server that denies just one of these subjects reports nothing.
    */
-  #wildcardListeners(): readonly SubjectListener[] {
+  #wildcardListeners(hellos: SubjectListener | undefined): readonly SubjectListener[] {
     const receive = (message: NatsMessageLike): void => {
+      if (message.subject === hellos?.subject) hellos.receive(message);
       const use = this.#subjects.useOf(message.subject);
       if (use === undefined) return;
       if ('inquiry' in use) this.#serve(use.inquiry, message);

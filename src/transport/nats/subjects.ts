@@ -60,6 +60,13 @@ export function isDirect(message: Message): message is Message & { readonly kind
   return message.kind in DIRECT_TOKENS;
 }
 
+/** Returns the subject for hellos, if these are the subjects of the replica `id`. */
+export function hellosAmong(subjects: readonly string[], id: NodeId): string | undefined {
+  return subjects.find(
+    (each) => each.endsWith('.join') && subjects.includes(`${each.slice(0, -'join'.length)}${id}.replica`),
+  );
+}
+
 /**
  * The subjects of one cluster (docs/reference/formats.md).
  *
@@ -94,6 +101,16 @@ export class ClusterSubjects {
 
   status(): string {
     return `${this.#prefix}status`;
+  }
+
+  /** The subject of the hellos of replicas. */
+  hellos(): string {
+    return `${this.#prefix}join`;
+  }
+
+  /** Matches every subject for all nodes, including {@link status} and {@link hellos}. */
+  broadcastWildcard(): string {
+    return `${this.#prefix}*`;
   }
 
   stepDown(id: NodeId): string {
@@ -158,7 +175,7 @@ export class ClusterSubjects {
    * match subjects of a cluster whose name has the same prefix; {@link useOf} returns `undefined` for those.
    */
   wildcardsFor(id: NodeId): readonly string[] {
-    return [`${this.#prefix}*`, `${this.#prefix}${id}.*`];
+    return [this.broadcastWildcard(), `${this.#prefix}${id}.*`];
   }
 
   /** Classifies a subject that matches one of {@link wildcardsFor}. */
