@@ -63,7 +63,7 @@ function textOrObject(value: unknown): string | object {
 
 /** A way in which JSON changes a value. */
 interface Change {
-  /** Whether the content is lost. Other changes only cause a warning, since working programs may rely on them. */
+  /** Whether a value that becomes `{}` as a whole is rejected. A part only causes a warning, since the rest is stored. */
   readonly isRejected: boolean;
   readonly effect: string;
 }
@@ -93,7 +93,7 @@ interface Finding {
 const MAX_PATH_KEYS = 8;
 
 /**
- * Turns values into JSON, and rejects those whose content would be lost without an error. A `Date` becomes its string, an
+ * Turns values into JSON, and rejects those that would be lost entirely without an error. A `Date` becomes its string, an
  * `undefined` property is dropped and an instance becomes its fields, as everybody expects of JSON.
  */
 export class JsonCheck {
@@ -116,15 +116,16 @@ export class JsonCheck {
     try {
       // This comes first because it rejects cycles, which the search would follow for ever.
       text = JSON.stringify(value);
-      finding = text === undefined || text === 'null' ? undefined : search(value, '');
+      finding =
+        text === undefined || text === 'null' ? undefined : search(value, '', text === '{}' ? undefined : this.#warned);
     } catch (cause) {
-      throw new GraftError('INVALID_VALUE', `the ${this.#name} cannot be stored as JSON: ${causeText(cause)}`, {
-        cause,
-      });
+      throw unstorable(this.#name, cause);
     }
-    if (finding === undefined || this.#warned.has(finding.change)) return text;
+    if (finding === undefined) return text;
+    const isRejected = finding.change.isRejected && text === '{}';
+    if (!isRejected && this.#warned.has(finding.change)) return text;
     const error = new GraftError('INVALID_VALUE', this.#explain(finding));
-    if (finding.change.isRejected) throw error;
+    if (isRejected) throw error;
     this.#warned.add(finding.change);
     warn(error);
     return text;
@@ -137,38 +138,47 @@ export class JsonCheck {
   }
 }
 
-function found(change: Change, part: unknown): Finding {
-  return { change, part, path: [] };
+/**
+ * For a bigint or a cycle, programs of release 03c27d7 catch the `TypeError` of `JSON.stringify`, and for deep nesting its
+ * `RangeError`. The result is an instance of that class too, since `instanceof GraftError` goes by name and code.
+ */
+function unstorable(name: string, cause: unknown): GraftError {
+  const error = new GraftError('INVALID_VALUE', `the ${name} cannot be stored as JSON: ${causeText(cause)}`, { cause });
+  const type = [TypeError, RangeError].find((each) => cause instanceof each);
+  return type === undefined ? error : Object.setPrototypeOf(error, type.prototype);
 }
 
-/** Returns the first part that is rejected, or else the first one that is changed. */
-function search(value: unknown, key: string | number): Finding | undefined {
-  if (typeof value !== 'object' || value === null) return checkPrimitive(value);
-  if (ArrayBuffer.isView(value) && 'length' in value) return found(CHANGES.bytes, value);
+/** The changes that a search passes over, so that one that was warned about does not hide another. */
+type Skipped = ReadonlySet<Change> | undefined;
+
+function found(change: Change | undefined, part: unknown, skipped: Skipped): Finding | undefined {
+  return change === undefined || skipped?.has(change) ? undefined : { change, part, path: [] };
+}
+
+/** Returns the first part that is changed. */
+function search(value: unknown, key: string | number, skipped: Skipped): Finding | undefined {
+  if (typeof value !== 'object' || value === null) return found(changeOfPrimitive(value), value, skipped);
+  if (ArrayBuffer.isView(value) && 'length' in value) return found(CHANGES.bytes, value, skipped);
   const stored: unknown = 'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON(`${key}`) : value;
-  if (typeof stored !== 'object' || stored === null) return checkPrimitive(stored);
-  if (Array.isArray(stored)) return searchParts(stored, stored.keys(), undefined);
+  if (typeof stored !== 'object' || stored === null) return found(changeOfPrimitive(stored), stored, skipped);
+  if (Array.isArray(stored)) return searchParts(stored, stored.keys(), skipped);
   const keys = Object.keys(stored);
-  const change = changeOf(stored, keys.length);
-  if (change?.isRejected) return found(change, stored);
-  return searchParts(stored, keys, change && found(change, stored));
+  return found(changeOf(stored, keys.length), stored, skipped) ?? searchParts(stored, keys, skipped);
 }
 
-function searchParts(whole: object, keys: Iterable<string | number>, own: Finding | undefined): Finding | undefined {
-  let first = own;
+function searchParts(whole: object, keys: Iterable<string | number>, skipped: Skipped): Finding | undefined {
   for (const key of keys) {
-    const finding = search(Reflect.get(whole, key), key);
+    const finding = search(Reflect.get(whole, key), key, skipped);
     if (finding === undefined) continue;
     finding.path.push(key);
-    if (finding.change.isRejected) return finding;
-    first ??= finding;
+    return finding;
   }
-  return first;
+  return undefined;
 }
 
-function checkPrimitive(value: unknown): Finding | undefined {
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : found(CHANGES.number, value);
-  return typeof value === 'function' || typeof value === 'symbol' ? found(CHANGES.code, value) : undefined;
+function changeOfPrimitive(value: unknown): Change | undefined {
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : CHANGES.number;
+  return typeof value === 'function' || typeof value === 'symbol' ? CHANGES.code : undefined;
 }
 
 /** Classifies an object that is not an array. */

@@ -1,7 +1,8 @@
-// JSON changes many values without an error. Those whose content is lost are refused, and the others keep working.
+// JSON changes many values without an error. Those that are lost as a whole are refused, and the others keep working.
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
+import { GraftError } from '../../src/base/errors.js';
 import { jsonCodec } from '../../src/replica/json-codec.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -27,7 +28,8 @@ const cycle = { self: undefined };
 cycle.self = cycle;
 
 test.each([
-  [Promise.resolve(1), 'command is an object of the class Promise: JSON would store {}. Await it first'],
+  [{ later: Promise.resolve(1) }, 'command.later is an object of the class Promise'],
+  [Object.assign(new Set([1]), { kept: 1 }), 'command is an object of the class Set'],
   [{ jobs: [1, { owners: new Map([['a', 1]]) }] }, 'command.jobs[1].owners is an object of the class Map'],
   [{ 'a b': new Set([1]) }, 'command["a b"] is an object of the class Set'],
   [runInNewContext('({ owners: new Map() })'), 'command.owners is an object of the class Map'],
@@ -40,6 +42,25 @@ test.each([
   [{ keys: [1].values() }, 'command.keys'],
   [{ price: new Money() }, 'class Money'],
   [{ query: new URLSearchParams('a=1') }, 'class URLSearchParams'],
+])('command %# loses a part, and is stored with one warning about it', (command, text) => {
+  const { decoded, warnings } = carry(command, command);
+  expect(decoded).toEqual(Array(2).fill(JSON.parse(JSON.stringify(command))));
+  expect(warnings.filter((warning) => warning.includes(text))).toHaveLength(1);
+});
+
+test.each([{ id: 1n }, cycle])('the error for command %# is both a TypeError and a GraftError', (command) => {
+  expect(() => carry(command)).toThrow(TypeError);
+  expect(() => carry(command)).toThrow(GraftError);
+});
+
+test('a value that is lost as a whole is refused even after a warning about its kind', () => {
+  expect(() => carry({ owners: new Map() }, new Map())).toThrow('command is an object of the class Map');
+});
+
+test.each([
+  [Promise.resolve(1), 'command is an object of the class Promise: JSON would store {}. Await it first'],
+  [new Error('why'), 'command is an object of the class Error'],
+  [{ toJSON: () => new Set([1]) }, 'command is an object of the class Set'],
   [() => 1, 'JSON cannot store it'],
   [{ id: 1n }, 'cannot be stored as JSON: Do not know how to serialize a BigInt'],
   [cycle, 'cannot be stored as JSON: Converting circular structure'],

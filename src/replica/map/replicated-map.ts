@@ -34,7 +34,7 @@ import { MapStore } from './map-store.js';
  * A map that several processes share. Each has all of it in memory. A change is committed once a majority has it on disk.
  *
  * Keys are strings. Values are whatever JSON keeps, but not `null` or `undefined`. They come back frozen. A value
- * whose content JSON would lose, such as a `Map` or a promise, is rejected with `INVALID_VALUE`.
+ * that JSON would lose as a whole, such as a `Map` or a promise, is rejected with `INVALID_VALUE`.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The replica below: `map.replica.lead(...)`, `map.replica.election.isLeader()`. */

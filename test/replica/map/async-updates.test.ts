@@ -30,10 +30,10 @@ test('an update that rejects, is aborted or gives something that JSON loses writ
   await expect(world.settled(hanging)).rejects.toBe(own);
   const refused = {
     code: 'INVALID_VALUE',
-    message: expect.stringMatching(/^value\.owners is an object of the class Set/),
+    message: expect.stringMatching(/^value is an object of the class Set/),
   };
-  await expect(world.settled(map.update('count', async () => ({ owners: new Set() })))).rejects.toMatchObject(refused);
-  await expect(map.set('count', { owners: new Set() })).rejects.toMatchObject(refused);
+  await expect(world.settled(map.update('count', async () => new Set()))).rejects.toMatchObject(refused);
+  await expect(map.set('count', new Set())).rejects.toMatchObject(refused);
   await expect(map.set('count', Promise.resolve(6))).rejects.toMatchObject({ code: 'INVALID_VALUE' });
   await expect(map.update('count', 6)).rejects.toMatchObject({ code: 'INVALID_OPTION' });
   expect(await world.settled(map.get('count'))).toBe(5);
