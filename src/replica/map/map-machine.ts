@@ -86,6 +86,11 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     return this.#state.bytes;
   }
 
+  /** The part of {@link bytes} that takes no memory. It may differ between replicas. */
+  get sharedBytes(): number {
+    return this.#state.sharedNames.bytes;
+  }
+
   get clock(): ExpiryClock {
     return this.#clock;
   }
@@ -115,6 +120,15 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
   /** By how many bytes the map would grow if the key were set now. Freezes the value. */
   growthOf(key: string, value: Value): number {
     return freezeAndMeasure(key, value) - (this.#state.get(key)?.bytes ?? 0);
+  }
+
+  /** As {@link growthOf}, for any write, and without the shared property names. */
+  unsharedGrowthOf({ key, value, ttlMs }: MapWrite<Value>): number {
+    if (value === undefined && ttlMs !== undefined) return 0;
+    const { sharedNames } = this.#state;
+    const former = this.#state.get(key);
+    const freed = (former?.bytes ?? 0) - sharedNames.bytesIn(former?.value);
+    return (value === undefined ? 0 : freezeAndMeasure(key, value) - sharedNames.bytesIn(value)) - freed;
   }
 
   apply(command: MapCommand<Value>, entry: Entry): MapOutcome {

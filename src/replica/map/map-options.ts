@@ -22,6 +22,7 @@ export interface MapOptions extends ReplicationOptions {
   /**
    * A write through this replica fails with `MAP_FULL` if it would grow the map beyond this size, which estimates its heap
    * memory. At least 1. Default: 45% of the heap, but at most a quarter of a container's memory, and at most 768 MiB.
+   * The default rises by the size of the property names that values share, to at most twice that.
    */
   readonly maxBytes?: number | undefined;
   /** The size of the recent changes that are kept for `watch()`. At least 1. Default: an eighth of `maxBytes`, 1 to 32 MiB. */

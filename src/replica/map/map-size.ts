@@ -6,7 +6,7 @@ import { GraftError } from '../../base/errors.js';
 export interface MapUsage {
   readonly keys: number;
   readonly bytes: number;
-  /** The limit for writes through this replica. */
+  /** The limit for writes through this replica. The default one rises with the property names that values share. */
   readonly maxBytes: number;
 }
 
@@ -24,7 +24,7 @@ export const DEADLINE_BYTES = 40;
 /** V8 stores a string with two bytes per character if it has one of these. */
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 
-function stringBytes(text: string): number {
+export function stringBytes(text: string): number {
   return STRING_BYTES + (BEYOND_LATIN_1.test(text) ? 2 : 1) * text.length;
 }
 

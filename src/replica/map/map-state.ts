@@ -1,5 +1,6 @@
 import { hashNumber } from '../checksums.js';
 import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.js';
+import { SharedNames } from './shared-names.js';
 import { SortedTree, type TreeView } from './sorted-tree.js';
 
 /** A key of a map, with its value. */
@@ -66,6 +67,7 @@ function isDueBefore(one: StoredEntry<unknown>, other: StoredEntry<unknown>): bo
 /** The entries of a map by key and by deadline, with their total size and checksum. */
 export class MapState<Value> {
   readonly byKey = new SortedTree<Keyed, StoredEntry<Value>>(isKeyBefore);
+  readonly sharedNames = new SharedNames();
   readonly #byDeadline = new SortedTree<StoredEntry<unknown>, StoredEntry<Value>>(isDueBefore);
   #size = 0;
   #bytes = 0;
@@ -111,11 +113,16 @@ export class MapState<Value> {
     const former = this.byKey.set(entry);
     if (former !== undefined) this.#count(former, -1);
     this.#count(entry, 1);
+    // A renewal keeps the value.
+    if (entry.value === former?.value) return;
+    this.sharedNames.add(entry.value);
+    this.sharedNames.delete(former?.value);
   }
 
   delete(entry: StoredEntry<Value>): void {
     this.byKey.delete(entry);
     this.#count(entry, -1);
+    this.sharedNames.delete(entry.value);
   }
 
   /** Gives all keys this version, which is above all of theirs, in constant time. */

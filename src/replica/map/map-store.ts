@@ -27,6 +27,8 @@ interface MapStoreParts<Value> {
   readonly machine: MapMachine<Value>;
   readonly clock: Clock;
   readonly maxBytes: number;
+  /** Whether `maxBytes` is derived from the heap. A limit that the user has given is exact. */
+  readonly isDefaultLimit?: boolean;
 }
 
 /** A read whose result may have keys that are due. */
@@ -50,7 +52,8 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly replica: Below;
   readonly machine: MapMachine<Value>;
   readonly #clock: Clock;
-  readonly #maxBytes: number;
+  readonly #baseBytes: number;
+  readonly #isDefaultLimit: boolean;
   #caughtUpAt: number | undefined;
   /** The growth from this replica's writes in flight. Counted only while `apply` does not enforce the limit. */
   #pendingBytes = 0;
@@ -65,14 +68,27 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
-    return new MapStore({ replica, machine, clock: getClock(), maxBytes });
+    return new MapStore({
+      replica,
+      machine,
+      clock: getClock(),
+      maxBytes,
+      isDefaultLimit: options.maxBytes === undefined,
+    });
   }
 
-  constructor({ replica, machine, clock, maxBytes }: MapStoreParts<Value> & { readonly replica: Below }) {
+  constructor({
+    replica,
+    machine,
+    clock,
+    maxBytes,
+    isDefaultLimit = false,
+  }: MapStoreParts<Value> & { readonly replica: Below }) {
     this.replica = replica;
     this.machine = machine;
     this.#clock = clock;
-    this.#maxBytes = maxBytes;
+    this.#baseBytes = maxBytes;
+    this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
     machine.onDeadline = () => timer.update();
     replica.election.on('stateChange', ({ to }) => {
@@ -80,6 +96,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
       if (to === 'CLOSED') machine.history.close();
     });
     timer.update();
+  }
+
+  /** Shared names take no heap, but snapshots repeat them, so the allowance for them is bounded too. */
+  get #maxBytes(): number {
+    return this.#baseBytes + (this.#isDefaultLimit ? Math.min(this.machine.sharedBytes, this.#baseBytes) : 0);
   }
 
   get usage(): MapUsage {
@@ -96,6 +117,12 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     // A proposal from a replica that is far behind would count as too old (rule 26, exactly once), and readers of changes
     // would take it for a replayed one.
     if (this.#caughtUpAt === undefined) await this.catchUp(waiting);
+    if (this.#growthOverLimit(command) > 0) {
+      // Another replica may have deleted keys.
+      await this.catchUp(waiting);
+      const growth = this.#growthOverLimit(command);
+      if (growth > 0) throw mapFull(this.usage, growth);
+    }
     const isRemoval = 'key' in command && command.value === undefined;
     const limited = isRemoval ? command : { limit: this.#maxBytes, ...command };
     let result = await ('key' in limited && !this.machine.hasTransactions
@@ -181,6 +208,17 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
       if (cause.code !== 'OUTCOME_UNKNOWN' && cause.code !== 'BUSY') throw cause;
       throw new GraftError('NO_ANSWER', 'the read has met an expired key, and could not remove it: retry', { cause });
     }
+  }
+
+  /**
+   * The memory that a command would add to a map that is over its default limit. `apply` accepts any write that keeps the
+   * size, so replacing records by strings of the same size would otherwise turn their allowance into real memory.
+   */
+  #growthOverLimit(command: KeyCommand<Value> | TransactionCommand<Value>): number {
+    const { machine } = this;
+    if (!this.#isDefaultLimit || machine.sharedBytes === 0 || machine.bytes <= this.#maxBytes) return 0;
+    const writes = 'key' in command ? [command] : command.writes;
+    return writes.reduce((sum, write) => sum + machine.unsharedGrowthOf(write), 0);
   }
 
   /** Enforces the limit at machine version 1, where a member of release 03c27d7 would apply the write whatever its size. */
