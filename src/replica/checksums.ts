@@ -1,6 +1,7 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Checksum } from '../core/replication/messages.js';
+import { warn } from '../runtime/warnings.js';
 import type { StateHeader } from '../wire/replica/codec.js';
 import { describeRefused, type StateMachine } from './state-machine.js';
 
@@ -58,6 +59,7 @@ export class Checksums {
   #first: LogIndex = 0;
   #last: LogIndex = 0;
   #hasFailed = false;
+  #hasStateChecksum = false;
 
   constructor(machine: Pick<StateMachine<unknown, unknown>, 'stateChecksum'>, report: (error: GraftError) => void) {
     this.#machine = machine;
@@ -67,6 +69,11 @@ export class Checksums {
   /** The entry with which the checksum of outcomes began. Two checksums are comparable only if this is the same. */
   get since(): LogIndex {
     return this.#since;
+  }
+
+  /** Whether `stateChecksum()` has ever returned a number. Until then it may be an unrelated method of that name. */
+  get hasStateChecksum(): boolean {
+    return this.#hasStateChecksum;
   }
 
   /** The part that goes into a snapshot. */
@@ -116,17 +123,17 @@ export class Checksums {
 
   /** Returns 0 if there is none. A method that fails is not called again. */
   #stateChecksum(): number {
-    if (this.#machine.stateChecksum === undefined || this.#hasFailed) return 0;
+    if (typeof this.#machine.stateChecksum !== 'function' || this.#hasFailed) return 0;
     try {
       const checksum: unknown = this.#machine.stateChecksum();
+      this.#hasStateChecksum ||= typeof checksum === 'number';
       if (typeof checksum === 'number') return hashNumber(checksum) + 1;
       throw new TypeError(`it returned ${describeRefused(checksum)} instead of a number`);
     } catch (cause) {
       this.#hasFailed = true;
       const text = `stateChecksum() of the state machine failed: ${causeText(cause)}`;
-      this.#report(
-        new GraftError('STATE_MACHINE_FAILED', `${text}. Only outcomes are compared until a restart`, { cause }),
-      );
+      const report = this.#hasStateChecksum ? this.#report : warn;
+      report(new GraftError('STATE_MACHINE_FAILED', `${text}. Only outcomes are compared until a restart`, { cause }));
       return 0;
     }
   }

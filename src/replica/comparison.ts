@@ -31,6 +31,8 @@ const ROUND_MS = 1_000;
 /** The first round comes sooner: a replica that has stopped may just have been restarted with the same damage. */
 const FIRST_ROUND_MS = 100;
 
+const LOCAL_RESULTS_ADVICE = 'If the results of your own apply() are meant to differ, set compareChecksums: false';
+
 /**
  * Compares this replica with the others (docs/internals/replication.md, rule 47, checksums). While it has entries that are
  * not verified, it asks all members once a second for their checksums at the same indexes. Each replica judges only itself.
@@ -38,10 +40,12 @@ const FIRST_ROUND_MS = 100;
 export class ReplicaComparison {
   readonly #deps: ComparisonDeps;
   readonly #isEnabled: boolean;
+  readonly #isRequested: boolean;
   readonly #versions: MachineVersions;
   #round: Round | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
+  #hasReported = false;
   #applied: LogIndex = 0;
   #verified: LogIndex = 0;
   /** The index of the last command at the entry `#applied`. */
@@ -52,10 +56,11 @@ export class ReplicaComparison {
   /** Whether the round has begun with this replica's leadership. */
   #isOpeningRound = false;
 
-  /** @param isEnabled false to exchange only machine versions. */
-  constructor(deps: ComparisonDeps, isEnabled: boolean) {
+  /** @param compareChecksums the option. With false, only machine versions are exchanged. */
+  constructor(deps: ComparisonDeps, compareChecksums: boolean | undefined) {
     this.#deps = deps;
-    this.#isEnabled = isEnabled;
+    this.#isEnabled = compareChecksums !== false;
+    this.#isRequested = compareChecksums === true;
     this.#versions = new MachineVersions(deps);
   }
 
@@ -131,6 +136,15 @@ export class ReplicaComparison {
     return this.#versions.couldRaise && this.#peers.every((peer) => this.#isReachable(peer));
   }
 
+  /**
+   * Whether differing from a majority closes this replica. Release 03c27d7 required equal states but allowed local results,
+   * such as `owner === this.id`, so a program that uses nothing newer only gets a report.
+   */
+  get #closesOnDivergence(): boolean {
+    const { state, covers } = this.#deps;
+    return this.#isRequested || covers !== undefined || state.declaresVersion || state.checksums.hasStateChecksum;
+  }
+
   #isReachable(peer: NodeId): boolean {
     return this.#deps.covers?.isReachable(peer) ?? true;
   }
@@ -185,6 +199,7 @@ export class ReplicaComparison {
         this.#divergedAt = undefined;
         continue;
       }
+      if (!this.#closesOnDivergence) continue;
       const differing = others.filter((other) => differ(own, other));
       const majority = differing
         .map((one) => differing.filter((other) => relationOf(one, other) === 'equal'))
@@ -204,19 +219,25 @@ export class ReplicaComparison {
     this.close();
     this.#divergedAt = own.index;
     const advice = 'Run the same code as they do, move its directory away, and start it again to refill it';
-    const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${advice}`;
+    const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${advice}. ${LOCAL_RESULTS_ADVICE}`;
     this.#deps.onFailure(new GraftError('REPLICA_DIVERGED', text));
   }
 
-  /** At the end of a round, reports a difference that no majority has decided. */
+  /** At the end of a round, reports a difference that has not closed this replica. */
   #reportDisagreement(round: Round): void {
     for (const [own, others] of samplesOf(round)) {
       const differing = others.filter((other) => differ(own, other));
       if (this.#divergedAt !== undefined || own.index <= this.#verified || differing.length === 0) continue;
       this.#divergedAt = own.index;
+      // The one that differs stays, so the others meet it again in every round in which an agreeing member is behind.
+      if (this.#hasReported && !this.#closesOnDivergence) continue;
+      this.#hasReported = true;
       const advice =
         'Check that apply() is deterministic and that all run the same code, and refill those that are wrong';
-      const text = `${this.#explain(own, differing)}. No majority is known to agree, so it keeps serving. ${advice}`;
+      const verdict = this.#closesOnDivergence
+        ? `No majority is known to agree, so it keeps serving. ${advice}. ${LOCAL_RESULTS_ADVICE}`
+        : `It keeps serving. ${advice}. ${LOCAL_RESULTS_ADVICE}; to close a replica that differs, compareChecksums: true`;
+      const text = `${this.#explain(own, differing)}. ${verdict}`;
       this.#deps.reporter.report(new GraftError('REPLICAS_DIFFER', text));
     }
   }

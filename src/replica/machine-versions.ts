@@ -12,7 +12,13 @@ export interface MachineVersionDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly state: Pick<
     ReplicatedState<unknown, unknown>,
-    'checksums' | 'codeVersion' | 'machineVersion' | 'defersVersion' | 'hasCommands' | 'commandIndex'
+    | 'checksums'
+    | 'codeVersion'
+    | 'declaresVersion'
+    | 'machineVersion'
+    | 'defersVersion'
+    | 'hasCommands'
+    | 'commandIndex'
   >;
 }
 

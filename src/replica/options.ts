@@ -9,7 +9,6 @@ import {
   numberIn,
   type OptionGroup,
   type OptionTable,
-  ofType,
   oneOf,
   orNull,
 } from '../base/options.js';
@@ -22,7 +21,7 @@ import type { Handler } from '../node/handler.js';
 import { parseShellOptions, type ShellSettings } from '../node/options.js';
 import type { Clock } from '../runtime/clock.js';
 import type { LoggerLike } from '../runtime/logger.js';
-import { warn } from '../runtime/warnings.js';
+import { warn, warnIgnored } from '../runtime/warnings.js';
 import { DirectoryLogStorage } from '../storage/segments/directory-log-storage.js';
 import type { LogStorage } from '../storage/segments/log-storage.js';
 import type { ChannelDriver } from '../transport/channel-driver.js';
@@ -30,7 +29,7 @@ import type { PeerChannelDriver } from '../transport/peer-channel-driver.js';
 import type { RpcDriver } from '../transport/rpc-driver.js';
 import { checkedStorage } from './checked-storage.js';
 import { jsonCodec } from './json-codec.js';
-import { type CommandCodec, type StateMachine, tagOf } from './state-machine.js';
+import { type CommandCodec, isMachineVersion, type StateMachine, tagOf } from './state-machine.js';
 
 /** The options of a replica, whatever state it holds. */
 export interface ReplicationOptions {
@@ -92,8 +91,9 @@ export interface ReplicationOptions {
    */
   readonly forward?: boolean | undefined;
   /**
-   * False to keep this replica out of the comparison that finds diverged replicas. Only for a state machine whose results
-   * are meant to differ between replicas. Default true.
+   * True to close this replica if its checksums differ from a majority's. False to compare nothing, for a state machine
+   * whose results are meant to differ. By default a map, a group of a host, and a machine that declares `machineVersion` or
+   * `stateChecksum` close, and any other replica reports `REPLICAS_DIFFER` and keeps serving.
    */
   readonly compareChecksums?: boolean | undefined;
   /** As for `Node`. Default 5000. */
@@ -135,7 +135,7 @@ export interface ReplicaSettings<Command, Result> extends ShellSettings {
   readonly snapshotAfterBytes: number;
   readonly reads: 'lease' | 'quorum';
   readonly forward: boolean;
-  readonly compareChecksums: boolean;
+  readonly compareChecksums: boolean | undefined;
 }
 
 export const MAX_KEPT_SNAPSHOTS = 1_000;
@@ -238,7 +238,7 @@ export function parseReplicaOptions<Command, Result>(
     snapshotAfterBytes,
     reads,
     forward: options.forward ?? true,
-    compareChecksums: options.compareChecksums ?? true,
+    compareChecksums: options.compareChecksums,
   };
 }
 
@@ -314,10 +314,15 @@ function parseReplicaCluster(
   return { name, voters };
 }
 
+/** Only warns, since a machine written for release 03c27d7 may use these names for something else. */
 function checkVersioning({ machineVersion, stateChecksum }: StateMachine<never, unknown>): void {
-  if (machineVersion !== undefined) checkValue('machine.machineVersion', machineVersion, integerIn(1, 2 ** 32 - 1));
-  if (stateChecksum !== undefined)
-    checkValue('machine.stateChecksum', stateChecksum, ofType('function', 'give a method'));
+  if (machineVersion !== undefined && !isMachineVersion(machineVersion)) {
+    const advice = 'version 1 is assumed. Give an integer from 1 to 2^32 - 1, or rename the field';
+    warnIgnored(invalidOption('machine.machineVersion', machineVersion, advice));
+  }
+  if (stateChecksum !== undefined && typeof stateChecksum !== 'function') {
+    warnIgnored(invalidOption('machine.stateChecksum', stateChecksum, 'give a method, or rename the field'));
+  }
 }
 
 /** Finds async functions at the start. Otherwise they would show only after a commit, or at the first snapshot. */

@@ -15,13 +15,13 @@ import { HostedDriver } from './hosting.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
 import { ReplicaShell } from './replica-shell.js';
-import { describeRefused, type StateMachine, toBytes } from './state-machine.js';
+import { type BasicMachine, describeRefused, type StateMachine, toBytes } from './state-machine.js';
 
 /**
  * One replica of a state machine. A command that any replica proposes is applied by all, in the same order, once a majority
  * has it on disk.
  */
-export class Replica<Command, Result, Machine extends StateMachine<Command, Result> = StateMachine<Command, Result>>
+export class Replica<Command, Result, Machine extends BasicMachine<Command, Result> = StateMachine<Command, Result>>
   implements AsyncDisposable
 {
   readonly id: NodeId;
@@ -38,7 +38,16 @@ export class Replica<Command, Result, Machine extends StateMachine<Command, Resu
    * the log cannot be opened (`LOG_*`), when its snapshot cannot be restored (`STATE_MACHINE_FAILED`), when the driver
    * cannot listen (`DRIVER_*`), or with the reason of `options.signal` when that aborts.
    */
-  static async start<Command, Result, Machine extends StateMachine<Command, Result>>(
+  static start<Command, Result, Machine extends StateMachine<Command, Result>>(
+    options: ReplicaOptions<Command, Result, Machine>,
+  ): Promise<Replica<Command, Result, Machine>>;
+  /** Starts a machine that uses the name of an optional hook for a member of another type, which is ignored. */
+  static start<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    options: Omit<ReplicaOptions<Command, Result>, 'machine'> & {
+      readonly machine: Machine & BasicMachine<Command, Result>;
+    },
+  ): Promise<Replica<Command, Result, Machine>>;
+  static async start<Command, Result, Machine extends BasicMachine<Command, Result>>(
     options: ReplicaOptions<Command, Result, Machine>,
   ): Promise<Replica<Command, Result, Machine>> {
     if (options?.rpc instanceof HostedDriver) options.rpc.hosting.checkOptions(options);

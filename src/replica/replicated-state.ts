@@ -9,7 +9,7 @@ import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersio
 import { Checksums } from './checksums.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
-import { describeRefused, isThenable } from './state-machine.js';
+import { describeRefused, isMachineVersion, isThenable } from './state-machine.js';
 
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }
@@ -40,7 +40,7 @@ export class ReplicatedState<Command, Result> {
   readonly checksums: Checksums;
   /** The version that the state machine declares (rule 46, machine versions). */
   readonly codeVersion: number;
-  readonly #declaresVersion: boolean;
+  readonly declaresVersion: boolean;
   #machineVersion = 1;
   readonly #machine: StateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
@@ -63,8 +63,9 @@ export class ReplicatedState<Command, Result> {
     report: (error: GraftError) => void = () => undefined,
   ) {
     this.checksums = new Checksums(machine, report);
-    this.codeVersion = machine.machineVersion ?? 1;
-    this.#declaresVersion = machine.machineVersion !== undefined;
+    const { machineVersion } = machine;
+    this.declaresVersion = isMachineVersion(machineVersion);
+    this.codeVersion = isMachineVersion(machineVersion) ? machineVersion : 1;
     this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
@@ -173,8 +174,9 @@ export class ReplicatedState<Command, Result> {
   protected recover(term: Term): void {
     this.#commandIndex = Math.max(this.#commandIndex + 1, commandIndexAfter(term));
     this.#timeMs = Math.max(this.#timeMs, term);
+    if (typeof this.#machine.recovered !== 'function') return;
     try {
-      const returned: unknown = this.#machine.recovered?.(this.#context());
+      const returned: unknown = this.#machine.recovered(this.#context());
       if (isThenable(returned)) throw new TypeError(`it returned ${describeRefused(returned)}, and must not be async`);
     } catch (cause) {
       const text = `recovered() of the state machine failed: ${causeText(cause)}. The log is kept: start a version that works`;
@@ -194,7 +196,7 @@ export class ReplicatedState<Command, Result> {
   #context(): Entry {
     const index = this.#commandIndex;
     const timeMs = this.#timeMs;
-    return this.#declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
+    return this.declaresVersion ? { index, timeMs, machineVersion: this.#machineVersion } : { index, timeMs };
   }
 
   #run(bytes: Uint8Array, entry: LogIndex): CommandOutcome<Result> {

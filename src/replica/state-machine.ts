@@ -72,6 +72,7 @@ export interface StateMachine<Command, Result> {
   /**
    * Called instead of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
    * and the event loop runs between them. The snapshot's checksum is verified before the call.
+   * If it ends without reading a chunk, {@link restore} is called.
    * @param entry the index and time of the last command in the snapshot, and the version in effect.
    */
   restoreStream?(chunks: AsyncIterable<Uint8Array>, entry: Entry): Promise<void>;
@@ -85,6 +86,9 @@ export interface StateMachine<Command, Result> {
   recovered?(entry: Entry): void;
 }
 
+/** The required methods of a {@link StateMachine}. */
+export type BasicMachine<Command, Result> = Pick<StateMachine<Command, Result>, 'apply' | 'snapshot' | 'restore'>;
+
 /** Turns commands into bytes and back. */
 export interface CommandCodec<Command> {
   /** Returns bytes that nothing changes afterwards. They are sent later, and may be sent again. Must not be async. */
@@ -96,6 +100,10 @@ export interface CommandCodec<Command> {
    * keep them beyond `apply`. That saves a copy of each command. Default false: each has a buffer of its own.
    */
   readonly readsInPlace?: boolean | undefined;
+}
+
+export function isMachineVersion(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value < 2 ** 32;
 }
 
 // Checks for the results of user code. They use tags, since `instanceof` fails for values of another realm, as in Jest.

@@ -63,7 +63,7 @@ async function expectAgreement(world: SimulatedReplicas): Promise<void> {
 
 describe('a replica is rolled back to code that lacks a command', () => {
   async function rolledBack(Release: typeof Tally): Promise<SimulatedReplicas> {
-    const world = await start({ timeoutMs: 2_000 }, () => new Release());
+    const world = await start({ timeoutMs: 2_000, compareChecksums: true }, () => new Release());
     await outcomeOf(world, 'a', 'add');
     await deploy(world, 'c', new Older());
     return world;
@@ -216,8 +216,34 @@ describe('checksums', () => {
     expect(world.replicas.flatMap(({ errors }) => errors)).toEqual([]);
   });
 
+  test.each<[string, (id: string) => unknown, object]>([
+    ['a local result', (id) => id === 'c', {}],
+    ['a local listener that throws', (id) => (id === 'c' ? new Error('listener') : 0), {}],
+    ['a local result and an unrelated machineVersion', (id) => id === 'c', { machineVersion: '1.2.0' }],
+    ['a local result and an unrelated stateChecksum()', (id) => id === 'c', { stateChecksum: () => 'c0ffee' }],
+  ])('report a machine with %s once, and leave it open', async (_, resultOn, members) => {
+    vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const world = await start({}, (id) => Object.assign(returning(resultOn(id)), members));
+    for (const id of 'acacac') {
+      await outcomeOf(world, id, 'add');
+      await world.clock.advance(3_000);
+    }
+    expect(world.replicas.filter(isClosed)).toEqual([]);
+    expect(named(world, 'c').errors).toEqual(['REPLICAS_DIFFER']);
+    expect(world.replicas.filter(({ errors }) => errors.length > 1)).toEqual([]);
+    expect(world.replicas.filter((each) => 'divergedAtIndex' in statusOf(each)).map(({ id }) => id)).toEqual(['c']);
+    expect(named(world, 'c').messages[0]).toMatch(/compareChecksums: false.*compareChecksums: true/);
+  });
+
+  test.each([{ machineVersion: 1 }, { stateChecksum: () => 0 }])('stop a machine that declares %o', async (hook) => {
+    const world = await start({}, (id) => Object.assign(returning(id === 'c'), hook));
+    await outcomeOf(world, 'a', 'add');
+    await world.until(() => isClosed(named(world, 'c')));
+    expect(named(world, 'c').messages).toEqual([expect.stringMatching(/so it closes.*compareChecksums: false/)]);
+  });
+
   test('stop a leader that differs, and the others continue', async () => {
-    const world = await SimulatedReplicas.start();
+    const world = await SimulatedReplicas.start({ compareChecksums: true });
     const { leader } = world;
     leader.tally.commands = 7;
     await outcomeOf(world, leader.id, 'add');
@@ -263,7 +289,7 @@ describe('checksums', () => {
   });
 
   test('begin again after a snapshot of release 03c27d7, which has none', async () => {
-    const world = await SimulatedReplicas.start();
+    const world = await SimulatedReplicas.start({ compareChecksums: true });
     await outcomeOf(world, 'c', 'add');
     vi.spyOn(Checksums.prototype, 'outcomes', 'get').mockReturnValue(undefined);
     await world.settled(named(world, 'c').replica.takeSnapshot());
@@ -308,11 +334,46 @@ describe('checksums', () => {
   });
 });
 
-test.each([{ machineVersion: 0 }, { machineVersion: '2' }, { stateChecksum: 5 }])(
-  'a machine with %o is refused',
-  async (wrong) => {
+describe('a member that only shares its name with a hook', () => {
+  test.each([
+    { machineVersion: 0 },
+    { machineVersion: '1.2.0' },
+    { stateChecksum: 5 },
+    { stateChecksum: () => 'c0ffee' },
+  ])('%o is ignored with a warning', async (member) => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const world = await start({}, () => Object.assign(new Tally(), member));
+    expect(await outcomeOf(world, 'c', 'add')).toBe(1);
+    await expectAgreement(world);
+    expect(statusOf(world.leader).machineVersion).toBe(1);
+    const warning = expect.stringContaining(Object.keys(member)[0]);
+    expect(emitWarning.mock.calls.map(([text]) => text)).toEqual(Array(3).fill(warning));
+  });
+
+  test('recovered = false does not fail a recovery', () => {
+    const state = new ReplicatedState(Object.assign(new Tally(), { recovered: false }), undefined, () => undefined);
+    state.recover(1);
+    expect(state.hasCommands).toBe(true);
+  });
+
+  async function restartedWith(members: object): Promise<SimulatedReplica> {
+    vi.spyOn(process, 'emitWarning').mockReturnValue();
     const world = await SimulatedReplicas.start();
-    const refusal = { code: 'INVALID_OPTION', message: expect.stringContaining(`machine.${Object.keys(wrong)[0]} is`) };
-    await expect(deploy(world, 'c', Object.assign(new Tally(), wrong))).rejects.toMatchObject(refusal);
-  },
-);
+    await outcomeOf(world, 'c', 'add');
+    await world.settled(named(world, 'c').replica.takeSnapshot());
+    return await deploy(world, 'c', Object.assign(new Tally(), members));
+  }
+
+  test.each([(chunks) => [...chunks], () => false, async () => undefined, 'text'])(
+    'restoreStream = %s leaves the snapshot to restore()',
+    async (restoreStream) => {
+      const { tally, errors } = await restartedWith({ restoreStream });
+      expect([tally.commands, errors]).toEqual([1, []]);
+    },
+  );
+
+  test('a restoreStream() that fails before reading is not hidden by an empty restore()', async () => {
+    const members = { restoreStream: () => Promise.reject(new Error('no database')), restore: () => undefined };
+    await expect(restartedWith(members)).rejects.toThrow('restoreStream() of the state machine failed: no database');
+  });
+});

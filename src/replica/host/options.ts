@@ -139,7 +139,13 @@ export function parseHostOptions(options: HostOptions, machine: CatalogueMachine
   const { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs } = replication;
   const forGroups = { timings, timeoutMs, snapshotAfterBytes, reads, forward, compareChecksums, drainTimeoutMs };
   // Any host may create a group, wherever the catalogue's leader is.
-  const catalogue = parseReplicaOptions({ ...replication, forward: true, storage: UNOPENED, machine });
+  const catalogue = parseReplicaOptions({
+    ...replication,
+    forward: true,
+    compareChecksums: compareChecksums ?? true,
+    storage: UNOPENED,
+    machine,
+  });
   const { rpc } = catalogue;
   if (rpc.format !== 2 || ('openPeerChannel' in rpc && rpc.namedChannels !== true)) {
     const text = `rpc does not declare ${rpc.format === 2 ? 'namedChannels' : 'format: 2'}, which a host needs`;

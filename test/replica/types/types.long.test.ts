@@ -1,0 +1,18 @@
+import { copyFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import { builtPackage } from '../../../scripts/built-package.mjs';
+import { ConsumerProject } from '../../compatibility/consumer-project.js';
+
+const TSC = fileURLToPath(new URL('../../../node_modules/typescript/bin/tsc', import.meta.url));
+const FLAGS = '--noEmit --strict --exactOptionalPropertyTypes --target es2023 --module nodenext --types node'.split(
+  ' ',
+);
+const PROGRAMS = ['own-members.mts', 'hooks-and-members.mts'];
+
+test('the state machines of earlier releases compile', { timeout: 180_000 }, async () => {
+  await using project = await ConsumerProject.create(await builtPackage());
+  for (const name of PROGRAMS) await copyFile(new URL(name, import.meta.url), join(project.directory, name));
+  expect(await project.start('node', [TSC, ...FLAGS, ...PROGRAMS]).ended).toEqual({ exit: 0, stdout: '', stderr: '' });
+});
