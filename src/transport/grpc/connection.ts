@@ -2,7 +2,7 @@
 // stopped peer outlives `close()` and keeps the process alive (findings/grpc-js-keeps-connecting.sh). It also hides the
 // socket's error, which tells a dead leader from a slow one.
 import { type ClientHttp2Session, connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
-import { connect as connectTcp, isIP, type Socket } from 'node:net';
+import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls, type PeerCertificate, TLSSocket } from 'node:tls';
 import { endpointOf, GRPC } from '../peers/addresses.js';
 import type { RemoteEnd } from '../peers/authentication.js';
@@ -26,7 +26,7 @@ export interface GrpcCall {
   readonly onProgress?: () => void;
 }
 
-/** One connection, for one call at a time. It never uses a proxy, and does its own DNS lookup. */
+/** One connection, for one call at a time. It never uses a proxy. */
 export class GrpcConnection implements RemoteEnd {
   readonly headers = {};
   readonly socket: Socket;
@@ -36,13 +36,13 @@ export class GrpcConnection implements RemoteEnd {
   #certificate: PeerCertificate | undefined;
 
   /** @param tls the options of `tls.connect`, for a `grpcs:` address. */
-  constructor(address: URL, tls: object | undefined) {
+  constructor(address: URL, tls: object | undefined, lookup?: LookupFunction) {
     const { host, port } = endpointOf(address);
     const isSecure = address.protocol === GRPC.secure;
     const name = isIP(host) === 0 ? { servername: host } : {};
     this.socket = isSecure
-      ? connectTls({ host, port, ...name, ...tls, ALPNProtocols: ['h2'] })
-      : connectTcp(port, host);
+      ? connectTls({ host, port, lookup, ...name, ...tls, ALPNProtocols: ['h2'] })
+      : connectTcp({ host, port, lookup });
     const fail = (error: unknown): void => this.destroy(error);
     this.socket.on('error', fail).once('connect', () => this.#reach('tcp'));
     const settings = { initialWindowSize: WINDOW_BYTES, enablePush: false };

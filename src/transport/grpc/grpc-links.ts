@@ -115,6 +115,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     if (streams === undefined) return undefined;
     const { writer } = channel === ELECTION_CHANNEL ? streams.election : streams.laneOf(channelNameIn(channel));
     writer.attach(stream, encodeWith(writePacket, { ...EMPTY_PACKET, instance: this.instance }));
+    this.#node.table.resolver.expect(streams.peer.address.hostname);
     this.wake(from, stream.instance);
     for (const name of this.#node.channels.names) streams.laneOf(name).subscription.wake(stream.instance);
     return () => writer.detach(stream);
@@ -171,11 +172,9 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   }
 
   connect(to: NodeId | undefined, address: URL): GrpcConnection {
-    const { settings, credentials } = this.#node;
-    return new GrpcConnection(address, {
-      ...identityCheck(to, settings),
-      secureContext: credentials.current.tls?.context,
-    });
+    const { settings, credentials, table } = this.#node;
+    const tls = { ...identityCheck(to, settings), secureContext: credentials.current.tls?.context };
+    return new GrpcConnection(address, tls, table.resolver.lookup);
   }
 
   headersTo(id: NodeId | undefined): Readonly<Record<string, string>> {

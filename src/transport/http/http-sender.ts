@@ -18,7 +18,6 @@ const KEEP_ALIVE_INTERVAL_MS = 1_000;
 
 interface SenderDeps extends HttpClientDeps {
   readonly context: DriverContext;
-  readonly table: PeerTable;
   readonly requestTimeoutMs: number;
 }
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/names.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { headersTo, identityCheck } from '../peers/authentication.js';
 import { authorization, type Credentials } from '../peers/credentials.js';
-import type { Peer } from '../peers/peer-table.js';
+import type { Peer, PeerTable } from '../peers/peer-table.js';
 import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
@@ -17,6 +17,7 @@ export interface HttpClientDeps {
   readonly context: Pick<DriverContext, 'cluster' | 'id'>;
   readonly undici: UndiciLike;
   readonly credentials: Credentials;
+  readonly table: PeerTable;
 }
 
 /** A {@link Peer}, or without an id whichever node is at an address. */
@@ -176,11 +177,12 @@ function postOf(
 }
 
 /** Returns undici's `connect` option. Each new connection uses the current certificate, which may have been renewed. */
-function connectorFor({ id, backoff }: HttpPeer, { settings, undici, credentials }: HttpClientDeps): object {
+function connectorFor({ id, backoff }: HttpPeer, { settings, undici, credentials, table }: HttpClientDeps): object {
   const { connectTimeoutMs: timeout } = settings;
+  const { lookup } = table.resolver;
   const identity = identityCheck(id, settings);
-  if (identity === undefined) return { timeout };
-  const toPeer = { timeout, ...identity };
+  if (identity === undefined) return { timeout, lookup };
+  const toPeer = { timeout, lookup, ...identity };
   const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
   const { buildConnector } = undici;
   if (buildConnector === undefined) return current();

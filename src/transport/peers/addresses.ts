@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises';
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
@@ -143,7 +142,8 @@ export function requireLoopback(host: string, what: string, { tls, hasSecret }: 
 /** More than the members of a cluster, each with an IPv4 and an IPv6 address. */
 const MAX_RESOLVED = 64;
 
-type Lookup = (host: string, options: { readonly all: true }) => Promise<readonly { readonly address: string }[]>;
+/** Resolves with no addresses if the lookup fails. */
+type Lookup = (host: string) => Promise<readonly { readonly address: string }[]>;
 
 /**
  * Returns an address for each machine behind a name. A connection by name would always reach the same one, which may be
@@ -152,11 +152,11 @@ type Lookup = (host: string, options: { readonly all: true }) => Promise<readonl
 export async function resolveTarget(
   url: URL,
   { protocol, tls }: AddressPolicy,
-  resolve: Lookup = lookup,
+  resolve: Lookup,
 ): Promise<readonly URL[]> {
   // A gateway that terminates TLS has a certificate for its name, and not for its IP addresses.
   if (url.protocol === protocol.secure && tls === undefined) return [url];
-  const found = await resolve(endpointOf(url).host, { all: true }).catch(() => []);
+  const found = await resolve(endpointOf(url).host);
   if (found.length <= 1) return [url];
   return found.slice(0, MAX_RESOLVED).map(({ address }) => {
     const one = new URL(url);

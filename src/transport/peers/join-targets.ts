@@ -67,7 +67,9 @@ class JoinTarget {
   async send(body: Buffer): Promise<void> {
     if (this.#isResolving) return;
     this.#isResolving = true;
-    const addresses = await resolveTarget(this.#address, this.#deps.settings);
+    const { settings, table } = this.#deps;
+    const lookup = async (host: string) => (await table.resolver.resolve(host)).addresses;
+    const addresses = await resolveTarget(this.#address, settings, lookup);
     this.#isResolving = false;
     if (this.#closed.signal.aborted) return;
     for (const address of addresses) {

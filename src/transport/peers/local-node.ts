@@ -224,6 +224,7 @@ export class LocalNode<Settings extends PeerSettings, Links extends OpenLinks> {
     this.#links = undefined;
     this.#watch?.end();
     await links?.close();
+    this.table.resolver.cancel();
     await this.#listener?.close();
   }
 }

@@ -2,6 +2,7 @@
 // nothing else: a request names its receiver, and any other node rejects it.
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
+import { NameResolver } from '../name-resolver.js';
 import type { DriverPeer } from '../rpc-driver.js';
 import { type AddressPolicy, parseAddress } from './addresses.js';
 import { HandshakeBackoff } from './handshake-backoff.js';
@@ -96,6 +97,8 @@ export interface PeerTableOptions extends AddressPolicy {
 
 /** The peers of one driver: those of its options, the members of its replica, and guests. */
 export class PeerTable {
+  /** Shared by all connections of the driver. */
+  readonly resolver = new NameResolver();
   links: PeerLinks | undefined;
   /** Whether a request of any other node has arrived. */
   wasReached = false;
@@ -156,11 +159,12 @@ export class PeerTable {
     for (const id of this.#peers.keys()) if (!this.#guests.has(id)) this.#touch(id);
   }
 
-  /** An authenticated request of `id` has arrived. Such a peer need not wait for a handshake backoff. */
+  /** An authenticated request of `id` has arrived. Such a peer need not wait for a handshake or DNS backoff. */
   onRequestFrom(id: NodeId, announced: string | undefined): void {
     this.wasReached = true;
     const peer = this.use(id);
     peer?.backoff.wake();
+    if (peer !== undefined) this.resolver.wake(peer.address.hostname);
     if (this.isOpen && announced !== undefined && !peer?.has('announced', announced)) {
       this.#offer(id, 'announced', announced);
     }
