@@ -1,3 +1,4 @@
+import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
 import { describe, printable } from '../../base/names.js';
 import { onAbort } from '../../runtime/timeouts.js';
@@ -36,7 +37,7 @@ export class GrpcInquirer extends PeerInquirer {
         if (options.tls === undefined || url.protocol === GRPC.secure) return url.href;
         throw new GraftError('INVALID_OPTION', `${name} is not a grpcs: address, and tls is given`);
       },
-      connect: (base, identity) => new NodeConnections(new URL(base), identity),
+      connect: (base, identity, lookup) => new NodeConnections(new URL(base), identity, lookup),
     });
   }
 }
@@ -45,12 +46,14 @@ export class GrpcInquirer extends PeerInquirer {
 class NodeConnections implements ControlConnection {
   readonly #address: URL;
   readonly #identity: object | undefined;
+  readonly #lookup: LookupFunction;
   readonly #busy = new Set<GrpcConnection>();
   #idle: GrpcConnection | undefined;
 
-  constructor(address: URL, identity: object | undefined) {
+  constructor(address: URL, identity: object | undefined, lookup: LookupFunction) {
     this.#address = address;
     this.#identity = identity;
+    this.#lookup = lookup;
   }
 
   async request(request: ControlRequest): Promise<ControlReply> {
@@ -58,7 +61,7 @@ class NodeConnections implements ControlConnection {
     if (signal.aborted) return { cause: signal.reason, mayBeTaken: false };
     const connection = this.#idle?.isUsable
       ? this.#idle
-      : new GrpcConnection(this.#address, { ...this.#identity, secureContext });
+      : new GrpcConnection(this.#address, { ...this.#identity, secureContext }, this.#lookup);
     if (connection !== this.#idle) this.#idle?.destroy();
     this.#idle = undefined;
     this.#busy.add(connection);

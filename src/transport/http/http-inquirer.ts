@@ -1,5 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
 import type { AskFailure } from '../control/inquirer.js';
 import { HTTP } from '../peers/addresses.js';
@@ -41,8 +42,8 @@ function parseBase(name: string, address: unknown, { tls, prefix }: HttpInquirer
   throw new GraftError('INVALID_OPTION', `${name} is not ${wanted}`);
 }
 
-function connect(base: string, identity: object | undefined): ControlConnection {
-  const agent = new (base.startsWith('https:') ? HttpsAgent : HttpAgent)({ keepAlive: true, ...identity });
+function connect(base: string, identity: object | undefined, lookup: LookupFunction): ControlConnection {
+  const agent = new (base.startsWith('https:') ? HttpsAgent : HttpAgent)({ keepAlive: true, lookup, ...identity });
   return {
     request({ kind, headers, body, maxBytes, secureContext, signal }) {
       if (agent instanceof HttpsAgent) Object.assign(agent.options, { secureContext });

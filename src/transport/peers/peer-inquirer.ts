@@ -1,3 +1,4 @@
+import type { LookupFunction } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import { GraftError } from '../../base/errors.js';
 import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
@@ -7,6 +8,7 @@ import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../c
 import { MAX_ANSWER_BYTES } from '../control/node-report.js';
 import { encodeQuestion, type QuestionKind } from '../control/protocol.js';
 import { isRecord, type JsonObject, parseJsonObject } from '../json.js';
+import { NameResolver } from '../name-resolver.js';
 import type { PeerProtocol } from './addresses.js';
 import { CLUSTER_HEADER, TO_HEADER } from './authentication.js';
 import {
@@ -57,7 +59,7 @@ export interface ControlTransport {
    */
   parseBase(name: string, address: unknown): string;
   /** @param identity the TLS settings that check the node's certificate. */
-  connect(base: string, identity: object | undefined): ControlConnection;
+  connect(base: string, identity: object | undefined, lookup: LookupFunction): ControlConnection;
 }
 
 interface Target {
@@ -76,6 +78,7 @@ export class PeerInquirer implements Inquirer {
   readonly #endpoints: readonly Target[];
   /** The latest address that the replicas have reported for each member. It is used if the known one fails. */
   #reported: ReadonlyMap<NodeId, string> = new Map();
+  readonly #resolver = new NameResolver();
   readonly #credentials: Credentials;
   /** Why nodes did not respond to the latest status request, by id, or by address for an endpoint. */
   #failures: ReadonlyMap<string, string> = new Map();
@@ -185,6 +188,7 @@ export class PeerInquirer implements Inquirer {
   /** {@inheritDoc Inquirer.close} */
   async close(): Promise<void> {
     for (const { connection } of this.#targets) connection.destroy();
+    this.#resolver.cancel();
   }
 
   get #targets(): readonly Target[] {
@@ -280,10 +284,10 @@ export class PeerInquirer implements Inquirer {
 
   #target(id: NodeId | undefined, base: string): Target {
     const { tls } = this.#options;
-    if (tls === undefined) return { base, connection: this.#transport.connect(base, undefined) };
+    if (tls === undefined) return { base, connection: this.#transport.connect(base, undefined, this.#resolver.lookup) };
     const isMember = (name: string): boolean => tls.members === undefined || isNodeName(name, [], tls);
     const identity = id === undefined ? toPeerWhere(isMember, 'tls.members') : toPeerNamed(certificateNameOf(id, tls));
-    return { base, connection: this.#transport.connect(base, identity) };
+    return { base, connection: this.#transport.connect(base, identity, this.#resolver.lookup) };
   }
 
   /** Returns `undefined` for a reported address that this inquirer cannot use. */
