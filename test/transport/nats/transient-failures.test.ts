@@ -1,6 +1,6 @@
 // Temporary problems of servers and networks. After each of them, a node on a connection of the driver's own is heard
 // again, without any help.
-import dns from 'node:dns';
+
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import { NatsOperator } from '../../support/nats-jwt.js';
 import { NatsServer } from '../../support/nats-server.js';
 import { freePorts } from '../../verification/chaos/free-ports.js';
 import { Authority } from '../http/certificates.js';
+import { FakeDns } from '../peers/fake-dns.js';
 import { CLIENT_PACKAGES, OwnMember } from './own-connections.js';
 import { TcpProxy } from './tcp-proxy.js';
 
@@ -222,18 +223,11 @@ describe.each(CLIENT_PACKAGES)('A node with %s reconnects', (client) => {
 
   it('at the new address of its server, after the DNS name has changed', async () => {
     await using before = await NatsServer.start();
-    const found = vi.spyOn(dns, 'lookup');
-    onTestFinished(() => found.mockRestore());
-    const pointTo = (address: string) =>
-      found.mockImplementation((...args: unknown[]) => {
-        const answer = args.at(-1);
-        if (typeof answer === 'function') answer(null, [{ address, family: 4 }]);
-      });
-    pointTo('127.0.0.1');
+    using dns = new FakeDns({ 'nats.example': '127.0.0.1' });
     await using member = await OwnMember.join(client, { servers: `nats.example:${before.port}` });
     await before.kill();
     await using after = await NatsServer.start({ port: before.port, address: '127.0.0.2' });
-    pointTo('127.0.0.2');
+    dns.records.set('nats.example', '127.0.0.2');
     await member.untilHeard();
     expect(after.port).toBe(before.port);
   });

@@ -12,6 +12,7 @@ import {
   TLS_PARTS,
   type TlsPart,
 } from '../../credential-files.js';
+import { lookupError, NameResolver, type Resolution } from '../../name-resolver.js';
 import {
   isNatsConnection,
   type NatsConnectionLike,
@@ -23,10 +24,12 @@ import {
 import { isDisconnect, readClientFailure } from '../connection-monitor.js';
 import { checkAuthentication } from '../options.js';
 import type { NatsClient } from './import-client.js';
-import { type ServerAddress, ServerPool } from './server-address.js';
+import { atIpAddress, type ServerAddress, ServerPool } from './server-address.js';
 
 /** The timeout for one address, whatever DNS does and however many IP addresses the name has. */
 const DIAL_TIMEOUT_MS = 10_000;
+/** How long the first lookup of a name may delay the other servers of a round. A later round uses its result. */
+const LOOKUP_TIMEOUT_MS = 2_000;
 const MAX_BACKOFF_MS = 2_000;
 
 /** A connection to one server. It does not reconnect. */
@@ -49,6 +52,7 @@ export class Dialer {
   readonly #source: NatsConnectSource;
   readonly #client: NatsClient;
   readonly #pool = new ServerPool();
+  readonly #resolver = new NameResolver();
   #minBackoffMs: number = RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
 
   constructor(source: NatsConnectSource, client: NatsClient) {
@@ -62,6 +66,14 @@ export class Dialer {
    * @param failed called after each failed round. If it throws, `connect` rejects with that error.
    */
   async connect(signal: AbortSignal, failed: (round: FailedRound) => void): Promise<Dialed | undefined> {
+    try {
+      return await this.#repeatRounds(signal, failed);
+    } finally {
+      this.#resolver.cancel();
+    }
+  }
+
+  async #repeatRounds(signal: AbortSignal, failed: (round: FailedRound) => void): Promise<Dialed | undefined> {
     const startMs = performance.now();
     while (!signal.aborted) {
       const outcome = await this.#round(signal);
@@ -101,8 +113,9 @@ export class Dialer {
       const { addresses, needsTls } = this.#pool.inOrder(options);
       for (const address of addresses) {
         try {
+          const lookupMs = address === addresses.at(-1) ? DIAL_TIMEOUT_MS : LOOKUP_TIMEOUT_MS;
           const given = { ...options, tls: tlsFor(address, options.tls, needsTls) };
-          return await withDialTimeout(signal, (attempt) => this.#dial(address, given, attempt));
+          return await withDialTimeout(signal, (attempt) => this.#dialByName(address, given, attempt, lookupMs));
         } catch (cause) {
           if (signal.aborted) break;
           failures.push({ server: address.hostPort, cause });
@@ -113,6 +126,47 @@ export class Dialer {
       if (cause instanceof GraftError) return { error: cause, isUnreachable: false };
       const text = `the options for the NATS connection could not be read: ${readClientFailure(cause).text}`;
       return { error: new GraftError('DRIVER_FAILED', text, { cause }), isUnreachable: false };
+    }
+  }
+
+  /**
+   * The clients take no `lookup` option, and each dial that times out would leave its lookup in the thread pool. So they
+   * get a name only if its lookup has just been fast. That includes a fast failure, since `nats` 2.x also asks
+   * `dns.resolve`, which may have other name servers. Otherwise they get the IP addresses that are known.
+   */
+  async #dialByName(
+    address: ServerAddress,
+    options: NatsConnectOptions,
+    attempt: Attempt,
+    lookupMs: number,
+  ): Promise<Dialed> {
+    const { addresses, error, isSlow } = await this.#resolve(address.host, lookupMs, attempt.signal);
+    if (!isSlow) return await this.#dial(address, options, attempt);
+    let failure: unknown = error;
+    for (const { address: ip } of addresses) {
+      try {
+        return { ...(await this.#dialByIp(atIpAddress(address, ip), options, attempt)), address };
+      } catch (cause) {
+        attempt.check();
+        failure = cause;
+      }
+    }
+    throw failure;
+  }
+
+  async #resolve(host: string, limitMs: number, signal: AbortSignal): Promise<Resolution> {
+    signal.throwIfAborted();
+    const attempt = new Attempt({ limitMs, signal, expired: () => lookupError(host, 'has timed out') });
+    return await attempt.settle(this.#resolver.resolve(host)).finally(() => attempt.end());
+  }
+
+  /** Naming the certificate makes the client require TLS. If the user does not, a server without it is dialed again. */
+  async #dialByIp(address: ServerAddress, options: NatsConnectOptions, attempt: Attempt): Promise<Dialed> {
+    try {
+      return await this.#dial(address, { ...options, tls: tlsFor(address, options.tls, false) }, attempt);
+    } catch (cause) {
+      if (options.tls !== undefined || !readClientFailure(cause).text.startsWith('the server has no TLS')) throw cause;
+      return await this.#dial(address, options, attempt);
     }
   }
 

@@ -150,6 +150,12 @@ function addressesIn(url: unknown): readonly ServerAddress[] {
   }
 }
 
+/** The same server at one of the IP addresses of its name. */
+export function atIpAddress({ host, hostPort, login }: ServerAddress, ip: string): ServerAddress {
+  const port = hostPort.slice(hostPort.lastIndexOf(':') + 1);
+  return { hostPort: `${isIPv6(ip) ? `[${ip}]` : ip}:${port}`, host: ip, login, certificateName: host };
+}
+
 function shuffled<T>(list: readonly T[]): readonly T[] {
   return list
     .map((each) => ({ each, at: Math.random() }))

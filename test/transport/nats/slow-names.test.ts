@@ -1,0 +1,56 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { NatsServer } from '../../support/nats-server.js';
+import { Authority } from '../http/certificates.js';
+import { FakeDns } from '../peers/fake-dns.js';
+import { CLIENT_PACKAGES, OwnMember } from './own-connections.js';
+
+describe.each(CLIENT_PACKAGES)('While DNS lookups hang, an own connection with %s', (client) => {
+  it('skips a dead name, and reconnects to the known address of a live one without another lookup', async () => {
+    await using before = await NatsServer.start();
+    using dns = new FakeDns({ 'live.test': '127.0.0.1' });
+    const servers = ['dead.test', `live.test:${before.port}`];
+    await using member = await OwnMember.join(client, { servers, noRandomize: true });
+    await before.kill();
+    await using after = await NatsServer.start({ port: before.port });
+    await member.untilHeard();
+    expect(dns.hanging).toEqual(['dead.test']);
+    expect(member.connection.getServer()).toBe(`live.test:${after.port}`);
+  });
+
+  it('still requires TLS at the known address, and a certificate for the name', async () => {
+    await using authority = await Authority.create();
+    const folder = await mkdtemp(join(tmpdir(), 'graft-tls-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const configFor = async (name: string): Promise<string> => {
+      const { cert, key } = await authority.issue([name]);
+      const file = join(folder, name);
+      await writeFile(file, Buffer.concat([cert, key]));
+      return `tls { cert_file: "${file}", key_file: "${file}" }`;
+    };
+    const config = await configFor('live.test');
+    await using before = await NatsServer.start({ config });
+    const { port } = before;
+    using dns = new FakeDns({ 'live.test': '127.0.0.1' });
+    const tls = { ca: String(await authority.certificate) };
+    await using member = await OwnMember.join(client, { servers: `live.test:${port}`, tls, reconnectTimeWait: 20 });
+    const errors: string[] = [];
+    void (async () => {
+      for await (const { error } of member.connection.status()) errors.push(String(error));
+    })();
+    dns.records.clear();
+    await before.kill();
+    for (const [wrong, complaint] of [
+      ['', 'has no TLS'],
+      [await configFor('other.test'), 'altnames'],
+    ]) {
+      await using _wrong = await NatsServer.start({ port, config: wrong });
+      await vi.waitFor(() => expect(errors.join()).toContain(complaint), 20_000);
+    }
+    await using _after = await NatsServer.start({ port, config });
+    await member.untilHeard();
+    expect(dns.hanging).toEqual(['live.test']);
+  });
+});
