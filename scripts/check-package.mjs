@@ -16,6 +16,7 @@ import { checkInstalls, prepareInstalls } from './package/install.mjs';
 import { startNatsServer } from './package/nats-server.mjs';
 import { checkAsNewcomer, prepareNewcomer } from './package/newcomer.mjs';
 import { checkRecipes, prepareRecipes } from './package/recipes.mjs';
+import { checkSuccessors, prepareSuccessors } from './package/successors.mjs';
 import { checkTypes, prepareTypes } from './package/types.mjs';
 import { project } from './package/user-project.mjs';
 
@@ -24,6 +25,7 @@ const PARTS = {
   types: [prepareTypes, checkTypes],
   clients: [prepareClients, checkClients],
   'newest-clients': [prepareNewestClients, checkNewestClients],
+  successors: [prepareSuccessors, checkSuccessors],
   grpc: [prepareGrpc, checkGrpc],
   newcomer: [prepareNewcomer, checkAsNewcomer],
   recipes: [prepareRecipes, checkRecipes],

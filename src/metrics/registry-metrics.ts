@@ -31,7 +31,7 @@ export function errorSamples(
 
 /** The options that the metrics of this folder share. */
 export interface RegistryOptions<Registry extends RegistryLike> {
-  /** The module: `import * as prom from 'prom-client'`. */
+  /** The module: `import * as prom from 'prom-client'`, or from `'@prometheus-io/client'`. */
   readonly prom: PromClientLike<Registry>;
   /** The registry for the metrics. There is no default: prom-client's global registry is `prom.register`. */
   readonly registry: Registry;
@@ -51,12 +51,15 @@ export class RegistryMetrics<Registry extends RegistryLike> {
   constructor(options: RegistryOptions<Registry>, commonLabels: readonly string[] = []) {
     const { prom, registry } = options ?? {};
     if (typeof prom?.Gauge !== 'function') {
-      throw new GraftError('INVALID_OPTION', "prom is not the module prom-client: import * as prom from 'prom-client'");
+      throw new GraftError(
+        'INVALID_OPTION',
+        'prom is not the module prom-client or @prometheus-io/client: give the result of import * as prom',
+      );
     }
     if (typeof registry?.removeSingleMetric !== 'function') {
       throw new GraftError(
         'INVALID_OPTION',
-        'registry is not a Registry of prom-client: give prom.register, or another',
+        'registry is not a Registry of prom-client or @prometheus-io/client: give prom.register, or another',
       );
     }
     this.#commonLabels = commonLabels;

@@ -16,7 +16,15 @@ test('the library depends on protobufjs and eventemitter3 alone', () => {
 });
 
 test('the clients of NATS, HTTP, gRPC and Prometheus, and croner, are optional peers, so installing the library installs none', () => {
-  const clients = ['@grpc/grpc-js', '@nats-io/transport-node', 'croner', 'nats', 'prom-client', 'undici'];
+  const clients = [
+    '@grpc/grpc-js',
+    '@nats-io/transport-node',
+    '@prometheus-io/client',
+    'croner',
+    'nats',
+    'prom-client',
+    'undici',
+  ];
   expect(Object.keys(manifest.peerDependencies).sort()).toEqual(clients);
   for (const name of Object.keys(manifest.peerDependencies)) {
     expect(manifest.peerDependenciesMeta[name]).toEqual({ optional: true });

@@ -4,7 +4,10 @@ import { UsageError } from '../exit.js';
 import { type FlagValues, type ListenAddress, parseListenAddress } from '../flags/flags.js';
 import { HttpListener } from './listener.js';
 
-const PROM_CLIENT = 'prom-client';
+/** In order of preference. Only the first supports Node 20. */
+const PROMETHEUS_CLIENTS = ['prom-client', '@prometheus-io/client'] as const;
+const INSTALL_ADVICE =
+  'needs a Prometheus client next to graft: npm install @prometheus-io/client (on Node.js 20: prom-client), and restart';
 /** Enough for a few Prometheus servers and orchestrators. */
 const MAX_CONNECTIONS = 64;
 
@@ -16,7 +19,7 @@ export interface StatusReply {
 
 type Route = () => StatusReply | Promise<StatusReply>;
 
-/** The part of a prom-client registry that a scrape needs. */
+/** The part of a registry that a scrape needs. */
 interface ServedRegistry extends RegistryLike {
   readonly contentType: string;
   metrics(): Promise<string>;
@@ -26,7 +29,7 @@ interface PromClient extends PromClientLike<ServedRegistry> {
   readonly Registry: new () => ServedRegistry;
 }
 
-/** prom-client with a private registry: the options of `NodeMetrics` and `PoolMetrics`. */
+/** A Prometheus client with a private registry: the options of `NodeMetrics` and `PoolMetrics`. */
 interface Prometheus {
   readonly prom: PromClientLike<ServedRegistry>;
   readonly registry: ServedRegistry;
@@ -76,16 +79,19 @@ export class StatusServer implements AsyncDisposable {
 
 /**
  * Serves `/metrics` at the address in `--metrics`, if that is set.
- * @throws UsageError if prom-client is missing or the address cannot be used.
+ * @throws UsageError if no Prometheus client is installed or the address cannot be used.
  */
 export async function serveMetrics(flags: FlagValues): Promise<StatusServer | undefined> {
   const address = flags.text('metrics');
   if (address === undefined) return undefined;
-  return await StatusServer.start(parseListenAddress(address, 'metrics'), 'metrics', {}, await loadPrometheus());
+  const listen = parseListenAddress(address, 'metrics');
+  const prometheus = await loadPrometheus();
+  if (typeof prometheus === 'string') throw new UsageError(`--metrics ${prometheus}`);
+  return await StatusServer.start(listen, 'metrics', {}, prometheus);
 }
 
 /**
- * Serves `/alive`, `/ready` and, if prom-client is installed, `/metrics` at the address in `--http`, if that is set.
+ * Serves `/alive`, `/ready` and `/metrics` at the address in `--http`, if that is set.
  * Call it before the voter or replica starts: one that is still waiting for NATS or reading its log is alive.
  * @throws UsageError if the address cannot be used.
  */
@@ -93,16 +99,28 @@ export async function serveHealth(flags: FlagValues, ready: Route): Promise<Stat
   const address = flags.text('http');
   if (address === undefined) return undefined;
   const routes = { '/alive': () => ({ status: 200, text: 'alive\n' }), '/ready': ready };
-  const prometheus = await loadPrometheus().catch(() => undefined);
-  return await StatusServer.start(parseListenAddress(address, 'http'), 'http', routes, prometheus);
+  const prometheus = await loadPrometheus();
+  const listen = parseListenAddress(address, 'http');
+  if (typeof prometheus !== 'string') return await StatusServer.start(listen, 'http', routes, prometheus);
+  const advice: Route = () => ({ status: 404, text: `/metrics ${prometheus}\n` });
+  return await StatusServer.start(listen, 'http', { ...routes, '/metrics': advice });
 }
 
-async function loadPrometheus(): Promise<Prometheus> {
-  const prom: unknown = await import(PROM_CLIENT).catch((cause: unknown) => {
-    throw new UsageError(`--metrics needs prom-client: npm install prom-client (${causeText(cause)})`);
-  });
-  if (isPromClient(prom)) return { prom, registry: new prom.Registry() };
-  throw new UsageError('the installed prom-client has no Registry: npm install prom-client@15');
+/** Loads the first client that works, or returns what the operator has to do. */
+async function loadPrometheus(): Promise<Prometheus | string> {
+  const problems: string[] = [];
+  for (const name of PROMETHEUS_CLIENTS) {
+    try {
+      const prom: unknown = await import(name);
+      if (isPromClient(prom)) return { prom, registry: new prom.Registry() };
+      problems.push(`${name} has no Registry`);
+    } catch (cause) {
+      // Further lines list the files that required the module.
+      const [reason = ''] = causeText(cause).split('\n');
+      if (!reason.includes(`Cannot find package '${name}'`)) problems.push(`${name} does not load: ${reason}`);
+    }
+  }
+  return [INSTALL_ADVICE, ...problems].join('. ');
 }
 
 function isPromClient(module: unknown): module is PromClient {

@@ -59,7 +59,7 @@ const SIZE_FLAGS = {
 const CLIENT_FLAGS = {
   serve: { value: 'HOST:PORT', help: 'address to serve the map on; a PORT alone means 127.0.0.1' },
   'token-file': { value: 'FILE', help: 'file of client tokens, one per line; required unless serving on localhost' },
-  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, if prom-client is installed, /metrics' },
+  http: { value: 'HOST:PORT', help: 'serve /ready, /alive and, with a Prometheus client, /metrics' },
 } as const satisfies Flags;
 
 export const kvCommand: Command = {

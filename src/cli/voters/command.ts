@@ -33,7 +33,7 @@ const VOTER_FLAGS = {
   },
   http: {
     value: 'HOST:PORT',
-    help: 'serve /ready (voting and in step), /alive and, if prom-client is installed, /metrics',
+    help: 'serve /ready (voting and in step), /alive and, with a Prometheus client, /metrics',
   },
 } as const satisfies Flags;
 
