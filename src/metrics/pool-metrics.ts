@@ -71,6 +71,12 @@ const VOTER_READINGS: readonly Reading<VoterStatus>[] = [
 
 const MEMBER_READINGS: readonly Reading<MembershipStatus>[] = [
   {
+    name: 'graft_pool_info',
+    help: 'Always 1. The label has the version of graft-election that this member runs.',
+    labels: ['pool', 'member', 'version'],
+    read: ({ pool, name, version }) => [[{ pool, member: name, version }, 1]],
+  },
+  {
     name: 'graft_pool_voters',
     help: 'The number of voters that this member knows; 0 on JetStream, and until a voter has answered.',
     labels: ['pool', 'member'],

@@ -1,0 +1,14 @@
+import * as prom from 'prom-client';
+import { expect, test } from 'vitest';
+import { PoolMetrics } from '../../src/metrics/index.js';
+import { Pool } from '../../src/pool/index.js';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { VERSION } from '../../src/version.js';
+
+test('a pool member shows its version in its status and its metrics', async () => {
+  await using pool = await Pool.join({ name: 'p', member: 'm', rpc: new MockRpcDriver(new MemoryNetwork()) });
+  const registry = new prom.Registry();
+  new PoolMetrics({ prom, registry }).watchMember(pool);
+  expect(pool.status().version).toBe(VERSION);
+  expect(await registry.metrics()).toContain(`graft_pool_info{pool="p",member="m",version="${VERSION}"} 1`);
+});
