@@ -7,6 +7,7 @@ import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.js';
 import { type ControlConnection, type ControlReply, PeerInquirer } from '../peers/peer-inquirer.js';
+import { checkClientPrefix } from './options.js';
 import { JSON_TYPE } from './protocol.js';
 
 export interface HttpInquirerOptions extends CredentialOptions {
@@ -30,6 +31,7 @@ export class HttpInquirer extends PeerInquirer {
       { protocol: HTTP, parseBase: (name, address) => parseBase(name, address, options), connect },
       { prefix: true },
     );
+    checkClientPrefix(options.prefix);
   }
 }
 

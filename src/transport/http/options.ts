@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
-import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
+import { invalidOption, milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
+import { warn } from '../../runtime/warnings.js';
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.js';
@@ -42,11 +43,28 @@ export interface HttpDriverOptions extends CredentialOptions {
   readonly bodyTimeoutMs?: number;
 }
 
+const PREFIX = {
+  accepts: (prefix: unknown): boolean => /^(?:\/[\w.~-]+)+$/.test(String(prefix)),
+  advice: "give a path such as '/cluster'",
+} as const;
+
+/**
+ * Checks the prefix of a client. It may be empty if the addresses include it. A path that no node serves only causes a
+ * warning, because a gateway may rewrite it.
+ * @throws GraftError `INVALID_OPTION` without a leading slash: the prefix would become part of the host or port.
+ */
+export function checkClientPrefix(prefix: unknown): void {
+  if ((prefix ?? '') === '' || PREFIX.accepts(prefix)) return;
+  const error = invalidOption('prefix', prefix, PREFIX.advice);
+  if (!String(prefix).startsWith('/')) throw error;
+  warn(error);
+}
+
 const GROUP: OptionGroup = {
   prefix: '',
   names: {
     ...PEER_OPTIONS,
-    prefix: { accepts: (prefix) => /^(?:\/[\w.~-]+)+$/.test(String(prefix)), advice: "give a path such as '/cluster'" },
+    prefix: PREFIX,
     body: oneOf('protobuf', 'json'),
     requestTimeoutMs: milliseconds(1),
     undici: true,
