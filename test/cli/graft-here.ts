@@ -14,18 +14,26 @@ class Page extends Writable {
   }
 }
 
+interface HereOptions extends Pick<GraftOptions, 'env'> {
+  /** Asks the command to exit, as Ctrl-C does. */
+  readonly signal?: AbortSignal;
+}
+
 /**
  * Runs `graft` in this process until it ends. That takes a tenth of the time of a separate process. For tests of output
  * and exit codes. Tests of signals, readers and the end of the process need `graft` of graft-process.ts.
  */
-export async function graftHere(args: readonly string[], { env = {} }: Pick<GraftOptions, 'env'> = {}) {
+export async function graftHere(args: readonly string[], { env = {}, signal }: HereOptions = {}) {
   const [out, error] = [new Page(), new Page()];
   const code = await runProgram({
     args,
     env: { ...BARE_ENV, ...env },
     out: new Output(out),
     error: new Output(error),
-    onExitRequest: () => () => undefined,
+    onExitRequest: (callback) => {
+      signal?.addEventListener('abort', callback);
+      return () => signal?.removeEventListener('abort', callback);
+    },
   });
   return { code, stdout: out.text, stderr: error.text };
 }

@@ -110,6 +110,7 @@ async function serveKv(call: CommandCall): Promise<number> {
   using access = await KvAccess.open({
     ...address,
     tokenFile: flags.text('token-file'),
+    directory: options.directory,
     warn: (text) => logger.warn(text),
   });
   let started: MapReplica<string> | undefined;
@@ -132,6 +133,7 @@ async function serveKv(call: CommandCall): Promise<number> {
     },
   });
   await using replica = store.replica;
+  await access.persist();
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
   limitHeapGrowth(store.machine);

@@ -11,6 +11,7 @@ import { HttpListener } from '../http/listener.js';
 import { KV_STATUS, KvError } from './kv-error.js';
 import { readKvRequest } from './kv-request.js';
 import { KvRoutes } from './kv-routes.js';
+import { hasCommentMarker, writeCommentMarker } from './token-comments.js';
 
 /** Limits on the resources that clients can hold. */
 export const KV_LIMITS = {
@@ -134,6 +135,8 @@ interface KvAccessOptions {
   readonly host: string;
   /** The token file, one token per line. It may be rotated at any time. */
   readonly tokenFile: string | undefined;
+  /** The node's directory. Without one, `#` always begins a comment in the token file. */
+  readonly directory?: string;
   /** Called when the token file becomes unusable. */
   readonly warn: (text: string) => void;
 }
@@ -142,28 +145,43 @@ interface KvAccessOptions {
 export class KvAccess implements Disposable {
   readonly #authentication: PeerAuthentication;
   readonly #watch: CredentialWatch;
+  readonly #credentials: Credentials;
+  readonly #options: KvAccessOptions;
 
   /** @throws UsageError if other machines would have access without a token, or the token file is unusable. */
   static async open(options: KvAccessOptions): Promise<KvAccess> {
-    const { host, tokenFile } = options;
+    const { host, tokenFile, directory } = options;
     if (tokenFile === undefined && !isLoopback(host)) {
       throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
     }
-    const credentials = new Credentials({ secretFile: tokenFile }, '--token-file');
+    const acceptsLoneToken = tokenFile !== undefined && directory !== undefined && !(await hasCommentMarker(directory));
+    const credentials = new Credentials({ secretFile: tokenFile }, '--token-file', { acceptsLoneToken });
     await credentials.read().catch((error: Error) => {
       throw new UsageError(error.message);
     });
     return new KvAccess(credentials, options);
   }
 
-  private constructor(credentials: Credentials, { tokenFile, warn }: KvAccessOptions) {
+  private constructor(credentials: Credentials, options: KvAccessOptions) {
+    const { tokenFile, warn } = options;
+    this.#credentials = credentials;
+    this.#options = options;
     const settings = { peers: new Map(), tls: undefined, hasSecret: tokenFile !== undefined };
     this.#authentication = new PeerAuthentication(settings, credentials);
     this.#watch = new CredentialWatch({
       credentials,
-      renewed: () => undefined,
+      renewed: () => void this.persist(),
       report: (error) => warn(error.message),
     });
+  }
+
+  /** Records in the directory, which must exist, that a lone `#` line is a comment from now on. Never rejects. */
+  async persist(): Promise<void> {
+    const { tokenFile, directory, warn } = this.#options;
+    if (tokenFile === undefined || directory === undefined || this.#credentials.acceptsLoneToken) return;
+    await writeCommentMarker(directory).catch((cause: Error) =>
+      warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a blank before it`),
+    );
   }
 
   /** @throws KvError unless the request is authorized. */

@@ -174,9 +174,18 @@ export class Credentials {
   #current: PresentedCredentials | undefined;
   /** The content of {@link Credentials.current}, to detect a change. */
   #fingerprint = '';
+  #acceptsLoneToken: boolean;
 
-  /** @param fileName `--token-file` for the tokens of clients, which are accepted but never sent. */
-  constructor(options: CredentialOptions, fileName: SecretFileName = 'secretFile') {
+  /**
+   * @param fileName `--token-file` for the tokens of clients, which are accepted but never sent.
+   * @param tokens the initial {@link Credentials.acceptsLoneToken}.
+   */
+  constructor(
+    options: CredentialOptions,
+    fileName: SecretFileName = 'secretFile',
+    tokens = { acceptsLoneToken: false },
+  ) {
+    this.#acceptsLoneToken = tokens.acceptsLoneToken;
     this.#options = options;
     this.#fileName = fileName;
   }
@@ -185,6 +194,14 @@ export class Credentials {
   get areInFiles(): boolean {
     const { secretFile, tls } = this.#options;
     return secretFile !== undefined || TLS_PARTS.some((part) => tls?.[`${part}File`] !== undefined);
+  }
+
+  /**
+   * Whether the only line of a token file is a token although it begins with `#`, as in release 0.2. False once the file
+   * has had other content, since such a line may then be a token that was commented out.
+   */
+  get acceptsLoneToken(): boolean {
+    return this.#acceptsLoneToken;
   }
 
   /** The credentials that were read last. */
@@ -229,7 +246,12 @@ export class Credentials {
       const warning = `the only line of ${name} begins with #: it is used as the secret, but beside a second line it would be a comment`;
       return { secrets: [text.trim()], warnings: [warning] };
     }
+    if (this.#acceptsLoneToken && isSecret(text.trim()) && LONE_TOKEN.test(text)) {
+      const warning = `the only line of ${name} begins with #, and is accepted as a token, including the #. If it is a comment or a retired token, put a blank after the #`;
+      return { secrets: [text.trim()], warnings: [warning] };
+    }
     const found = parseSecrets(file);
+    if (text.trim() !== '') this.#acceptsLoneToken = false;
     if (found.secrets.length > 0) return found;
     // An empty file may be in the middle of a rewrite.
     if (text.trim() === '') {
@@ -242,6 +264,9 @@ export class Credentials {
     return { secrets: [], warnings: [`${problem}: no client is admitted`] };
   }
 }
+
+/** Excludes a ruler such as `#-----`, and `##abc`, which is how the token `#abc` is commented out. */
+const LONE_TOKEN = /^#(?!#).*[a-z\d]/i;
 
 interface Secrets {
   readonly secrets: readonly string[];
