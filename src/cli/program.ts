@@ -2,7 +2,8 @@ import { describe } from '../base/names.js';
 import { VERSION } from '../version.js';
 import { allFlags, type Command, commandHelp } from './command.js';
 import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.js';
-import { parseFlags } from './flags/flags.js';
+import { withFlagHint } from './flags/flag-hints.js';
+import { type FlagValues, parseFlags } from './flags/flags.js';
 import type { Output } from './output/output.js';
 import { Terminal } from './output/terminal.js';
 
@@ -19,7 +20,7 @@ interface ProgramOptions {
 type CommandLoader = () => Promise<Command>;
 
 /** Each command is imported on demand, so that it starts without loading the code of the others. */
-const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['run', async () => (await import('./run/command.js')).runCommand],
   ['status', async () => (await import('./commands/status.js')).statusCommand],
   ['watch', async () => (await import('./commands/watch.js')).watchCommand],
@@ -35,14 +36,14 @@ const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['demo', async () => (await import('./demo/command.js')).demoCommand],
 ]);
 
-const SNAPSHOT_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+export const SNAPSHOT_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['snapshot save', async () => (await import('./commands/recovery.js')).saveSnapshotCommand],
   ['snapshot verify', async () => (await import('./commands/recovery.js')).verifySnapshotCommand],
   ['snapshot restore', async () => (await import('./commands/recovery.js')).restoreSnapshotCommand],
 ]);
 
 /** `graft voters`, and the `--pool` forms of the other commands. */
-const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
+export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['voters', async () => (await import('./voters/command.js')).votersCommand],
   ['voters status', async () => (await import('./commands/status.js')).votersStatusCommand],
   ['voters remove', async () => (await import('./voters/change-voters.js')).removeVoterCommand],
@@ -113,6 +114,8 @@ async function execute(
 ): Promise<number> {
   const { out, error, env } = options;
   const [args, program] = split(options.args, command.takesProgram === true);
+  let flags: FlagValues | undefined;
+  const explain = (message: string): string => withFlagHint(message, flags);
   let isJson = args.includes('--json');
   if (command.endsWithReader === true)
     out.readerGone.addEventListener('abort', () => exiting.abort(new ExitRequested()));
@@ -123,19 +126,20 @@ async function execute(
       out.write(`${commandHelp(name, command)}\n`);
       return EXIT.done;
     }
-    const flags = parseFlags(allFlags(command), args, env);
+    flags = parseFlags(allFlags(command), args, env);
     isJson = flags.switch('json');
     if (flags.words.length > 0 && command.takesWords !== true) {
       throw new UsageError(`${JSON.stringify(flags.words[0])} is not an option of graft ${name}`);
     }
-    const terminal = new Terminal({ out, error, env, json: isJson, noColor: flags.switch('no-color') });
+    const terminal = new Terminal({ out, error, env, json: isJson, noColor: flags.switch('no-color'), explain });
     return await command.run(
       { flags, terminal, env, signal: exiting.signal, onExitRequest: options.onExitRequest },
       program,
     );
   } catch (failure) {
     if (failure instanceof ExitRequested) return EXIT.done;
-    const { code, message } = failureText(failure);
+    const { code, message: reason } = failureText(failure);
+    const message = explain(reason);
     const hint = failure instanceof UsageError ? `; see graft ${name}${selectsPool(args) ? ' --pool' : ''} --help` : '';
     error.write(isJson ? `${JSON.stringify({ error: code, message })}\n` : `graft: ${message}${hint}\n`);
     return exitCodeOf(failure);

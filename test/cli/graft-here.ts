@@ -10,6 +10,7 @@ class Page extends Writable {
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
     this.text += chunk.toString('utf8');
+    this.emit('text', this.text);
     done();
   }
 }
@@ -17,14 +18,17 @@ class Page extends Writable {
 interface HereOptions extends Pick<GraftOptions, 'env'> {
   /** Asks the command to exit, as Ctrl-C does. */
   readonly signal?: AbortSignal;
+  /** Called after each write, with all of the standard error so far. */
+  readonly onStderr?: (text: string) => void;
 }
 
 /**
  * Runs `graft` in this process until it ends. That takes a tenth of the time of a separate process. For tests of output
  * and exit codes. Tests of signals, readers and the end of the process need `graft` of graft-process.ts.
  */
-export async function graftHere(args: readonly string[], { env = {}, signal }: HereOptions = {}) {
+export async function graftHere(args: readonly string[], { env = {}, signal, onStderr }: HereOptions = {}) {
   const [out, error] = [new Page(), new Page()];
+  if (onStderr !== undefined) error.on('text', onStderr);
   const code = await runProgram({
     args,
     env: { ...BARE_ENV, ...env },

@@ -4,6 +4,7 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
+import { parseGroupName } from '../../replica/host/options.js';
 import {
   forceNewCluster,
   type RecoveredGroups,
@@ -16,7 +17,7 @@ import { syncDirectory } from '../../storage/files/node-file-system.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import type { FlagValues } from '../flags/flags.js';
+import { type FlagValues, namingFlag } from '../flags/flags.js';
 import type { Terminal } from '../output/terminal.js';
 
 // Backups and recovery of replicas (docs/operations/recovery.md).
@@ -92,6 +93,8 @@ export const saveSnapshotCommand: Command = {
 
 /** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
 async function save(call: CommandCall, file: string) {
+  const group = call.flags.text('group');
+  if (group !== undefined) namingFlag('--group', () => parseGroupName(group));
   const { flags, terminal, signal } = call;
   const unwritable = (error: unknown): never => {
     throw logFailure('LOG_WRITE_FAILED', `backup ${file} could not be written`, error);
@@ -103,7 +106,7 @@ async function save(call: CommandCall, file: string) {
   try {
     const backup = await client.snapshot({
       ...{ from: flags.text('from'), stale: flags.switch('stale'), limitMs: flags.durationMs('timeout') },
-      ...{ group: flags.text('group'), onProgress: progressNotes(terminal), signal },
+      ...{ group, onProgress: progressNotes(terminal), signal },
     });
     for await (const part of backup) await handle.writeFile(part).catch(unwritable);
     await handle.sync().catch(unwritable);

@@ -54,6 +54,11 @@ export class FlagValues {
     return this.#values.get(name)?.isTyped === true ? this.text(name) : undefined;
   }
 
+  /** Names where the value came from: `--name`, or its environment variable. */
+  source(name: string): string {
+    return this.#values.get(name)?.isTyped === false ? `$${this.#flags[name]?.env}` : `--${name}`;
+  }
+
   /** @throws UsageError when the value is absent. */
   required(name: string): string {
     const value = this.text(name);
@@ -125,13 +130,24 @@ const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
 /** Checks the value of a flag, and may return another to use instead. An empty one counts as absent. */
 type FlagCheck = (text: string, flags: FlagValues) => string | undefined;
 
+/** Runs a parser whose error has the form `NAME is VALUE`, and puts `flag` in place of the name. */
+export function namingFlag<Value>(flag: string, parse: () => Value): Value {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof GraftError ? new GraftError(error.code, error.message.replace(/^.*?(?= is )/, flag)) : error;
+  }
+}
+
 /** The flags that several commands share. They are checked here, so that every command treats a value alike. */
 const SHARED_FLAGS: Readonly<Record<string, FlagCheck>> = {
   cluster: (text) => parseClusterName(text, '--cluster'),
   voters: (_, flags) => parseVoters(flags.list('voters') ?? [], '--voters').join(','),
   id: (text) => parseNodeId(text, '--id'),
-  pool: (text) => parsePoolName(text),
-  election: (text) => parseElectionName(text),
+  pool: (text) => namingFlag('--pool', () => parsePoolName(text)),
+  election: (text) => namingFlag('--election', () => parseElectionName(text)),
+  to: (text) => parseNodeId(text, '--to'),
+  from: (text) => parseNodeId(text, '--from'),
   member: (text) => parseNodeId(text, '--member'),
   timeout(text, flags) {
     const ms = flags.durationMs('timeout') ?? 0;
@@ -238,7 +254,9 @@ export const INTERVAL_FLAG = {
 export function readIntervalFlag(flags: FlagValues): number {
   const intervalMs = flags.durationMs('interval') ?? DEFAULT_INTERVAL_MS;
   if (intervalMs >= MIN_INTERVAL_MS) return intervalMs;
-  throw new UsageError(`--interval is too short: give at least ${durationText(MIN_INTERVAL_MS)}`);
+  throw new UsageError(
+    `--interval is ${JSON.stringify(flags.text('interval'))}: give at least ${durationText(MIN_INTERVAL_MS)}`,
+  );
 }
 
 /**

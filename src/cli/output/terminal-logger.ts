@@ -5,7 +5,7 @@ import type { Terminal } from './terminal.js';
 /** Logs to the standard error: one line per entry, or one object with `--json`. */
 export function terminalLogger(terminal: Terminal): LoggerLike {
   const writer = (level: string) => (message: unknown, fields: unknown) => {
-    const text = withBlockAdvice(String(message));
+    const text = terminal.explain(withBlockAdvice(String(message)));
     const nowMs = Date.now();
     if (!terminal.json) {
       terminal.note(`${clockTime(nowMs)}  ${text}`);

@@ -11,6 +11,7 @@ interface TerminalOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly json: boolean;
   readonly noColor: boolean;
+  readonly explain?: (message: string) => string;
 }
 
 const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
@@ -27,11 +28,14 @@ export class Terminal {
   readonly json: boolean;
   /** Whether the output is an interactive screen that can be repainted. */
   readonly isLive: boolean;
+  /** Adds to an error message the flags that it is about. */
+  readonly explain: (message: string) => string;
   readonly #out: Output;
   readonly #error: Output;
   readonly #isColoured: boolean;
 
-  constructor({ out, error, env, json, noColor }: TerminalOptions) {
+  constructor({ out, error, env, json, noColor, explain = (message) => message }: TerminalOptions) {
+    this.explain = explain;
     this.#out = out;
     this.#error = error;
     this.json = json;

@@ -50,9 +50,14 @@ export function readMarginFlags(flags: FlagValues, timings: Partial<Timings>): M
   const warnMs = flags.durationMs('warn-before') ?? leaseMs * WARN_SHARE;
   const killMs = flags.durationMs('kill-before') ?? leaseMs * KILL_SHARE;
   if (killMs < MIN_KILL_MS) {
-    throw new UsageError(`--kill-before is ${killMs} ms: give ${MIN_KILL_MS}ms or more, since killing takes time too`);
+    throw new UsageError(
+      `--kill-before is ${Math.floor(killMs)} ms: give ${MIN_KILL_MS}ms or more, since killing takes time too`,
+    );
   }
-  if (warnMs < killMs) throw new UsageError(`--warn-before (${warnMs} ms) is less than --kill-before (${killMs} ms)`);
+  if (warnMs < killMs)
+    throw new UsageError(
+      `--warn-before (${Math.floor(warnMs)} ms) is less than --kill-before (${Math.ceil(killMs)} ms)`,
+    );
   // The lease is renewed once per heartbeat interval, so up to that much of it is always used up.
   if (warnMs + heartbeatIntervalMs * 1.5 > leaseMs) {
     throw new UsageError(

@@ -33,7 +33,10 @@ export class RunLog {
   }
 
   note(original: RunLogEntry): void {
-    const entry = original.what === 'error' ? { ...original, message: withBlockAdvice(original.message) } : original;
+    const entry =
+      original.what === 'error'
+        ? { ...original, message: this.#terminal.explain(withBlockAdvice(original.message)) }
+        : original;
     const nowMs = Date.now();
     if (this.#terminal.json) {
       const at = new Date(nowMs).toISOString();

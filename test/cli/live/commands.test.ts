@@ -85,8 +85,8 @@ describe('graft', () => {
     [['status', '-c', 'jobs', '--frob'], /--frob/],
     [['status', '-c', 'jobs', 'extra'], /"extra" is not an option/],
     [['status', '-c', 'jobs', '--peers', 'a'], /give ID=URL/],
-    [['watch', '-c', 'jobs', '--interval', '0ms'], /--interval is too short: give at least 50ms/],
-    [['dashboard', '-c', 'jobs', '--interval', '49ms'], /--interval is too short: give at least 50ms/],
+    [['watch', '-c', 'jobs', '--interval', '0ms'], /--interval is "0ms": give at least 50ms/],
+    [['dashboard', '-c', 'jobs', '--interval', '49ms'], /--interval is "49ms": give at least 50ms/],
     [['log'], /takes one FILE or DIRECTORY/],
     [['run', '-c', 'jobs', '--voters', 'a', '--id', 'a', '--log', 'x'], /the program to run is missing/],
     [
