@@ -85,7 +85,7 @@ interface Sample {
 const request = { term: MOST, candidate: a, position, incarnation: 2 ** 48 - 1, round: 3 };
 const requestFields = {
   ...{ Term: `${MOST}`, Candidate: 'a', CurrentState: 'AP8H', Incarnation: '281474976710655', Round: '3' },
-  ...{ PreVote: false, TransferTerm: '0', StandBy: false },
+  ...{ PreVote: false, TransferTerm: '0', StandBy: false, ClusterId: '0' },
 };
 const response = { term: 7, voter: b, incarnation: 5, round: 9 };
 const responseFields = {
@@ -98,9 +98,12 @@ const responseFields = {
   RetryAfterMs: 0,
   Host: '',
   Pid: 0,
+  LeastTerm: '0',
+  Presence: false,
+  ClusterId: '0',
 };
 
-const SAMPLES: readonly Sample[] = [
+const NODE_SAMPLES: readonly Sample[] = [
   {
     message: { kind: 'voteRequest', ...request, transferTerm: MOST - 1, standBy: false },
     fields: { ...requestFields, TransferTerm: `${MOST - 1}` },
@@ -129,26 +132,49 @@ const SAMPLES: readonly Sample[] = [
       granted: false,
       standsBy: false,
       retryAfterMs: 480,
-      leastTerm: 0,
+      leastTerm: 8,
     },
-    fields: { ...responseFields, Granted: false, RetryAfterMs: 480 },
+    fields: { ...responseFields, Granted: false, RetryAfterMs: 480, LeastTerm: '8' },
   },
   {
     message: { kind: 'presence', term: 7, voter: b, incarnation: 5, heard: 9, host: 'db-1', pid: 4711 },
-    fields: { Term: '7', Voter: 'b', Incarnation: '5', Round: '9', Host: 'db-1', Pid: 4711, Presence: true },
+    fields: { ...responseFields, Granted: false, Host: 'db-1', Pid: 4711, Presence: true },
   },
   {
     message: { kind: 'heartbeat', term: 7, leader: a, round: 9, heir: b, incarnation: 5 },
-    fields: { Term: '7', Leader: 'a', Round: '9', Heir: 'b', Incarnation: '5' },
+    fields: { Term: '7', Leader: 'a', Round: '9', Heir: 'b', Incarnation: '5', ClusterId: '0', Format: 0 },
   },
   {
     message: { kind: 'heartbeatResponse', term: 7, voter: b, round: 9, incarnation: 5, priority: 255, newLog: true },
-    fields: { Term: '7', Voter: 'b', Round: '9', Incarnation: '5', Priority: 255, NewLog: true },
+    fields: {
+      Term: '7',
+      Voter: 'b',
+      Round: '9',
+      Incarnation: '5',
+      Priority: 255,
+      NewLog: true,
+      StorageId: '0',
+      ClusterId: '0',
+    },
   },
   {
     message: { kind: 'timeoutNow', term: 7, leader: a },
-    fields: { Term: '7', Leader: 'a' },
+    fields: { Term: '7', Leader: 'a', ClusterId: '0' },
   },
+];
+
+/** The fields that only replicas set, besides the cluster id. */
+const REPLICA_FIELDS = {
+  heartbeat: { message: { format: 2 }, fields: { Format: 2 } },
+  heartbeatResponse: { message: { storageId: MOST - 2 }, fields: { StorageId: `${MOST - 2}` } },
+};
+
+const SAMPLES: readonly Sample[] = [
+  ...NODE_SAMPLES,
+  ...NODE_SAMPLES.map(({ message, fields }) => ({
+    message: { ...message, clusterId: MOST, ...REPLICA_FIELDS[message.kind]?.message },
+    fields: { ...fields, ClusterId: `${MOST}`, ...REPLICA_FIELDS[message.kind]?.fields },
+  })),
 ];
 
 describe.each(SAMPLES.map((sample, index) => ({ ...sample, index, kind: sample.message.kind })))(
@@ -183,7 +209,7 @@ test.each(SHARED)('plain graft reads its own fields in our $message.kind, and ou
 test('a frame tells Go the kind and the message in it', async () => {
   const message: Message = { kind: 'timeoutNow', term: 7, leader: a };
   expect(await ours.decode('Frame', encodeFrame(message))).toEqual({
-    fields: { TimeoutNow: { Term: '7', Leader: 'a' } },
+    fields: { TimeoutNow: { Term: '7', Leader: 'a', ClusterId: '0' } },
   });
 });
 

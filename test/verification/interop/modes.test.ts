@@ -1,7 +1,8 @@
 // Which guarantees a cluster lacks while modes or kinds are mixed (docs/operations/migrating-from-go.md): each lack is shown here, so that the
 // page cannot claim more than is so. Plain peers are the model (plain-graft.mjs).
-import { copyFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { encodeLog } from '../../../src/storage/vote-file/format.js';
 import { TcpProxy } from '../../transport/nats/tcp-proxy.js';
 import { violations } from '../processes/history.js';
 import { INTEROP, MixedCluster, type Mode, type Process } from './mixed-cluster.js';
@@ -69,10 +70,11 @@ test('no election across modes: of a, b in interop and c in default mode, no two
   expect(await cluster.findViolations()).toEqual([]);
 });
 
-/** A plain leader, and beside it a quorum in default mode, which cannot follow it. The logs named in `old` hold term 8. */
-async function startBesidePlainLeader(cluster: MixedCluster, { old }: { readonly old: readonly string[] }) {
-  const term8 = new URL('../../fixtures/go-graft/log-later-term.json', import.meta.url);
-  for (const name of old) await copyFile(term8, cluster.logPath(name));
+/** A plain leader, and beside it a quorum in default mode, which cannot follow it. `terms` lists the logs that exist. */
+async function startBesidePlainLeader(cluster: MixedCluster, terms: Readonly<Record<string, number>>) {
+  for (const [name, term] of Object.entries(terms)) {
+    await writeFile(cluster.logPath(name), encodeLog({ term, votedFor: undefined }));
+  }
   const peers = [await cluster.startPlain({ log: 'one' }), await cluster.startPlain({ log: 'two' })];
   const leader = await cluster.untilLed();
   for (const peer of peers) if (peer !== leader) await cluster.stop(peer);
@@ -85,14 +87,18 @@ async function startBesidePlainLeader(cluster: MixedCluster, { old }: { readonly
 
 test('a quorum in default mode elects a second leader beside a plain one of a newer term, and both lead', async () => {
   await using cluster = await startCluster();
-  const leader = await startBesidePlainLeader(cluster, { old: ['one', 'two'] });
+  const leader = await startBesidePlainLeader(cluster, { one: 100, two: 100, a: 1, b: 1 });
   await cluster.until('two lead at one instant', () => overlapping(cluster).length > 0);
-  expect(leader.leads).toBeGreaterThan(8);
+  expect(leader.leads).toBeGreaterThan(100);
 });
 
-test('a quorum in default mode elects in a newer term than that of a plain leader, which then follows', async () => {
+test.each([
+  { logs: 'logs of a newer term', terms: { a: 100, b: 100 } },
+  // The first term of a new log is the wall time in milliseconds.
+  { logs: 'new logs', terms: { one: 100, two: 100 } },
+])('a quorum in default mode with $logs deposes a plain leader, which then follows', async ({ terms }) => {
   await using cluster = await startCluster();
-  const former = await startBesidePlainLeader(cluster, { old: ['a', 'b'] });
+  const former = await startBesidePlainLeader(cluster, terms);
   await cluster.until('the plain peer follows', () => ['a', 'b'].includes(former.leader?.leader ?? ''));
   expect(former.leads).toBeUndefined();
 });
