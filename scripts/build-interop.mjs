@@ -13,13 +13,22 @@ const grpcModule = join(project, 'test/verification/interop/grpc');
 const target = join(project, '.cache/bin');
 const suffix = process.platform === 'win32' ? '.exe' : '';
 
-/**
- * The exit code of a script if interop cannot be tested on this machine. This does not count as a failure of the tests.
- */
+/** The exit code of a script if Go is missing, which tells that case from a failed test. */
 export const NO_GO_EXIT_CODE = 3;
 
 /** Thrown if Go is missing or too old. */
 export class NoGoToolchain extends Error {}
+
+/**
+ * Builds the two small programs, which check our messages and our linearizability checker.
+ * @returns their paths.
+ * @throws the same as {@link buildInterop}.
+ */
+export function buildCheckers() {
+  checkGo();
+  mkdirSync(target, { recursive: true });
+  return { frames: build('frames', './frames'), histories: build('histories', './histories') };
+}
 
 /**
  * Builds all programs.
@@ -27,14 +36,11 @@ export class NoGoToolchain extends Error {}
  * @throws NoGoToolchain; an Error when a build fails.
  */
 export function buildInterop() {
-  checkGo();
-  mkdirSync(target, { recursive: true });
+  const { frames, histories } = buildCheckers();
   const natsServer = build('nats-server-newest', 'github.com/nats-io/nats-server/v2');
   const clockServer = build('nats-server-clock', 'github.com/nats-io/nats-server/v2', {
     options: ['-overlay', clockOverlay()],
   });
-  const frames = build('frames', './frames');
-  const histories = build('histories', './histories');
   const { stdout } = spawnSync(natsServer, ['--version'], { encoding: 'utf8' });
   return {
     natsServer,

@@ -2,6 +2,7 @@
 // it may import only modules of Node itself.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { toolFolder } from './install-package.mjs';
 
 const FOLDERS = [
   '/usr/lib/x86_64-linux-gnu/faketime',
@@ -13,21 +14,23 @@ const FOLDERS = [
 
 /**
  * Finds or installs the library.
- * @returns its path as `library`, or the reason why there is none as `missing`. Never throws.
+ * @returns its path as `library`, or the reason why there is none as `missing`.
+ * @throws Error instead of returning `missing`, if GRAFT_REQUIRE_TOOLS is set, as it is by .ci/run.
  */
 export function ensureFaketime({ log = (line) => console.error(line) } = {}) {
-  const library = find();
+  const failure = findFaketime() === undefined ? install(log) : undefined;
+  const library = findFaketime();
   if (library !== undefined) return { library };
-  const missing = install(log);
-  if (missing !== undefined) return { missing };
-  const installed = find();
-  return installed === undefined
-    ? { missing: 'apt-get installed no libfaketime where one was looked for' }
-    : { library: installed };
+  const missing = failure ?? 'apt-get installed no libfaketime where one was looked for';
+  if (process.env.GRAFT_REQUIRE_TOOLS === '1') throw new Error(`GRAFT_REQUIRE_TOOLS is set, but ${missing}`);
+  return { missing };
 }
 
-function find() {
-  return FOLDERS.map((folder) => `${folder}/libfaketime.so.1`).find((path) => existsSync(path));
+/** The path of the system's library, or of the one that ensure-tools.mjs has unpacked. */
+export function findFaketime() {
+  return ['', toolFolder('faketime')]
+    .flatMap((root) => FOLDERS.map((folder) => `${root}${folder}/libfaketime.so.1`))
+    .find((path) => existsSync(path));
 }
 
 /**

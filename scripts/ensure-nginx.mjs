@@ -1,11 +1,8 @@
 // Finds nginx, or installs it. It may import only modules of Node itself.
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { installWithApt, installWithBrew, lastLine, run } from './install-package.mjs';
+import { installWithApt, installWithBrew, run, toolFolder, unpackWithApt } from './install-package.mjs';
 
-const CACHE = fileURLToPath(new URL('../.cache/', import.meta.url));
-const UNPACKED = join(CACHE, 'nginx');
+const UNPACKED = toolFolder('nginx');
 
 /**
  * Resolves with the path of an nginx that runs: the one that GRAFT_NGINX names, otherwise one on this machine, otherwise
@@ -22,7 +19,7 @@ export async function ensureNginx({ log = (line) => console.error(line) } = {}) 
 
   const tried = [];
   for (const install of [
-    () => unpackNginx(log),
+    () => unpackWithApt(['nginx'], UNPACKED, log),
     () => installWithApt('nginx', log),
     () => installWithBrew(['nginx'], log),
   ]) {
@@ -38,24 +35,6 @@ export async function ensureNginx({ log = (line) => console.error(line) } = {}) 
       'Install the package nginx and put it on the PATH, or set GRAFT_NGINX to its path.',
     ].join('\n'),
   );
-}
-
-/** Unpacks Debian's package into .cache. That needs no root, and starts no service on port 80. */
-async function unpackNginx(log) {
-  const name = 'apt-get download nginx';
-  log(`Installing nginx: ${name} ...`);
-  await mkdir(CACHE, { recursive: true });
-  const folder = await mkdtemp(join(CACHE, 'nginx-'));
-  try {
-    const script = 'cd "$1" && apt-get download nginx && dpkg-deb --extract nginx_*.deb files';
-    const { ok, output } = await run('sh', ['-c', script, 'sh', folder]);
-    if (!ok) return { name, failure: lastLine(output) };
-    await rm(UNPACKED, { recursive: true, force: true });
-    await rename(join(folder, 'files'), UNPACKED);
-    return { name };
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
 }
 
 async function findNginx() {

@@ -1,6 +1,14 @@
 // Installs a program with the package manager of this machine. It also runs in an empty clone, so it may import only
 // modules of Node itself.
 import { spawn } from 'node:child_process';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Where a tool is installed for this checkout only. */
+export function toolFolder(name) {
+  return fileURLToPath(new URL(`../.cache/tools/${name}`, import.meta.url));
+}
 
 /**
  * Installs a package with apt-get.
@@ -45,6 +53,57 @@ export async function installWithBrew(args, log) {
   log(`Installing ${args.at(-1)}: ${name} ...`);
   const { ok, output } = await run('brew', ['install', ...args]);
   return ok ? { name } : { name, failure: lastLine(output) };
+}
+
+/** Only root may update the system's package lists, so private ones are fetched if those are missing or outdated. */
+const UNPACK_SCRIPT = `
+  set -e
+  cd "$1"
+  shift
+  private_apt() { apt-get -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" "$@"; }
+  if ! apt-get download "$@"; then
+    mkdir -p lists/partial
+    private_apt update || true
+    private_apt download "$@"
+  fi
+  for file in *.deb; do dpkg-deb --extract "$file" files; done`;
+
+/**
+ * Unpacks Debian packages into `folder`, without their dependencies. That needs no root, and starts no service.
+ * @returns the same as {@link installWithApt}.
+ */
+export async function unpackWithApt(packages, folder, log) {
+  const name = `apt-get download ${packages.join(' ')}`;
+  if (!(await run('apt-get', ['--version'])).ok) return { name, failure: 'there is no apt-get' };
+  log(`Installing: ${name} ...`);
+  await mkdir(dirname(folder), { recursive: true });
+  const draft = await mkdtemp(`${folder}-`);
+  try {
+    const { ok, output } = await run('sh', ['-c', UNPACK_SCRIPT, 'sh', draft, ...packages]);
+    if (!ok) return { name, failure: lastLine(output) };
+    await rm(folder, { recursive: true, force: true });
+    await rename(join(draft, 'files'), folder);
+    return { name };
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Installs prebuilt packages from conda-forge into `folder`, which needs no root.
+ * @returns the same as {@link installWithApt}.
+ */
+export async function installWithConda(packages, folder, log) {
+  for (const client of ['micromamba', 'mamba', 'conda']) {
+    if (!(await run(client, ['--version'])).ok) continue;
+    const name = `${client} create ${packages.join(' ')}`;
+    log(`Installing: ${name} ...`);
+    await rm(folder, { recursive: true, force: true });
+    const options = ['--yes', '--quiet', '--prefix', folder, '--override-channels', '--channel', 'conda-forge'];
+    const { ok, output } = await run(client, ['create', ...options, ...packages]);
+    return ok ? { name } : { name, failure: lastLine(output) };
+  }
+  return { name: `conda create ${packages.join(' ')}`, failure: 'there is no micromamba, mamba or conda' };
 }
 
 export function lastLine(output) {

@@ -1,25 +1,27 @@
 // `npm run test:interop`: tests mixed clusters, the migration, and the messages between Go and JavaScript, against the
 // newest nats-server, and the gRPC service with clients in Go
 // (test/verification/interop, docs/operations/migrating-from-go.md). Arguments after `--` go to vitest. Exits with code 3 if there is
-// no Go toolchain.
+// no Go toolchain. `--ci` avoids the long Go builds: it uses an installed nats-server, and leaves out two files.
 import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildInterop, NO_GO_EXIT_CODE, NoGoToolchain } from './build-interop.mjs';
+import { buildCheckers, buildInterop, NO_GO_EXIT_CODE, NoGoToolchain } from './build-interop.mjs';
 import { ensureDependencies } from './ensure-dependencies.mjs';
+import { ensureNatsServer } from './ensure-nats-server.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
+/** These need grpcurl, a gRPC client and a patched nats-server. */
+const WITH_LONG_BUILDS = '**/{grpc,server-clocks}.test.ts';
+const given = process.argv.slice(2);
+const args = given.map((one) => (one === '--ci' ? `--exclude=${WITH_LONG_BUILDS}` : one));
 
 try {
-  const { natsServer, clockServer, frames, histories, grpcClient, grpcurl, version } = buildInterop();
+  const { natsServer, clockServer, frames, histories, grpcClient, grpcurl, version } = await preparePrograms();
   ensureDependencies();
   console.error(`nats-server ${version}: ${natsServer}`);
   const vitest = spawn(
     process.execPath,
-    [
-      join(project, 'node_modules/vitest/vitest.mjs'),
-      ...['run', '--config', 'vitest.interop.config.ts', ...process.argv.slice(2)],
-    ],
+    [join(project, 'node_modules/vitest/vitest.mjs'), ...['run', '--config', 'vitest.interop.config.ts', ...args]],
     {
       cwd: project,
       env: {
@@ -43,6 +45,12 @@ try {
   });
 } catch (error) {
   fail(error);
+}
+
+async function preparePrograms() {
+  if (!given.includes('--ci')) return buildInterop();
+  const { path, version } = await ensureNatsServer();
+  return { ...buildCheckers(), natsServer: path, version };
 }
 
 function fail(error) {

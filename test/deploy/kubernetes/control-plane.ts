@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Agent, request } from 'undici';
 import { vi } from 'vitest';
+import { isInstalled } from '../../support/tools.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const execute = promisify(execFile);
 const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
 
 export async function hasControlPlane(): Promise<boolean> {
-  const found = PROGRAMS.map((program) => execute('sh', ['-c', `command -v ${program}`]));
-  return (await Promise.allSettled(found)).every(({ status }) => status === 'fulfilled');
+  return await isInstalled(...PROGRAMS);
 }
 
 /** Kubernetes' own API server, controllers and scheduler on loopback. There is no kubelet: tests set the pods' status. */

@@ -1,24 +1,13 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { vi } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
 import { ALERT_FILES } from './files.js';
 
-const execute = promisify(execFile);
-
-/** Whether `tool` can be run here. */
-export async function isInstalled(tool: 'prometheus' | 'promtool'): Promise<boolean> {
-  try {
-    await execute(tool, ['--version']);
-    return true;
-  } catch {
-    return false;
-  }
-}
+export { isInstalled } from '../../support/tools.js';
 
 /** @returns what promtool has to complain about; nothing when it is content. */
 export async function promtool(args: readonly string[], input = ''): Promise<string> {

@@ -76,12 +76,19 @@ describe('the alerts', () => {
     for (const { expr } of alerts) expect(relianceOf(expr).selected).not.toHaveLength(0);
   });
 
-  test('each have a story, a severity and words for whoever is woken up', async () => {
+  test('each have a story in which they fire, a severity and words for whoever is woken up', async () => {
     const { tests } = parse(await readFile(ALERT_STORIES, 'utf8'));
-    const told = JSON.stringify(tests);
+    const firing = tests.flatMap(({ alert_rule_test = [], promql_expr_test = [] }) => [
+      ...alert_rule_test.filter(({ exp_alerts }) => exp_alerts?.length > 0),
+      ...promql_expr_test.filter(({ expr, exp_samples }) => expr.includes('"firing"') && exp_samples?.length > 0),
+    ]);
+    const fired = firing.flatMap(
+      ({ alertname, expr, exp_samples }) =>
+        alertname ?? /alertname="(\w+)"/.exec(expr)?.[1] ?? JSON.stringify(exp_samples).match(/Graft\w+/g),
+    );
+    expect(alerts.map(({ alert }) => alert).filter((alert) => !fired.includes(alert))).toEqual([]);
     for (const { alert, labels, annotations } of alerts) {
-      expect(told, alert).toContain(alert);
-      expect(['warning', 'critical']).toContain(labels.severity);
+      expect(['warning', 'critical'], alert).toContain(labels.severity);
       expect(annotations.summary.length).toBeGreaterThan(20);
     }
     expect(new Set(alerts.map(({ alert }) => alert)).size).toBe(alerts.length);

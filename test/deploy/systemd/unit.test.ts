@@ -10,6 +10,7 @@ import { parseFlags } from '../../../src/cli/flags/flags.js';
 import { NATS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
 import { runCommand } from '../../../src/cli/run/command.js';
 import { STEP_DOWN_LIMIT_MS } from '../../../src/client/cluster-client.js';
+import { isInstalled, requiresTools } from '../../support/tools.js';
 import { command, environment, settings, unit } from './unit.js';
 
 const execute = promisify(execFile);
@@ -21,6 +22,7 @@ function seconds(text: string | undefined): number {
 
 /** systemd-analyze, on a copy of the unit whose program is there. @returns its exit code and what it says. */
 async function analyze(text: string, ...args: readonly string[]): Promise<{ code: number | 'none'; output: string }> {
+  if (!(await isInstalled('systemd-analyze'))) return { code: 'none', output: '' };
   const home = await mkdtemp(join(tmpdir(), 'graft-unit-'));
   onTestFinished(() => rm(home, { recursive: true }));
   const file = join(home, 'graft@.service');
@@ -30,7 +32,6 @@ async function analyze(text: string, ...args: readonly string[]): Promise<{ code
     return { code: 0, output: stdout + stderr };
   } catch (error) {
     if (!(error instanceof Error) || !('code' in error)) throw error;
-    if (error.code === 'ENOENT') return { code: 'none', output: '' };
     return { code: Number(error.code), output: `${Reflect.get(error, 'stdout')}${Reflect.get(error, 'stderr')}` };
   }
 }
@@ -53,7 +54,7 @@ describe('the unit', () => {
     annotate,
   }) => {
     const { code, output } = await analyze(unit, 'security', '--offline=true', '--threshold=20');
-    if (code === 'none' || output.includes('unrecognized option')) {
+    if (code === 'none' || (output.includes('unrecognized option') && !requiresTools())) {
       await annotate('systemd-analyze is not installed, or too old');
       expect(settings.get('ProtectSystem')).toBe('strict');
       return;

@@ -1,0 +1,36 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        # .ci/run leaves out the interop tests that need long Go builds.
+        command: [.ci/run, npm run test:interop]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The compatibility tests build earlier releases from their commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          # The oldest supported version. .ci/run installs Node.js 24 and its other tools with the runner's conda and apt.
+          node-version: 20
+          cache: npm
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: test/verification/interop/go/go.mod
+          cache-dependency-path: test/verification/interop/*/go.sum
+      - run: ${{ matrix.command }}

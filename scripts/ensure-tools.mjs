@@ -1,0 +1,95 @@
+// Finds or installs the external programs that .ci/run needs: `node scripts/ensure-tools.mjs prometheus actionlint`.
+// Prints the PATH under which they run, and exits with code 1 if one is still missing. It also runs in an empty clone,
+// so it may import only modules of Node itself.
+import { delimiter, join } from 'node:path';
+import { findFaketime } from './ensure-faketime.mjs';
+import {
+  installWithApt,
+  installWithBrew,
+  installWithConda,
+  run,
+  toolFolder,
+  unpackWithApt,
+} from './install-package.mjs';
+
+const log = (line) => console.error(line);
+
+/** For each tool: whether it works in an environment, and the ways to install it, in order of preference. */
+const TOOLS = {
+  actionlint: {
+    works: succeed('actionlint --version'),
+    installers: [(folder) => installWithConda(['actionlint'], folder, log), () => installWithBrew(['actionlint'], log)],
+  },
+  faketime: {
+    works: () => findFaketime() !== undefined,
+    installers: [(folder) => unpackWithApt(['libfaketime'], folder, log)],
+  },
+  kubernetes: {
+    works: succeed(
+      'etcd --version',
+      'kube-apiserver --version',
+      'kube-controller-manager --version',
+      'kube-scheduler --version',
+      'kubectl version --client',
+    ),
+    installers: [
+      (folder) => installWithConda(['etcd', 'kubernetes-server=1.34', 'kubernetes-client=1.34'], folder, log),
+    ],
+  },
+  node24: {
+    works: async (env) => (await run('node', ['--version'], env)).output.startsWith('v24.'),
+    installers: [(folder) => installWithConda(['nodejs=24'], folder, log)],
+  },
+  prometheus: {
+    works: succeed('prometheus --version', 'promtool --version'),
+    // Some distributions package promtool separately, and conda-forge's prometheus lacks it.
+    installers: [
+      (folder) => unpackWithApt(['prometheus'], folder, log),
+      (folder) => unpackWithApt(['prometheus', 'promtool'], folder, log),
+      () => installWithBrew(['prometheus'], log),
+    ],
+  },
+  systemd: {
+    works: succeed('systemd-analyze --version'),
+    installers: [() => installWithApt('systemd', log)],
+  },
+};
+
+function succeed(...commands) {
+  return async (env) => {
+    const results = commands.map((line) => line.split(' ')).map(([program, ...args]) => run(program, args, env));
+    return (await Promise.all(results)).every(({ ok }) => ok);
+  };
+}
+
+/** Resolves with `path`, extended if the tool is in .cache. Rejects with everything that was tried. */
+async function ensureTool(name, path) {
+  if (!Object.hasOwn(TOOLS, name))
+    throw new Error(`Unknown tool ${name}: choose from ${Object.keys(TOOLS).join(', ')}.`);
+  const { works, installers } = TOOLS[name];
+  if (await works({ PATH: path })) return path;
+  const folder = toolFolder(name);
+  const extended = [join(folder, 'bin'), join(folder, 'usr/bin'), path].join(delimiter);
+  if (await works({ PATH: extended })) return extended;
+
+  const tried = [];
+  for (const install of installers) {
+    const { name: command, failure } = await install(folder);
+    if (failure === undefined && (await works({ PATH: extended }))) return extended;
+    tried.push(`  ${command}: ${failure ?? 'it succeeded, but the tool does not run'}`);
+  }
+  throw new Error(
+    [`${name} is missing, and could not be installed. Tried:`, ...tried, 'Install it by hand.'].join('\n'),
+  );
+}
+
+let path = process.env.PATH ?? '';
+for (const name of process.argv.slice(2)) {
+  try {
+    path = await ensureTool(name, path);
+  } catch (error) {
+    console.error(error.message);
+    process.exitCode = 1;
+  }
+}
+console.log(path);
