@@ -1,5 +1,6 @@
 import { dirname, join, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledLibrary } from './scripts/compiled-library.mjs';
 import { commitId } from './test/support/commit.js';
 
@@ -54,6 +55,7 @@ const expensive = [
   'test/cli/live/{exclusive,first-process}.test.ts',
   'test/cli/commands/hosts.test.ts',
   'test/client/accounts.test.ts',
+  'test/compatibility/api.test.ts',
   'test/demo/demo.test.ts',
   'test/deploy/kubernetes/pools.test.ts',
   'test/docs/{cli,client,dashboard,pools,replica}.test.ts',
@@ -63,11 +65,11 @@ const expensive = [
   'test/transport/nats/{delivery,exit,transient-failures}.test.ts',
   'test/verification/fuzz/fuzz.test.ts',
   'test/pool/jetstream/{command-line,shards}.test.ts',
-  'test/verification/model/{reachability,symmetry}.test.ts',
+  'test/verification/model/{model,reachability,symmetry}.test.ts',
   'test/package/ensure.test.ts',
   'test/core/pool/rules/many-shards.test.ts',
   'test/storage/journal/kills.test.ts',
-  'test/verification/pool-model/model.test.ts',
+  'test/verification/{pool,replica}-model/model.test.ts',
   'test/verification/processes/{handover,outage,pause,thread}.test.ts',
   'test/verification/processes/replicas/kills.test.ts',
   'test/replica/nats/message-size.test.ts',
@@ -90,6 +92,27 @@ const withGo = 'test/verification/interop/**';
 
 const excluded = [withGo, long, ...(mode === 'quick' ? expensive : [])];
 
+/** Files that take much longer than their size suggests. One that started last would leave the other workers idle. */
+const slow = [
+  'test/client/nats.test.ts',
+  'test/cli/live/run.test.ts',
+  'test/compatibility/api.test.ts',
+  'test/compatibility/programs.test.ts',
+  'test/docs/examples.test.ts',
+  'test/docs/programs.test.ts',
+  'test/transport/http/grpc-peer.test.ts',
+  'test/transport/peers/links.test.ts',
+  'test/verification/processes/crash.test.ts',
+];
+
+/** Starts the slow files first in their projects. In a fresh checkout, vitest has only the files' sizes to go by. */
+class SlowFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (slow.some((path) => moduleId.endsWith(path)) ? 0 : 1);
+    return (await super.sort(files)).sort((one, other) => rank(one) - rank(other));
+  }
+}
+
 /**
  * Resolves imports of src/ to the compiled library, which child processes need anyway. Node.js loads it natively, which
  * saves transforming every file, and an indirection at each call between modules.
@@ -107,7 +130,8 @@ function useCompiledLibrary(): Plugin {
     },
   };
 }
-const plugins = mode === undefined ? [] : [useCompiledLibrary()];
+// Coverage is reported for the files that vitest transforms, so it needs src/ itself.
+const plugins = mode === undefined || process.argv.includes('--coverage') ? [] : [useCompiledLibrary()];
 
 const common = {
   testTimeout: 60_000,
@@ -125,6 +149,8 @@ const seeded = {
 // With `isolate: false` files share the modules that are loaded: to load them anew costs more than most files do.
 export default defineConfig({
   test: {
+    sequence: { sequencer: SlowFirst },
+    coverage: { include: ['src/**/*.ts'], reporter: ['text-summary', 'html', 'lcovonly'], reportOnFailure: true },
     projects: [
       {
         plugins,
@@ -136,6 +162,8 @@ export default defineConfig({
           sequence: { groupOrder: 0 },
           // They compute all the time. The default would leave one processor idle.
           maxWorkers: '100%',
+          // Simulations allocate many short-lived objects, and a larger young generation is collected less often.
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
           // With all their seeds, some take minutes on a busy machine.
           testTimeout: 300_000,
           isolate: false,
@@ -149,7 +177,7 @@ export default defineConfig({
           include: overRealServers,
           exclude: excluded,
           sequence: { groupOrder: 1 },
-          maxWorkers: 5,
+          maxWorkers: 6,
           isolate: false,
         },
       },

@@ -61,8 +61,16 @@ export class UserProject implements AsyncDisposable {
   /** The path of `code` as a program that Node can run. */
   async program(name: string, code: string): Promise<string> {
     const home = await this.#write(name, new Map([[`${name}.ts`, code]]));
-    // Types are checked by `complaints`; here they are only taken off.
-    const compilerOptions = { ...STRICT, noCheck: true, noResolve: true, rootDir: '.', outDir: '.' };
+    // Types are checked by `complaints`; here they are only taken off, which needs few declarations.
+    const compilerOptions = {
+      ...STRICT,
+      noCheck: true,
+      noResolve: true,
+      lib: ['es5'],
+      types: [],
+      rootDir: '.',
+      outDir: '.',
+    };
     const complaints = await this.#compile(home, { compilerOptions, files: [`${name}.ts`] });
     if (complaints !== '') throw new Error(complaints);
     return join(home, `${name}.js`);

@@ -177,7 +177,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
           expect(read(subject, memory)).toEqual(readByProtobufjs(subject, memory));
         }
       }),
-      { numRuns: rounds({ quick: 15, all: 200 }) },
+      { numRuns: rounds({ quick: 8, all: 200 }) },
     );
   });
 
@@ -213,7 +213,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
         outcomes.add(typeof expected);
         expect(outcome(read)).toEqual(expected);
       }),
-      { numRuns: rounds({ quick: 60, all: 600 }) },
+      { numRuns: rounds({ quick: 30, all: 600 }) },
     );
     // Bytes that are always refused, or never, would prove nothing.
     expect(outcomes).toEqual(new Set(['object', 'string']));

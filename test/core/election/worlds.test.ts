@@ -19,7 +19,7 @@ import { ELECTOR_COVERAGE, firstViolation, World, type WorldOptions } from './wo
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
-const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 50, all: 200 })));
+const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 25, all: 200 })));
 /** Small enough for a test to be a matter of seconds. */
 const BATCH = 50;
 

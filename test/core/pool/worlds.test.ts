@@ -8,7 +8,7 @@ import { POOL_CORE_COVERAGE, PoolWorld } from './world/world.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
-const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 20, all: 80 })));
+const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 10, all: 80 })));
 /** Small, so that a test takes only seconds. */
 const BATCH = 20;
 

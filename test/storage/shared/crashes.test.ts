@@ -4,11 +4,12 @@ import { SegmentFiles } from '../../../src/storage/segments/segments.js';
 import { CopySnapshots } from '../../../src/storage/shared/copy-snapshots.js';
 import { OpenLog } from '../../../src/storage/shared/open-log.js';
 import type { Change } from '../../../src/storage/shared/records.js';
+import { rounds } from '../../support/rounds.js';
 import { runSeed, Workload } from './model.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
-const SEEDS = Number(process.env.SHARED_LOG_SEEDS ?? 10);
+const SEEDS = Number(process.env.SHARED_LOG_SEEDS ?? rounds({ quick: 4, all: 10 }));
 
 test('several groups agree with a naive model through power cuts, kills and failed writes', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {

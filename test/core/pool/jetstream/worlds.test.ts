@@ -10,7 +10,7 @@ import { BUCKET_COVERAGE, BucketWorld } from './world/bucket-world.js';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;
-const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 20, all: 80 })));
+const count = Number(process.env['GRAFT_SEEDS'] ?? (asked ? 1 : rounds({ quick: 10, all: 80 })));
 const shards = Number(process.env['GRAFT_SHARDS'] ?? 0);
 /** Small enough for a test to be a matter of seconds. */
 const BATCH = 20;
