@@ -3,6 +3,7 @@ import { describe } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
 import { checkValue, integerIn } from '../base/options.js';
 import { AsyncQueue } from '../runtime/async-queue.js';
+import { warnIgnored } from '../runtime/warnings.js';
 import type { Handler } from './handler.js';
 import { checkHooks } from './handler.js';
 
@@ -29,8 +30,6 @@ export interface ChanHandlerOptions extends Pick<Handler, 'currentState' | 'gran
  * iterators end when the node has closed; a reader that leaves its loop early ends its own.
  */
 export class ChanHandler implements Handler {
-  readonly currentState?: () => Uint8Array | undefined;
-  readonly grantVote?: (position: Uint8Array) => boolean;
   readonly #capacity: number;
   readonly #changeReaders = new Set<AsyncQueue<ObservedChange>>();
   readonly #errorReaders = new Set<AsyncQueue<GraftError>>();
@@ -47,10 +46,21 @@ export class ChanHandler implements Handler {
     checkHooks(options, 'options');
     const { capacity = 64 } = options;
     this.#capacity = checkValue('capacity', capacity, integerIn(1, 65_536));
+    for (const hook of ['currentState', 'grantVote'] as const) {
+      if (!options[hook] || !(hook in this)) continue;
+      const text = `the method ${hook}() of this ChanHandler is hidden by the option of that name: remove one of them`;
+      warnIgnored(new GraftError('INVALID_OPTION', text));
+    }
     // The hooks are bound because that object may use `this`.
     if (options.currentState) this.currentState = options.currentState.bind(options);
     if (options.grantVote) this.grantVote = options.grantVote.bind(options);
   }
+
+  // These two must not be fields, which would be set to `undefined` on each instance and hide a subclass's methods.
+  /** See {@link Handler.currentState}. Pass it as an option, or define it in a subclass. */
+  currentState?(): Uint8Array | undefined;
+  /** See {@link Handler.grantVote}. Pass it as an option, or define it in a subclass. */
+  grantVote?(position: Uint8Array): boolean;
 
   /** Called by the node. */
   stateChange(change: StateChange): void {

@@ -212,3 +212,35 @@ describe('options', () => {
     });
   });
 });
+
+describe('a subclass', () => {
+  class Positioned extends ChanHandler {
+    seen = new Set();
+
+    currentState() {
+      return Uint8Array.of(7);
+    }
+
+    grantVote([position]) {
+      this.seen.add(position);
+      return false;
+    }
+  }
+
+  test('has its currentState() and grantVote() methods called, so a rejected candidate does not lead', async () => {
+    const sim = new Sim(['a', 'b']);
+    const handlers = { a: new Positioned(), b: new Positioned() };
+    for (const id of sim.voters) await sim.start(id, { handler: handlers[id] });
+    await sim.clock.advance(5000);
+    expect([handlers.a.seen, handlers.b.seen]).toEqual([new Set([7]), new Set([7])]);
+    expect(sim.member('a').node.leader).toBeUndefined();
+  });
+
+  test('is warned that an option takes precedence over its method', async () => {
+    const warnings = processWarnings();
+    expect(new Positioned({ grantVote: () => true }).grantVote(Uint8Array.of(1))).toBe(true);
+    await expect
+      .poll(() => warnings.map(({ message }) => message))
+      .toContainEqual(expect.stringContaining('grantVote()'));
+  });
+});
