@@ -214,9 +214,16 @@ export class CandidateRole {
     if (this.state.voterState.pendingWrite !== 0) return;
     const outcome = this.state.candidacy?.tally.outcome();
     if (outcome === 'won') this.#leader.begin(at);
-    else if (outcome === 'lost' && this.state.settings.preVote) {
-      this.#becomePreCandidate('lostElection', at.nowMs + this.#backoffAfterLossMs(), at);
-    }
+    else if (outcome === 'lost' && this.state.settings.preVote) this.#onLost(at);
+  }
+
+  #onLost(at: InputContext): void {
+    const { candidacy, seats, voterState } = this.state;
+    // The target of a transfer last granted a lease to the leader that has stepped down, and the next candidate may
+    // need its vote (rule 9). Ending that grant before the loss would let a rival's pre-vote disrupt this campaign.
+    const wasTransfer = candidacy?.request.kind === 'voteRequest' && candidacy.request.transferTerm > 0;
+    if (wasTransfer && seats === undefined) voterState.releaseGrant();
+    this.#becomePreCandidate('lostElection', at.nowMs + this.#backoffAfterLossMs(), at);
   }
 
   /**

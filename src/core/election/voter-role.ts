@@ -1,5 +1,6 @@
 import type { Instant } from '../../base/instants.js';
 import type { PreVoteRequest, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
+import { DUE } from './effects.js';
 import type { ElectionState } from './election-state.js';
 import type { LeaderRole } from './leader-role.js';
 
@@ -60,6 +61,7 @@ export class VoterRole {
       this.#respond(request, { granted: false, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
       return;
     }
+    if (refusal === 'position' && voterState.isReleasedBy(request)) this.onRejectedSuccessor(at);
     if (request.term > voterState.term) state.adoptTerm(request.term, at);
     if (refusal !== undefined) {
       this.#respond(request, { granted: false });
@@ -70,6 +72,25 @@ export class VoterRole {
     campaignDelay.forget();
     state.becomeFollower('votedForOther', at);
     this.#respond(request, { granted: true, standsBy });
+  }
+
+  /**
+   * The application rejects the target of a transfer (rule 9, leadership transfer). Its request still proves that the
+   * leader has stepped down, so this voter ends its lease grant and starts a pre-vote without the election timeout.
+   *
+   * The target may yet win with other votes. Those voters keep their grants, so the pre-vote then fails. A campaign
+   * without a pre-vote would depose the winner. Replicas need none of this, since their leader waits until the target
+   * has caught up.
+   */
+  onRejectedSuccessor({ nowMs }: Instant): void {
+    const { state } = this;
+    const { voterState, deadlines, role, seats, settings, termLeader } = state;
+    if (seats !== undefined) return;
+    voterState.releaseGrant();
+    const isOutgoingLeader = termLeader === settings.id;
+    if (role !== 'follower' || isOutgoingLeader || !settings.preVote) return;
+    // The random delay keeps several rejecting voters from splitting the vote.
+    deadlines.set(DUE.election, nowMs + state.rng.next() * settings.timings.requestIntervalMs);
   }
 
   /**

@@ -157,6 +157,11 @@ export class VoterState {
     this.stickyUntilMs = nowMs + this.#timings.electionTimeoutMinMs;
   }
 
+  /** Ends the lease grant early. The caller must have proof that its holder has stepped down (rule 9). */
+  releaseGrant(): void {
+    this.stickyUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
   /**
    * Ends the startup wait of a new vote file. On disk the file stays marked as new until the node enters a term in
    * which it may vote, because the next process must not vote in the lost file's terms either.
@@ -263,7 +268,7 @@ export class VoterState {
    * leadership transfer). In a later term than the outgoing leader's, it may already have granted one to the next
    * leader.
    */
-  protected isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
+  isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
     return transferTerm > 0 && transferTerm >= this.#term && term > this.#term;
   }
 

@@ -22,6 +22,8 @@ export interface NodeOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
   readonly draw?: number | (() => number);
   /** The time that each write of term and vote takes, in milliseconds. Default 0. */
   readonly writeMs?: number;
+  /** The application's answer to each message (rule 13). Default: true. */
+  readonly grantVote?: (message: Message) => boolean;
   readonly make?: MakeElector;
 }
 
@@ -241,7 +243,8 @@ export class Cluster {
     this.#member(from).sent += receivers.length;
     for (const to of reached) {
       this.#timeline.in(this.#delays.get(`${from}>${to}`) ?? 1, () => {
-        this.#handle(this.#member(to), { kind: 'message', message, grantVote: true });
+        const member = this.#member(to);
+        this.#handle(member, { kind: 'message', message, grantVote: member.options.grantVote?.(message) ?? true });
       });
     }
   }

@@ -1,3 +1,4 @@
+import type { Message } from '../../../src/base/messages.js';
 import type { Timings } from '../../../src/base/timings.js';
 
 /** One bounded world that is explored to the end. Every number is part of the claim that comes out. */
@@ -13,6 +14,8 @@ export interface Configuration {
   readonly draws?: readonly number[];
   readonly preVote?: boolean;
   readonly priorities?: readonly number[];
+  /** For each voter, the candidates that its application rejects (rule 13). Needs `symmetric: false`. Default: none. */
+  readonly rejects?: readonly (readonly string[])[];
   /** The voters start with empty logs, so that they wait longer (rule 7). Default false. */
   readonly newLogs?: boolean;
   /** The least term in which each voter votes or stands while its log is new (rule 7). Default: 1. */
@@ -66,3 +69,8 @@ export type PreludeStep =
   | { readonly kind: 'transfer'; readonly voter: string; readonly to: string }
   /** Of the messages in flight of that kind, from one voter to another, one of the newest term. */
   | { readonly kind: 'deliver'; readonly from: string; readonly to: string; readonly message: string };
+
+/** What the application of the voter at this position answers to `message`. */
+export function grantsVote({ rejects }: Configuration, voter: number, message: Message): boolean {
+  return !('candidate' in message && rejects?.[voter]?.includes(message.candidate));
+}

@@ -138,6 +138,18 @@ const A_STANDS_BY_B: readonly PreludeStep[] = [
   deliver('b', 'a', 'voteRequest'),
 ];
 
+/** With pre-votes: a leads term 1, and has transferred leadership to c, whose vote requests are in flight. */
+const C_TAKES_OVER: readonly PreludeStep[] = [
+  TICK,
+  TICK,
+  wake('a'),
+  deliver('a', 'b', 'preVoteRequest'),
+  deliver('b', 'a', 'voteResponse'),
+  ...A_LEADS.slice(3),
+  { kind: 'transfer', voter: 'a', to: 'c' },
+  deliver('a', 'c', 'timeoutNow'),
+];
+
 /** What CI explores, to the end, every time. */
 export const CI_CONFIGURATIONS: readonly Configuration[] = [
   {
@@ -245,6 +257,28 @@ export const CI_CONFIGURATIONS: readonly Configuration[] = [
     firstTerms: [1, 1, 3],
     prelude: C_HEARS_LATE,
     bounds: { ...LEAST, terms: 3, heartbeats: 2, transfers: 1, restarts: 1, steps: 9 },
+  },
+  {
+    ...PLAIN,
+    name: 'rejected-successor',
+    purpose: 'a has transferred leadership to c, whose position both others reject',
+    preVote: true,
+    symmetric: false,
+    rejects: [['c'], ['c'], []],
+    // That check requires that every voter could win, which c must not.
+    continued: false,
+    prelude: C_TAKES_OVER,
+    bounds: { ...LEAST, terms: 3, transfers: 1, steps: 11 },
+  },
+  {
+    ...PLAIN,
+    name: 'disputed-successor',
+    purpose: 'the same, but only b rejects c, so that both compete for the vote of a',
+    preVote: true,
+    symmetric: false,
+    rejects: [[], ['c'], []],
+    prelude: C_TAKES_OVER,
+    bounds: { ...LEAST, terms: 3, transfers: 1, steps: 11 },
   },
   {
     ...WITNESS,

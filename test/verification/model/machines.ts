@@ -5,7 +5,7 @@ import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import type { Settings } from '../../../src/core/election/options.js';
 import type { Recovered } from '../../../src/core/election/voter-state.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, grantsVote } from './configuration.js';
 import type { Histories, Note } from './history.js';
 import { passTime } from './instants.js';
 import type { Flight, HeldBy, Network } from './network.js';
@@ -251,15 +251,16 @@ export class Machines {
       const end = write === 'done' ? ({ kind: 'persisted', write: 1 } as const) : ({ kind: 'persistFailed' } as const);
       return machine.elector.handle({ ...NOW, ...end }).effects;
     }
-    if (input !== RESTART) return machine.elector.handle(this.#inputOf(input)).effects;
+    if (input !== RESTART) return machine.elector.handle(this.#inputOf(machine.voter, input)).effects;
     const restarted = this.#started(machine.voter, machine.elector.incarnation + 1, machine.disk);
     machine.elector = restarted.elector;
     return machine.elector.handle({ ...NOW, kind: 'start' }).effects;
   }
 
-  #inputOf(input: number): Input {
+  #inputOf(voter: number, input: number): Input {
     if (input >= MESSAGE) {
-      return { ...NOW, kind: 'message', message: this.#network.flightAt(input - MESSAGE).message, grantVote: true };
+      const { message } = this.#network.flightAt(input - MESSAGE);
+      return { ...NOW, kind: 'message', message, grantVote: grantsVote(this.#configuration, voter, message) };
     }
     if (input >= TRANSFER) return { ...NOW, kind: 'transfer', to: this.ids[input - TRANSFER] };
     return { ...NOW, kind: 'deadline' };

@@ -5,7 +5,7 @@ import { type Effect, type Persist, receiverOf, type Sending } from '../../../sr
 import type { Elector } from '../../../src/core/election/elector.js';
 import type { Input } from '../../../src/core/election/inputs.js';
 import type { Recovered } from '../../../src/core/election/voter-state.js';
-import type { Configuration } from './configuration.js';
+import { type Configuration, grantsVote } from './configuration.js';
 import { MOST_WAKES, ticksToLeader } from './continuation.js';
 import { Histories } from './history.js';
 import { brokenBy, notesOf, overlap } from './observations.js';
@@ -157,7 +157,7 @@ class Replay {
           ...this.#instant(receiver),
           kind: 'message',
           message,
-          grantVote: true,
+          grantVote: grantsVote(this.#configuration, receiver.index, message),
         });
         this.#leaving(receiver, this.#written(receiver, effects));
       }
@@ -306,7 +306,8 @@ class Replay {
 
   #inputOf(voter: Voter, step: VoterStep, message: Message | undefined): Input {
     const at = this.#instant(voter);
-    if (message !== undefined) return { ...at, kind: 'message', message, grantVote: true };
+    if (message !== undefined)
+      return { ...at, kind: 'message', message, grantVote: grantsVote(this.#configuration, voter.index, message) };
     if (step.kind !== 'transfer') return { ...at, kind: 'deadline' };
     const to = this.#voters.find(({ name }) => name === step.to)?.elector.settings.id;
     return { ...at, kind: 'transfer', to };

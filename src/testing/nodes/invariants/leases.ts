@@ -147,6 +147,8 @@ interface GrantRecord {
   grantedUntilMs: number;
   grantedTo: string;
   grantedInTerm: number;
+  /** The newest term whose leader has stepped down, as shown by a transfer's vote request that it sent or received. */
+  releasedTerm: number;
   /** The request that it last voted for. Repeating that vote does not count as a new one. */
   vote: string;
   /** The end of the startup wait. An earlier process may have granted a lease. */
@@ -170,6 +172,7 @@ interface GrantRecord {
  *   longer.
  * - A vote request for a leadership transfer overrides these two. It overrides neither a grant of a later term than the
  *   outgoing leader's, nor the wait of a new log.
+ * - Such a request also ends the grants up to the outgoing leader's term, for the voters that sent or received it.
  * - A leader whose lease holds never votes.
  * - While its grant lasts, a voter does not adopt the term of a candidate that requests its vote.
  *
@@ -228,6 +231,7 @@ export class LeaseGrantsAreKept implements Invariant {
   #onDelivered(message: Message, record: GrantRecord | undefined): void {
     if (record === undefined || message.kind === 'preVoteRequest') return;
     if (message.kind === 'voteRequest' && message.transferTerm === 0) return;
+    if (message.kind === 'voteRequest') release(record, message.transferTerm);
     record.receivedTerm = Math.max(record.receivedTerm, message.term);
   }
 
@@ -257,6 +261,7 @@ export class LeaseGrantsAreKept implements Invariant {
       case 'voteRequest':
         this.#campaigns.note(message, world.nowMs);
         if (message.transferTerm > 0) this.#transfers.set(`${from} ${message.term}`, message.transferTerm);
+        release(this.#records.get(from), message.transferTerm);
         return this.#vote(
           { voter: from, candidate: from, term: message.term, preVote: false, round: message.round },
           world,
@@ -280,7 +285,7 @@ export class LeaseGrantsAreKept implements Invariant {
 
   #recordGrant(record: GrantRecord, to: string, term: number, sentAtMs: number): void {
     const untilMs = sentAtMs + this.#timings.electionTimeoutMinMs / record.rate;
-    if (untilMs <= record.grantedUntilMs) return;
+    if (untilMs <= record.grantedUntilMs || term <= record.releasedTerm) return;
     record.grantedUntilMs = untilMs;
     record.grantedTo = to;
     record.grantedInTerm = term;
@@ -310,6 +315,12 @@ export class LeaseGrantsAreKept implements Invariant {
   }
 }
 
+function release(record: GrantRecord | undefined, transferTerm: number): void {
+  if (record === undefined || transferTerm <= record.releasedTerm) return;
+  record.releasedTerm = transferTerm;
+  if (record.grantedInTerm <= transferTerm) record.grantedUntilMs = Number.NEGATIVE_INFINITY;
+}
+
 /** @param logTerm the term in the log at the start; undefined for a new log. */
 function newRecord(rate: number, logTerm: number | undefined): GrantRecord {
   return {
@@ -317,6 +328,7 @@ function newRecord(rate: number, logTerm: number | undefined): GrantRecord {
     grantedUntilMs: Number.NEGATIVE_INFINITY,
     grantedTo: '',
     grantedInTerm: 0,
+    releasedTerm: 0,
     vote: '',
     waitsUntilMs: Number.NEGATIVE_INFINITY,
     settlesAtMs: logTerm === undefined ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY,

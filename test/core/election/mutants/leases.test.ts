@@ -18,6 +18,7 @@ import {
 } from '../electors.js';
 import { firstViolation } from '../world/world.js';
 import {
+  WithGrantEndedByAnyRejection,
   WithLeaseDuringTransfer,
   WithLeaseFromReceipt,
   WithLeaseResumed,
@@ -392,3 +393,26 @@ describe('news to a stale leader that looks like an answer (rules 8, 11)', () =>
 function withoutLease(start: ElectorOptions, make: MakeElector): Elector {
   return start.settings.id === 'a' ? new WithoutLease(start) : make(start);
 }
+
+describe("a rejected transfer ends only the grants up to the outgoing leader's term (rule 9)", () => {
+  /**
+   * a steps down and votes for b. The vote is slow, so b repeats its request, which a's application now rejects. b
+   * then leads on the first response, and is cut off just as c returns from a long partition.
+   */
+  function rejectedAfterTheVote(make: MakeElector): Cluster {
+    let requestsOfB = 0;
+    const grantVote = (message) => !message.transferTerm || ++requestsOfB === 1;
+    const cluster = ledByA({}, { a: { make, grantVote } }).isolate('c').runTo(3000);
+    cluster.command('a', { kind: 'stepDown' }).delay('a', 'b', 40).runTo(3030);
+    expect(requestsOfB).toBe(2);
+    return cluster.heal().isolate('b').runTo(3400);
+  }
+
+  test('mutant: ending the grant to the target elects a second leader within its lease', () => {
+    expect(rejectedAfterTheVote((start) => new WithGrantEndedByAnyRejection(start)).leaders).toHaveLength(2);
+  });
+
+  test('with that grant kept, only the target leads', () => {
+    expect(rejectedAfterTheVote(real)).toMatchObject({ leaders: ['b'], overlaps: [] });
+  });
+});

@@ -369,7 +369,7 @@ export const WithTransferFlagKept = electorWith({
 
 /** A voter state that does not ask which leader has given up. */
 class EasilyReleasedVoterState extends VoterState {
-  protected override isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
+  override isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
     return transferTerm > 0 && term > this.term;
   }
 }
@@ -534,3 +534,15 @@ function withoutWaits({ effects, nextDeadlineMs }: Outcome): Outcome {
   const atOnce = effects.map((effect) => ('after' in effect ? { ...effect, after: 0 } : effect));
   return { effects: atOnce, nextDeadlineMs };
 }
+
+/** Rule 9: every rejected request of a transfer ends the lease grant, even a grant to the target itself. */
+export const WithGrantEndedByAnyRejection = electorWith({
+  voter: (state, leader) =>
+    new (class extends VoterRole {
+      override onVoteRequest(request: VoteRequest, grantVote: boolean, at: Instant): void {
+        if (request.transferTerm > 0 && this.refusalOf(request, grantVote, at) === 'position')
+          this.onRejectedSuccessor(at);
+        super.onVoteRequest(request, grantVote, at);
+      }
+    })(state, leader),
+});

@@ -107,3 +107,27 @@ describe('rule 13: the position of a candidate comes with the input', () => {
     expect(blunt.wakesUntil(5030)).toContainEqual(persist(5, 'a'));
   });
 });
+
+describe('rules 9 and 13: a voter that rejects the target of a transfer', () => {
+  const transfer = voteRequest({ term: 6, candidate: 'c', transferTerm: 5 });
+
+  test('starts a pre-vote within a request interval', () => {
+    const voter = follower();
+    voter.hears(transfer, REFUSING);
+    expect(voter.wakesUntil(530)).toContainEqual(broadcast(preVoteRequest({ term: 7, candidate: 'a', round: 1 })));
+  });
+
+  test('keeps its election timeout without pre-vote, because a campaign could depose the target', () => {
+    const voter = follower({ preVote: false });
+    voter.hears(transfer, REFUSING);
+    expect(voter.wakesUntil(999).filter(({ kind }) => kind === 'broadcast')).toEqual([]);
+  });
+
+  test('keeps its grant to a leader of a later term than the outgoing one', () => {
+    const voter = follower();
+    voter.hears({ ...transfer, transferTerm: 4 }, REFUSING);
+    expect(voter.hears(voteRequest({ term: 7, candidate: 'c' }))).toEqual([
+      send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
+    ]);
+  });
+});
