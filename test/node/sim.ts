@@ -121,13 +121,7 @@ export class Sim {
 
   /** Lets time pass until `promise` has settled, and settles as it does. */
   async run<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
-    let settled = false;
-    const settle = (): void => {
-      settled = true;
-    };
-    promise.then(settle, settle);
-    await this.clock.advanceUntil(() => settled, limitMs);
-    return await promise;
+    return await this.clock.settled(promise, limitMs);
   }
 
   /** As {@link run}; resolves with how long it took, in simulated milliseconds. */

@@ -1,10 +1,14 @@
 import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.js';
+import { invalidOption } from '../../base/options.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { EventQueue } from '../../runtime/event-queue.js';
 
 /** More events than this at one instant are treated as an infinite loop. */
 const MAX_EVENTS_PER_INSTANT = 1_000_000;
+
+/** How much simulated time a wait may take, unless the caller gives a limit. */
+export const DEFAULT_LIMIT_MS = 60_000;
 
 /** Options of a {@link SimulatedClock}. */
 export interface SimulatedClockOptions {
@@ -91,6 +95,20 @@ export class SimulatedClock implements Clock {
   }
 
   /**
+   * Advances time until `promise` settles, and then settles in the same way. Use it for every call that waits for a
+   * message or a timer, as in `await clock.settled(node.close())`. Awaiting such a call directly would hang, because
+   * nothing advances the clock meanwhile.
+   *
+   * @param limitMs simulated milliseconds. Default 60,000.
+   * @throws AssertionError when `promise` is still pending after `limitMs`.
+   * @throws GraftError `INVALID_OPTION` if `promise` is not one, and as {@link advance} does.
+   */
+  async settled<T>(promise: Promise<T>, limitMs = DEFAULT_LIMIT_MS): Promise<T> {
+    await this.advanceUntil(hasSettled(promise), limitMs);
+    return await promise;
+  }
+
+  /**
    * Runs the events up to `endMs` without yielding, or until `isDone` returns true after one. No promise can settle
    * between two events, so this is only for code that has none.
    * @throws GraftError `INVALID_OPTION` if `endMs` is in the past, or while time is already being advanced.
@@ -162,6 +180,20 @@ export class SimulatedClock implements Clock {
       whenSettled(next);
     });
   }
+}
+
+/** Returns a condition that becomes true when `promise` settles. */
+export function hasSettled(promise: Promise<unknown>): () => boolean {
+  if (typeof promise?.then !== 'function') {
+    throw invalidOption('promise', promise, 'give the result of a call, or Promise.all() of several');
+  }
+  let isSettled = false;
+  const mark = (): void => {
+    isSettled = true;
+  };
+  promise.then(mark, mark);
+  // The timeout error quotes the condition.
+  return Object.assign(() => isSettled, { toString: () => 'the promise has settled' });
 }
 
 function duration(name: string, ms: number): number {

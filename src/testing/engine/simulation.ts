@@ -8,7 +8,7 @@
 
 import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.js';
-import { SimulatedClock } from '../clock/simulated-clock.js';
+import { DEFAULT_LIMIT_MS, hasSettled, SimulatedClock } from '../clock/simulated-clock.js';
 import type { Direction } from '../network/links.js';
 import { type FrameEvent, type FrameFacts, MemoryNetwork } from '../network/memory-network.js';
 import { derivedRng } from '../random.js';
@@ -23,9 +23,6 @@ import {
   type Occurrence,
 } from './monitor.js';
 import type { CommonFault, NetworkPlan, Whom } from './plan.js';
-
-/** The default timeout for waiting, far longer than a healthy world needs. */
-export const DEFAULT_LIMIT_MS = 60_000;
 
 /** The events that every world emits. */
 export type EngineEvent<Fault> =
@@ -149,12 +146,7 @@ export abstract class Simulation<
    * @throws the errors of {@link until}, or the reason of the promise.
    */
   async settled<T>(promise: Promise<T>, limitMs = DEFAULT_LIMIT_MS): Promise<T> {
-    let isSettled = false;
-    const mark = (): void => {
-      isSettled = true;
-    };
-    promise.then(mark, mark);
-    await this.until(() => isSettled, limitMs);
+    await this.until(hasSettled(promise), limitMs);
     return await promise;
   }
 

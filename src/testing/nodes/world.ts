@@ -5,9 +5,10 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import type { Node } from '../../node/node.js';
 import { warnIgnored } from '../../runtime/warnings.js';
 import { decodeFrame } from '../../wire/election/codec.js';
+import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
 import { type EndOfFault, linksAmong } from '../engine/fault-injector.js';
 import type { Whom } from '../engine/plan.js';
-import { DEFAULT_LIMIT_MS, Simulation } from '../engine/simulation.js';
+import { Simulation } from '../engine/simulation.js';
 import type { Direction } from '../network/links.js';
 import type { FrameFacts } from '../network/memory-network.js';
 import type { Hearer, Invariant, MemberView, WorldEvent, WorldView } from './events.js';

@@ -4,9 +4,10 @@ import type { PoolMessage } from '../../core/pool/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
 import { type ControlMessage, decodePoolMessage } from '../../wire/pool/codec.js';
+import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
 import type { EndOfFault } from '../engine/fault-injector.js';
 import type { Whom } from '../engine/plan.js';
-import { DEFAULT_LIMIT_MS, Simulation } from '../engine/simulation.js';
+import { Simulation } from '../engine/simulation.js';
 import { publishedIn } from '../network/memory-channel.js';
 import type { FrameFacts } from '../network/memory-network.js';
 import type {

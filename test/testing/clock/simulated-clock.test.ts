@@ -187,3 +187,29 @@ test('advanceToSync runs events in order without yielding, stops when told to, a
   expect([fired, clock.nowMs()]).toEqual([[10, 20, 30], 40]);
   expect(() => clock.advanceToSync(39)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
 });
+
+describe('settled', () => {
+  test('advances only as far as the promise needs, and returns its value', async () => {
+    const clock = new SimulatedClock();
+    expect(await clock.settled(new Promise((resolve) => clock.setTimer(70, () => resolve('done'))))).toBe('done');
+    expect(clock.nowMs()).toBe(70);
+  });
+
+  test('rejects with the reason of the promise', async () => {
+    const clock = new SimulatedClock();
+    const reason = new Error('failed');
+    await expect(clock.settled(new Promise((_, reject) => clock.setTimer(5, () => reject(reason))))).rejects.toBe(
+      reason,
+    );
+  });
+
+  test('fails at the limit instead of hanging', async () => {
+    await expect(new SimulatedClock().settled(new Promise(() => {}), 300)).rejects.toThrow(
+      /after 300 simulated ms.*promise/,
+    );
+  });
+
+  test('refuses a list of promises, which it would not wait for', async () => {
+    await expect(new SimulatedClock().settled([Promise.resolve()])).rejects.toMatchObject({ code: 'INVALID_OPTION' });
+  });
+});
