@@ -1,5 +1,5 @@
 // The README is what a newcomer types: its program with three nodes does what the text around it says.
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../support/nats-server.js';
@@ -11,7 +11,24 @@ import { UserProject } from './user-project.js';
 
 const { path, text } = await readPage('README.md');
 
+const [election, splitTest] = codeBlocks(path, text).filter(({ language }) => language === 'js');
+
 describe('the README', () => {
+  test('begins with the two programs of examples/election', async () => {
+    const example = (name) => readFile(new URL(`../../examples/election/${name}`, import.meta.url), 'utf8');
+    expect([election.code, splitTest.code]).toEqual([await example('service.mjs'), await example('split.test.mjs')]);
+  });
+
+  test.each([
+    ['passes', splitTest.code, 0],
+    ['fails without the split', splitTest.code.replace('network.partition(before);', ''), 1],
+  ])('has a split-network test that %s', async (_what, code, exitCode) => {
+    await using project = await UserProject.create();
+    await using run = new RunningService(await project.program('split', code), [], project.folder);
+    expect(await run.end(), run.output).toBe(exitCode);
+    expect(run.output).toContain(exitCode === 0 ? 'pass 1' : 'notDeepStrictEqual');
+  });
+
   test('has a program that three processes run over a real nats-server: one leads; after kill -9 and after SIGTERM another one', async () => {
     const block = codeBlocks(path, text).find(({ mark }) => mark === 'runs: three processes');
     await using server = await NatsServer.start();
