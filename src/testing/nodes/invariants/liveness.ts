@@ -308,17 +308,20 @@ interface LastHeartbeat {
 
 /**
  * A follower campaigns only after its leader has been silent for the election timeout. A heartbeat that arrives while
- * the process is stopped counts too: the process must read it first when it resumes.
+ * the process is stopped counts too: the process must read it first when it resumes. The exception is a leader that
+ * has stepped down, which the vote request of its successor proves.
  *
- * Source: rules 5 and 10; docs/internals/election.md, section 2; diss. 3.4.
+ * Source: rules 5, 9 and 10; docs/internals/election.md, section 2; diss. 3.4.
  */
 export class NoElectionWhileLeaderIsAlive implements Invariant {
   readonly name = 'leader heard, no election';
   readonly source = 'rule 5; docs/internals/election.md, section 2';
   readonly kind = 'liveness';
   readonly hears = ['started', 'durable', 'saveFailed', 'delivered', 'stateChange'] as const;
-  readonly messages = ['heartbeat'] as const;
+  readonly messages = ['heartbeat', 'voteRequest'] as const;
   readonly #heartbeats = new Map<string, LastHeartbeat>();
+  /** By node, the newest term whose leader it knows to have stepped down. */
+  readonly #transferred = new Map<string, number>();
   /** The time at which the last write of each disk has ended. */
   readonly #writtenAtMs = new Map<string, number>();
   readonly #silenceMs = new Map<string, number>();
@@ -344,6 +347,9 @@ export class NoElectionWhileLeaderIsAlive implements Invariant {
       case 'delivered': {
         const { message, to } = event;
         if (message.kind === 'heartbeat') this.#onHeartbeat(to, message, world);
+        if (message.kind === 'voteRequest' && message.transferTerm > (this.#transferred.get(to) ?? 0)) {
+          this.#transferred.set(to, message.transferTerm);
+        }
         return undefined;
       }
       case 'stateChange': {
@@ -352,6 +358,7 @@ export class NoElectionWhileLeaderIsAlive implements Invariant {
         const last = this.#heartbeats.get(by);
         const silenceMs = this.#silenceMs.get(by);
         if (last === undefined || silenceMs === undefined) return undefined;
+        if (last.term <= (this.#transferred.get(by) ?? 0)) return undefined;
         const { nowMs } = world;
         // If a write had to end first, the node may have decided to campaign long before.
         if (nowMs - last.atMs + ROUNDING_MS >= silenceMs || this.#writtenAtMs.get(by) === nowMs) return undefined;
