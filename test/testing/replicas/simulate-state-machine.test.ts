@@ -67,6 +67,11 @@ describe('a correct state machine', () => {
     expect(summary.restores).toBeGreaterThan(5 * seeds);
   });
 
+  test('may have a field of its own that is named stateChecksum', async () => {
+    const machine = () => Object.assign(new Bank(), { stateChecksum: 'sha256' });
+    expect(await simulateStateMachine({ ...OPTIONS, machine, seeds: 1 })).toMatchObject({ seeds: 1 });
+  });
+
   test('has the same trace in two runs of a seed', async () => {
     const traces: string[][] = [[], []];
     for (const lines of traces) await simulateStateMachine({ ...OPTIONS, seed: 2, trace: (line) => lines.push(line) });
