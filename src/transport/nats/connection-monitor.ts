@@ -179,12 +179,19 @@ const UNREACHABLE =
   /connection refused|connection closed|time-?out|disconnect|ECONN|EPIPE|ETIMEDOUT|EHOST|ENET|ENOTFOUND|EAI_|socket hang up/i;
 const LOGIN = /authorization violation|authentication (?:expired|revoked|timeout)|bad.(?:creds|authentication)/i;
 
+const UNEXPLAINED = 'the server ended it; its log says why';
+
+/** With `nats` 2.x, only a connection that stays open tells this server error from the others. */
+export function mayBeSubscriptionLimit(text: string): boolean {
+  return text === UNEXPLAINED || /maximum subscriptions/i.test(text);
+}
+
 const CLEARER_MESSAGES: ReadonlyMap<string, string> = new Map([
   ['timeout', 'no answer in time'],
   // Seen when a gateway accepts connections for a server that is down.
   ['error connecting - node provided an undefined error', 'connection closed'],
   // nats 2.x drops the server's own message here.
-  ['nats protocol err', 'the server ended it; its log says why'],
+  ['nats protocol err', UNEXPLAINED],
   ['tls', 'the server has no TLS, which is asked for'],
   ["server does not support 'tls'", 'the server has no TLS, which is asked for'],
 ]);

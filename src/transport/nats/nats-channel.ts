@@ -6,11 +6,13 @@ import { GraftError } from '../../base/errors.js';
 import { Attempt, TimeLimit } from '../../runtime/timeouts.js';
 import type { ChannelContext } from '../channel-driver.js';
 import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.js';
-import { OutageReporter, readClientFailure } from './connection-monitor.js';
+import { mayBeSubscriptionLimit, OutageReporter, readClientFailure } from './connection-monitor.js';
 import type { LinkedConnection, NatsLink } from './nats-link.js';
 
 /** The delay before a denied subscription is retried. */
 const RESUBSCRIBE_MS = 2_000;
+/** A server does not say which subscription exceeded its limit, so channels that open together fail each other's tries. */
+const MAX_LIMIT_RETRIES = 4;
 
 export interface ChannelTimeouts {
   readonly openTimeoutMs: number;
@@ -31,6 +33,8 @@ export interface NatsChannelOptions extends ChannelTimeouts, Pick<ChannelContext
   /** Default: `report`. */
   readonly ended?: ChannelContext['ended'] | undefined;
   readonly listeners: readonly SubjectListener[];
+  /** Replaces `listeners` when any user of the connection exceeds `max_subscriptions`. Called at most once. */
+  readonly fewerListeners?: (() => readonly SubjectListener[]) | undefined;
   /**
    * Returns the kind of message that this channel publishes to `subject`, or `undefined` if the subject belongs to
    * another user of the connection. A denied publish is reported once per kind, since subjects contain unbounded ids.
@@ -61,6 +65,9 @@ export class NatsChannel {
   readonly #link: NatsLink;
   readonly #options: NatsChannelOptions;
   readonly #subscriptions: RetryingSubscription[] = [];
+  #fewerListeners: readonly SubjectListener[] | undefined;
+  /** A server error during `open` that may mean too many subscriptions. */
+  #limitError: string | undefined;
   #phase: 'new' | 'subscribing' | 'open' | 'closed' = 'new';
   /** Defined until `open` settles, setup included. */
   #attempt: Attempt | undefined;
@@ -160,7 +167,7 @@ export class NatsChannel {
     if (phase === 'new') return;
     this.#attempt?.abort(new GraftError('DRIVER_FAILED', 'the driver was closed while it started'));
     this.#stopListening?.();
-    for (const subscription of this.#subscriptions.splice(0)) subscription.end();
+    this.#unsubscribeAll();
     const { closeTimeoutMs: limitMs, failFast } = this.#options;
     const attempt = new Attempt({ limitMs, expired: () => this.#link.timeoutError(limitMs) });
     try {
@@ -183,15 +190,52 @@ export class NatsChannel {
       reconnectRejected: (reason) => this.isOpen && outages.reconnectRejected(reason),
       closed: (end) => (this.isOpen ? outages.closed(end) : this.#fail(CONNECTION_CLOSED, end.reason)),
       publishDenied: (subject) => this.#onPublishDenied(subject),
-      // Once the channel is open, a server error that matters ends the connection, and that is reported.
-      serverError: (text) => this.isOpen || this.#fail(`the NATS server rejected the subscriptions: ${text}`),
+      serverError: (text) => this.#onServerError(connection, text),
     });
   }
 
-  async #subscribe({ connection, monitor }: LinkedConnection, attempt: Attempt): Promise<void> {
+  #onServerError(connection: NatsConnectionLike, text: string): void {
+    if (!mayBeSubscriptionLimit(text)) {
+      // Once the channel is open, such an error ends the connection if it matters, and that is reported.
+      if (!this.isOpen) this.#fail(`${REJECTED}: ${text}`);
+    } else if (this.isOpen) void this.#makeRoom(connection);
+    else this.#limitError = text;
+  }
+
+  /** Frees subscriptions for a channel that is opening, or for this one after a reconnect to a stricter server. */
+  async #makeRoom(connection: NatsConnectionLike): Promise<void> {
+    const { fewerListeners } = this.#options;
+    if (fewerListeners === undefined || this.#fewerListeners !== undefined) return;
+    try {
+      await connection.flush();
+      if (!this.isOpen || this.#fewerListeners !== undefined) return;
+      this.#fewerListeners = fewerListeners();
+      this.#unsubscribeAll();
+      for (const listener of this.#fewerListeners) this.#listen(connection, listener);
+    } catch {
+      // The connection has ended, so the error was another one. The outage is reported elsewhere.
+    }
+  }
+
+  async #subscribe(linked: LinkedConnection, attempt: Attempt): Promise<void> {
+    for (let retries = 0; retries <= MAX_LIMIT_RETRIES; retries++) {
+      this.#limitError = undefined;
+      await this.#subscribeOnce(linked, attempt);
+      if (this.#limitError === undefined) return;
+      this.#fewerListeners ??= this.#options.fewerListeners?.();
+      this.#unsubscribeAll();
+      // The open channels make room during this round trip. The next try deals with a lost connection.
+      await attempt.settle(confirmSubscriptions(linked.connection).catch(() => undefined));
+      attempt.check();
+    }
+    const advice = `raise max_subscriptions; ${this.#options.permissions}`;
+    throw new GraftError('DRIVER_FAILED', `${REJECTED}: the connection has too many, so ${advice}`);
+  }
+
+  async #subscribeOnce({ connection, monitor }: LinkedConnection, attempt: Attempt): Promise<void> {
     if (connection.isClosed()) throw new GraftError('DRIVER_FAILED', CONNECTION_CLOSED);
     try {
-      for (const listener of this.#options.listeners) this.#listen(connection, listener);
+      for (const listener of this.#fewerListeners ?? this.#options.listeners) this.#listen(connection, listener);
     } catch (cause) {
       const text = `the NATS connection rejects subscriptions: ${readClientFailure(cause).text}`;
       throw new GraftError('DRIVER_FAILED', text, { cause });
@@ -204,11 +248,16 @@ export class NatsChannel {
         // A fallback adds subscriptions, which need another flush.
         if (this.#subscriptions.length <= count) return;
       } catch {
-        // The client resends its subscriptions after a reconnect, so repeat the flush then.
         attempt.check();
+        if (this.#limitError !== undefined) throw new GraftError('DRIVER_FAILED', `${REJECTED}: ${this.#limitError}`);
+        // The client resends its subscriptions after a reconnect, so repeat the flush then.
         await attempt.settle(reconnected);
       }
     }
+  }
+
+  #unsubscribeAll(): void {
+    for (const subscription of this.#subscriptions.splice(0)) subscription.end();
   }
 
   #listen(connection: NatsConnectionLike, listener: SubjectListener): void {
@@ -273,6 +322,7 @@ export class NatsChannel {
   }
 }
 
+const REJECTED = 'the NATS server rejected the subscriptions';
 const CONNECTION_CLOSED = 'the NATS connection is closed: give the driver an open one';
 
 /**

@@ -3,6 +3,7 @@ import type { Message } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
 import { checkOptions, milliseconds, type OptionGroup, type OptionTable, oneOf } from '../../base/options.js';
 import type { SharedParts } from '../../runtime/host.js';
+import { warn } from '../../runtime/warnings.js';
 import { decodeMessage, encodeMessage } from '../../wire/election/codec.js';
 import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.js';
 import { ControlServer } from '../control/control-server.js';
@@ -164,11 +165,12 @@ class NodeSession {
     this.#subjects = new ClusterSubjects(cluster, { interop });
     this.control = new ControlServer(context, { allowStepDown, allowAdmin });
     const hellos = sharedHellos.takeOver(this.#subjects.hellos());
-    const listeners =
-      isShared && !interop ? this.#wildcardListeners(hellos) : this.#withHellos(this.#exactListeners(), hellos);
+    const isExact = !isShared || interop;
+    const listeners = isExact ? this.#exactListeners().concat(hellos ?? []) : this.#wildcardListeners(hellos);
     this.channel = new NatsChannel(link, {
       ...{ ...timeouts, report, ended },
       listeners: [...listeners, ...this.#adminListeners()],
+      fewerListeners: isExact && hellos !== undefined ? () => this.#fewerListeners(hellos) : undefined,
       kindOf: (subject) => (this.#subjects.covers(subject) ? subject.slice(subject.lastIndexOf('.') + 1) : undefined),
       permissions: 'what a node needs is in docs/reference/nats.md, permissions',
     });
@@ -209,14 +211,19 @@ class NodeSession {
 
   /**
    * Serves hellos and status requests with one wildcard. The election keeps its exact subjects, so that a missing permission
-   * for one of them fails the start. The cost is that its broadcasts arrive twice, and are dropped here undecoded.
+   * for one of them fails the start. This is a last resort: broadcasts arrive twice, and permissions between servers that
+   * list exact subjects drop the wildcard without telling the client.
    */
-  #withHellos(exact: readonly SubjectListener[], hellos: SubjectListener | undefined): readonly SubjectListener[] {
-    if (hellos === undefined) return exact;
-    const merged = [hellos, ...exact.filter(({ subject }) => subject === this.#subjects.status())];
+  #fewerListeners(hellos: SubjectListener): readonly SubjectListener[] {
+    const exact = [...this.#exactListeners(), ...this.#adminListeners()];
+    const merged = [...exact.filter(({ subject }) => subject === this.#subjects.status()), hellos];
     const receive = (message: NatsMessageLike): void =>
       merged.find(({ subject }) => subject === message.subject)?.receive(message);
     const wildcard = { subject: this.#subjects.broadcastWildcard(), receive, fallback: merged };
+    const text =
+      `the NATS connection has reached max_subscriptions, so replica ${this.#context.id} subscribes to ${wildcard.subject} ` +
+      'for status and join requests: raise the limit, or check that permissions between servers allow that wildcard';
+    warn(new GraftError('DRIVER_FAILED', text));
     return [...exact.filter((listener) => !merged.includes(listener)), wildcard];
   }
 
