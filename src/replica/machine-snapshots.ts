@@ -104,8 +104,16 @@ async function restoreFromStream(
     }
   }
   const stream = watched();
+  // A machine with its own storage may skip a snapshot that it is ahead of, and restore() would roll it back.
+  const watchedEntry: Entry = {
+    ...entry,
+    get index(): number {
+      hasRead = true;
+      return entry.index;
+    },
+  };
   await inRestore('restoreStream', () => {
-    const returned: unknown = machine.restoreStream?.(stream, entry);
+    const returned: unknown = machine.restoreStream?.(stream, watchedEntry);
     if (isThenable(returned) || tagOf(returned).endsWith('Generator')) return returned;
     throw new TypeError(`it returned ${describeRefused(returned)}, and must be async`);
   }).catch((error: unknown) => failures.push(error));

@@ -372,6 +372,13 @@ describe('a member that only shares its name with a hook', () => {
     },
   );
 
+  test('a restoreStream() that skips the snapshot because of its index is not overruled by restore()', async () => {
+    const restore = vi.fn();
+    const restoreStream = async (_, { index }) => expect(index).toBeGreaterThan(0);
+    const { errors } = await restartedWith({ restoreStream, restore });
+    expect([restore.mock.calls, errors]).toEqual([[], []]);
+  });
+
   test('a restoreStream() that fails before reading is not hidden by an empty restore()', async () => {
     const members = { restoreStream: () => Promise.reject(new Error('no database')), restore: () => undefined };
     await expect(restartedWith(members)).rejects.toThrow('restoreStream() of the state machine failed: no database');
