@@ -1,8 +1,10 @@
 import { stringBytes } from './map-size.js';
 
-// The limits of the table. Objects beyond them count as sharing nothing.
-const MAX_SHAPES = 512;
-const MAX_SHAPE_LENGTH = 4_096;
+/**
+ * The limit for each number of properties. V8 has one tree of hidden classes per number, with at most 1,536 branches at
+ * a node. Beyond that each object gets its own class, and which objects those are changes with a restart.
+ */
+const MAX_SHAPES = 1_024;
 /** From this many properties on, `JSON.parse` makes a hash table, which needs memory for each name in each object. */
 const HASH_TABLE_PROPERTIES = 128;
 
@@ -13,13 +15,52 @@ interface Shape {
   objects: number;
 }
 
+/** The shapes with one number of properties. */
+class ShapeFamily {
+  readonly #shapes = new Map<number, Shape>();
+  #bytes = 0;
+  /** The objects that found the table full. While there are any, the family counts as sharing nothing. */
+  #untracked = 0;
+
+  get bytes(): number {
+    return this.#untracked === 0 ? this.#bytes : 0;
+  }
+
+  add(names: readonly string[]): void {
+    const id = hashOf(names);
+    const shape = this.#shapes.get(id);
+    if (shape !== undefined) {
+      shape.objects += 1;
+      this.#bytes += shape.nameBytes;
+    } else if (this.#shapes.size < MAX_SHAPES) {
+      this.#shapes.set(id, { objects: 1, nameBytes: names.reduce((sum, name) => sum + stringBytes(name), 0) });
+    } else this.#untracked += 1;
+  }
+
+  delete(names: readonly string[]): void {
+    const id = hashOf(names);
+    const shape = this.#shapes.get(id);
+    if (shape === undefined) this.#untracked -= 1;
+    else if (shape.objects === 1) this.#shapes.delete(id);
+    else {
+      shape.objects -= 1;
+      this.#bytes -= shape.nameBytes;
+    }
+  }
+
+  bytesOf(names: readonly string[]): number {
+    const shape = this.#shapes.get(hashOf(names));
+    return this.#untracked === 0 && shape !== undefined && shape.objects > 1 ? shape.nameBytes : 0;
+  }
+}
+
 /**
  * Measures by how much a map's size overstates its memory. The size counts the property names of every object, but V8 stores
- * them once for all objects of one shape. The result depends on the order of writes, so it may differ between replicas, and
+ * them once for all objects of one shape. The result can depend on earlier writes, so it may differ between replicas, and
  * must never decide anything in `apply` (docs/internals/replication.md, rule 48, map size).
  */
 export class SharedNames {
-  readonly #shapes = new Map<string, Shape>();
+  readonly #families = new Map<number, ShapeFamily>();
   #bytes = 0;
 
   /** The size of the names in all objects but the first of each shape. */
@@ -28,40 +69,45 @@ export class SharedNames {
   }
 
   add(value: unknown): void {
-    forEachShape(value, (id, names) => {
-      const shape = this.#shapes.get(id);
-      if (shape !== undefined) {
-        shape.objects += 1;
-        this.#bytes += shape.nameBytes;
-      } else if (this.#shapes.size < MAX_SHAPES) {
-        this.#shapes.set(id, { objects: 1, nameBytes: names.reduce((sum, name) => sum + stringBytes(name), 0) });
-      }
-    });
+    forEachShape(value, (names) => this.#update('add', names));
   }
 
   delete(value: unknown): void {
-    forEachShape(value, (id) => {
-      const shape = this.#shapes.get(id);
-      if (shape === undefined) return;
-      shape.objects -= 1;
-      if (shape.objects === 0) this.#shapes.delete(id);
-      else this.#bytes -= shape.nameBytes;
-    });
+    forEachShape(value, (names) => this.#update('delete', names));
   }
 
   /** The size of the names in `value` whose shapes are shared. */
   bytesIn(value: unknown): number {
     let bytes = 0;
-    forEachShape(value, (id) => {
-      const shape = this.#shapes.get(id);
-      if (shape !== undefined && shape.objects > 1) bytes += shape.nameBytes;
+    forEachShape(value, (names) => {
+      bytes += this.#families.get(names.length)?.bytesOf(names) ?? 0;
     });
     return bytes;
   }
+
+  #update(change: 'add' | 'delete', names: readonly string[]): void {
+    const family = this.#families.get(names.length) ?? new ShapeFamily();
+    this.#families.set(names.length, family);
+    this.#bytes -= family.bytes;
+    family[change](names);
+    this.#bytes += family.bytes;
+  }
+}
+
+const FNV_PRIME = 16_777_619;
+
+/** Keeps the tables small, however long the names are. A collision only makes two shapes count as one. */
+function hashOf(names: readonly string[]): number {
+  let hash = 1;
+  for (const name of names) {
+    for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), FNV_PRIME);
+    hash = Math.imul(~hash, FNV_PRIME);
+  }
+  return hash;
 }
 
 /** It runs within `apply`, and so does not recurse: the free stack differs between replicas. */
-function forEachShape(value: unknown, visit: (id: string, names: readonly string[]) => void): void {
+function forEachShape(value: unknown, visit: (names: readonly string[]) => void): void {
   if (typeof value !== 'object' || value === null) return;
   const pending: object[] = [value];
   for (let whole = pending.pop(); whole !== undefined; whole = pending.pop()) {
@@ -70,8 +116,6 @@ function forEachShape(value: unknown, visit: (id: string, names: readonly string
     if (parts === whole || parts.length === 0 || parts.length >= HASH_TABLE_PROPERTIES) continue;
     const names = Object.keys(whole);
     // Integer names are listed first. V8 stores them in each object.
-    if (/^\d+$/.test(names[0] ?? '')) continue;
-    const id = JSON.stringify(names);
-    if (id.length <= MAX_SHAPE_LENGTH) visit(id, names);
+    if (!/^\d+$/.test(names[0] ?? '')) visit(names);
   }
 }

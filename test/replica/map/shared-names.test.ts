@@ -70,3 +70,23 @@ test('mutant: they can if a replacement is judged by its size alone', async () =
   vi.spyOn(SharedNames.prototype, 'bytesIn').mockReturnValue(0);
   expect(await excessAfterReplacing()).toBeGreaterThan(LIMIT / 3);
 });
+
+function sharedAmong(values: readonly unknown[]): SharedNames {
+  const names = new SharedNames();
+  for (const value of values) names.add(value);
+  return names;
+}
+
+test('records keep their allowance when a snapshot restores many unrelated shapes before them', () => {
+  const others = Array.from({ length: 2_000 }, (_, at) => ({ [`user-${at}`]: 1 }));
+  expect(sharedAmong([RECORD, RECORD, ...others]).bytes).toBe(NAME_BYTES);
+  expect(sharedAmong([...others, RECORD, RECORD]).bytes).toBe(NAME_BYTES);
+});
+
+test('records have no allowance while V8 may be unable to share their shape after a restart', () => {
+  const others = Array.from({ length: 2_000 }, (_, at) => ({ [`user-${at}`]: 1, b: 2, c: 3 }));
+  const names = sharedAmong([RECORD, RECORD, ...others]);
+  expect([names.bytes, names.bytesIn(RECORD)]).toEqual([0, 0]);
+  for (const value of others) names.delete(value);
+  expect([names.bytes, names.bytesIn(RECORD)]).toEqual([NAME_BYTES, NAME_BYTES]);
+});
