@@ -1,5 +1,4 @@
 import { causeText, GraftError } from '../base/errors.js';
-import { warn } from '../runtime/warnings.js';
 import { describeRefused, type Entry, isThenable, type StateMachine, tagOf, toBytes } from './state-machine.js';
 
 // Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
@@ -74,16 +73,9 @@ export async function restoreChunks(
   entry: Entry,
 ): Promise<void> {
   if (typeof machine.restoreStream === 'function') return await restoreFromStream(machine, chunks, entry);
-  await restoreFromMemory(machine, chunks);
-}
-
-/** Returns whether `restore()` has read any chunk. */
-async function restoreFromMemory(machine: Snapshotting, chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
   const all: Uint8Array[] = [];
   for await (const chunk of chunks) all.push(chunk);
-  const count = all.length;
   await inRestore('restore', () => machine.restore(drain(all)));
-  return all.length < count;
 }
 
 async function restoreFromStream(
@@ -92,10 +84,7 @@ async function restoreFromStream(
   entry: Entry,
 ): Promise<void> {
   const readErrors: unknown[] = [];
-  const failures: unknown[] = [];
-  let hasRead = false;
   async function* watched(): AsyncGenerator<Uint8Array> {
-    hasRead = true;
     try {
       yield* chunks;
     } catch (error) {
@@ -103,33 +92,14 @@ async function restoreFromStream(
       throw error;
     }
   }
-  const stream = watched();
-  // A machine with its own storage may skip a snapshot that it is ahead of, and restore() would roll it back.
-  const watchedEntry: Entry = {
-    ...entry,
-    get index(): number {
-      hasRead = true;
-      return entry.index;
-    },
-  };
   await inRestore('restoreStream', () => {
-    const returned: unknown = machine.restoreStream?.(stream, watchedEntry);
+    const returned: unknown = machine.restoreStream?.(watched(), entry);
     if (isThenable(returned) || tagOf(returned).endsWith('Generator')) return returned;
     throw new TypeError(`it returned ${describeRefused(returned)}, and must be async`);
-  }).catch((error: unknown) => failures.push(error));
-  // A failed read is not the machine's fault. And if the machine has caught the error, its state is incomplete.
-  if (readErrors.length > 0) throw readErrors[0];
-  if (!hasRead) {
-    // A machine of release 03c27d7 may have an unrelated method of this name. A real hook that has failed early may come
-    // with an empty restore(), though, so its failure stands unless restore() takes the chunks.
-    await stream.return(undefined);
-    const text = 'restoreStream() of the state machine read no chunk, so restore() was used: fix or rename that method';
-    const isRestored = await restoreFromMemory(machine, chunks).catch((error: unknown) => {
-      throw failures[0] ?? error;
-    });
-    if (isRestored) return warn(new GraftError('STATE_MACHINE_FAILED', text));
-  }
-  if (failures.length > 0) throw failures[0];
+  }).finally(() => {
+    // A failed read is not the machine's fault. And if the machine has caught the error, its state is incomplete.
+    if (readErrors.length > 0) throw readErrors[0];
+  });
 }
 
 async function inRestore(method: string, call: () => unknown): Promise<void> {

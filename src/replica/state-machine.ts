@@ -72,7 +72,6 @@ export interface StateMachine<Command, Result> {
   /**
    * Called instead of {@link restore}, which needs all chunks in memory. Here they are read from disk one at a time,
    * and the event loop runs between them. The snapshot's checksum is verified before the call.
-   * If it ends without reading a chunk or `entry.index`, {@link restore} is called.
    * @param entry the index and time of the last command in the snapshot, and the version in effect.
    */
   restoreStream?(chunks: AsyncIterable<Uint8Array>, entry: Entry): Promise<void>;

@@ -364,17 +364,14 @@ describe('a member that only shares its name with a hook', () => {
     return await deploy(world, 'c', Object.assign(new Tally(), members));
   }
 
-  test.each([(chunks) => [...chunks], () => false, async () => undefined, 'text'])(
-    'restoreStream = %s leaves the snapshot to restore()',
-    async (restoreStream) => {
-      const { tally, errors } = await restartedWith({ restoreStream });
-      expect([tally.commands, errors]).toEqual([1, []]);
-    },
-  );
+  test.each([false, 'text'])('restoreStream = %s leaves the snapshot to restore()', async (restoreStream) => {
+    const { tally, errors } = await restartedWith({ restoreStream });
+    expect([tally.commands, errors]).toEqual([1, []]);
+  });
 
-  test('a restoreStream() that skips the snapshot because of its index is not overruled by restore()', async () => {
+  test('a restoreStream() that skips the snapshot is not overruled by restore()', async () => {
     const restore = vi.fn();
-    const restoreStream = async (_, { index }) => expect(index).toBeGreaterThan(0);
+    const restoreStream = async () => undefined;
     const { errors } = await restartedWith({ restoreStream, restore });
     expect([restore.mock.calls, errors]).toEqual([[], []]);
   });

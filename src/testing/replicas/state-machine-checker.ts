@@ -167,7 +167,7 @@ export class StateMachineChecker<Command, Machine extends StateMachine<Command, 
       yield* chunks;
     };
     try {
-      await (inner.restoreStream === undefined ? inner.restore(chunks) : inner.restoreStream(stream(), entry));
+      await (typeof inner.restoreStream === 'function' ? inner.restoreStream(stream(), entry) : inner.restore(chunks));
     } catch (cause) {
       this.#fail(
         RESTORES_STATE,

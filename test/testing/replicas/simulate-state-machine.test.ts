@@ -67,8 +67,8 @@ describe('a correct state machine', () => {
     expect(summary.restores).toBeGreaterThan(5 * seeds);
   });
 
-  test('may have a field of its own that is named stateChecksum', async () => {
-    const machine = () => Object.assign(new Bank(), { stateChecksum: 'sha256' });
+  test('may have fields of its own that are named like hooks', async () => {
+    const machine = () => Object.assign(new Bank(), { stateChecksum: 'sha256', restoreStream: false });
     expect(await simulateStateMachine({ ...OPTIONS, machine, seeds: 1 })).toMatchObject({ seeds: 1 });
   });
 
