@@ -178,7 +178,7 @@ export default defineConfig({
           include: overRealServers,
           exclude: excluded,
           sequence: { groupOrder: 1 },
-          maxWorkers: 6,
+          maxWorkers: 5,
           isolate: false,
         },
       },

@@ -1,9 +1,10 @@
 // The programs in examples/ do what its README says. test/transport/http/example.long.test.ts runs examples/leader.
-import { copyFile, rm } from 'node:fs/promises';
+import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { ReservedPorts } from '../transport/http/reserved-ports.js';
+import { PATIENT_TIMINGS } from './patient-timings.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
@@ -73,6 +74,9 @@ test('sharded-map: keys go to different groups, and a host recovers all of them 
   await using project = await UserProject.create();
   await using ports = await ReservedPorts.reserve(6);
   const program = await install('sharded-map/map.mjs', project);
+  // With the default timings, hosts that get a small share of a processor keep losing their leases.
+  const timings = `$& timings: ${JSON.stringify(PATIENT_TIMINGS)},`;
+  await writeFile(program, (await readFile(program, 'utf8')).replace('ReplicaHost.start({', timings));
   const [peerPorts, apiPorts] = [ports.all.slice(0, 3), ports.all.slice(3)];
   const start = (at: number) =>
     new RunningService(program, ['abc'.charAt(at), peerPorts.join(), String(apiPorts[at])], project.folder);

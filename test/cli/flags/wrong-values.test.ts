@@ -32,7 +32,8 @@ const places: Record<string, string> = { SECRET };
 beforeAll(async () => {
   const [open, locked, sample, authority] = await Promise.all([
     NatsServer.start(),
-    NatsServer.start({ config: 'authorization { user: me, password: another }' }),
+    // Many commands log in at once, which can take longer than the server's default timeout.
+    NatsServer.start({ config: 'authorization { user: me, password: another, timeout: 60 }' }),
     UnpackedSample.of(SAMPLES.map),
     Authority.create(),
   ]);
