@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { freePort } from '../../../scripts/free-port.mjs';
 import { NatsServer } from '../../support/nats-server.js';
 import { Authority } from '../http/certificates.js';
 import { FakeDns } from '../peers/fake-dns.js';
@@ -18,6 +19,19 @@ describe.each(CLIENT_PACKAGES)('While DNS lookups hang, an own connection with %
     await member.untilHeard();
     expect(dns.hanging).toEqual(['dead.test']);
     expect(member.connection.getServer()).toBe(`live.test:${after.port}`);
+  });
+
+  it('returns to a slow name before its first attempt fails, if the other servers are down', async () => {
+    await using server = await NatsServer.start();
+    using dns = new FakeDns({ 'down.test': '127.0.0.1' });
+    const servers = [`slow.test:${server.port}`, `down.test:${await freePort()}`];
+    const answerLate = async (): Promise<void> => {
+      await vi.waitUntil(() => dns.requested.includes('down.test'), 20_000);
+      dns.records.set('slow.test', '127.0.0.1');
+      dns.release();
+    };
+    await using member = (await Promise.all([OwnMember.join(client, { servers, noRandomize: true }), answerLate()]))[0];
+    expect(member.connection.getServer()).toBe(servers[0]);
   });
 
   it('still requires TLS at the known address, and a certificate for the name', async () => {

@@ -3,7 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { isIP, Socket } from 'node:net';
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
-import { Attempt, pause } from '../../../runtime/timeouts.js';
+import { Attempt, type AttemptOptions, pause } from '../../../runtime/timeouts.js';
 import {
   checkTls,
   type NamedText,
@@ -28,7 +28,7 @@ import { atIpAddress, type ServerAddress, ServerPool } from './server-address.js
 
 /** The timeout for one address, whatever DNS does and however many IP addresses the name has. */
 const DIAL_TIMEOUT_MS = 10_000;
-/** How long the first lookup of a name may delay the other servers of a round. A later round uses its result. */
+/** How long the first lookup of a name may delay the other servers of a round. A later dial uses its result. */
 const LOOKUP_TIMEOUT_MS = 2_000;
 const MAX_BACKOFF_MS = 2_000;
 
@@ -53,6 +53,7 @@ export class Dialer {
   readonly #client: NatsClient;
   readonly #pool = new ServerPool();
   readonly #resolver = new NameResolver();
+  #isFirstRound = true;
   #minBackoffMs: number = RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
 
   constructor(source: NatsConnectSource, client: NatsClient) {
@@ -77,6 +78,7 @@ export class Dialer {
     const startMs = performance.now();
     while (!signal.aborted) {
       const outcome = await this.#round(signal);
+      this.#isFirstRound = false;
       if ('connection' in outcome) {
         this.#pool.learn(outcome.connection, outcome.address);
         return outcome;
@@ -104,21 +106,31 @@ export class Dialer {
     this.#pool.lose(address);
   }
 
-  /** Tries each server once, in turn, until one accepts. */
+  /**
+   * Tries each server once, in turn, until one accepts. The first round may be the caller's only one, so it ends by
+   * waiting for the names that it has skipped.
+   */
   async #round(signal: AbortSignal): Promise<Dialed | FailedRound> {
     const failures: DialFailure[] = [];
     try {
       const options = await withDialTimeout(signal, (attempt) => attempt.settle(readOptions(this.#source)));
       this.#minBackoffMs = options.reconnectTimeWait ?? RECOMMENDED_CONNECT_OPTIONS.reconnectTimeWait;
       const { addresses, needsTls } = this.#pool.inOrder(options);
-      for (const address of addresses) {
+      const turns = [...addresses];
+      for (const [turn, address] of turns.entries()) {
+        const isRepeated = turn >= addresses.length;
+        const overdue = lookupError(address.host, 'has timed out');
+        const limit = {
+          limitMs: isRepeated ? DIAL_TIMEOUT_MS - LOOKUP_TIMEOUT_MS : LOOKUP_TIMEOUT_MS,
+          expired: () => overdue,
+        };
         try {
-          const lookupMs = address === addresses.at(-1) ? DIAL_TIMEOUT_MS : LOOKUP_TIMEOUT_MS;
           const given = { ...options, tls: tlsFor(address, options.tls, needsTls) };
-          return await withDialTimeout(signal, (attempt) => this.#dialByName(address, given, attempt, lookupMs));
+          return await withDialTimeout(signal, (attempt) => this.#dialByName(address, given, attempt, limit));
         } catch (cause) {
           if (signal.aborted) break;
-          failures.push({ server: address.hostPort, cause });
+          if (cause === overdue && this.#isFirstRound && !isRepeated) turns.push(address);
+          else failures.push({ server: address.hostPort, cause });
         }
       }
       return summarize(failures);
@@ -138,9 +150,9 @@ export class Dialer {
     address: ServerAddress,
     options: NatsConnectOptions,
     attempt: Attempt,
-    lookupMs: number,
+    lookupLimit: AttemptOptions,
   ): Promise<Dialed> {
-    const { addresses, error, isSlow } = await this.#resolve(address.host, lookupMs, attempt.signal);
+    const { addresses, error, isSlow } = await this.#resolve(address.host, lookupLimit, attempt.signal);
     if (!isSlow) return await this.#dial(address, options, attempt);
     let failure: unknown = error;
     for (const { address: ip } of addresses) {
@@ -154,9 +166,9 @@ export class Dialer {
     throw failure;
   }
 
-  async #resolve(host: string, limitMs: number, signal: AbortSignal): Promise<Resolution> {
+  async #resolve(host: string, limit: AttemptOptions, signal: AbortSignal): Promise<Resolution> {
     signal.throwIfAborted();
-    const attempt = new Attempt({ limitMs, signal, expired: () => lookupError(host, 'has timed out') });
+    const attempt = new Attempt({ ...limit, signal });
     return await attempt.settle(this.#resolver.resolve(host)).finally(() => attempt.end());
   }
 
