@@ -31,7 +31,7 @@ export class HttpInquirer extends PeerInquirer {
       { protocol: HTTP, parseBase: (name, address) => parseBase(name, address, options), connect },
       { prefix: true },
     );
-    checkClientPrefix(options.prefix);
+    checkClientPrefix(options.prefix, [...Object.values(options.peers ?? {}), ...(options.endpoints ?? [])]);
   }
 }
 

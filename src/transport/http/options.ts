@@ -51,12 +51,12 @@ const PREFIX = {
 /**
  * Checks the prefix of a client. It may be empty if the addresses include it. A path that no node serves only causes a
  * warning, because a gateway may rewrite it.
- * @throws GraftError `INVALID_OPTION` without a leading slash: the prefix would become part of the host or port.
+ * @throws GraftError `INVALID_OPTION` if the prefix would become part of the host or port of one of `addresses`.
  */
-export function checkClientPrefix(prefix: unknown): void {
+export function checkClientPrefix(prefix: unknown, addresses: readonly string[]): void {
   if ((prefix ?? '') === '' || PREFIX.accepts(prefix)) return;
   const error = invalidOption('prefix', prefix, PREFIX.advice);
-  if (!String(prefix).startsWith('/')) throw error;
+  if (!String(prefix).startsWith('/') && addresses.some((address) => new URL(address).pathname === '/')) throw error;
   warn(error);
 }
 

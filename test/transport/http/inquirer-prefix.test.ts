@@ -25,3 +25,11 @@ test.each([
   create(prefix);
   expect(await warnings()).toHaveLength(count);
 });
+
+test('a prefix without a slash that continues the path of every address is accepted with a warning', async () => {
+  const warnings = recordWarnings();
+  const options = { peers: { a: 'http://127.0.0.1:7400/graft-' }, prefix: 'orders' };
+  expect(new HttpInquirer(options).audience).toEqual(['a']);
+  expect(await warnings()).toHaveLength(1);
+  expect(() => new HttpInquirer({ ...options, endpoints: ['http://127.0.0.1:7401/'] })).toThrow(/^prefix is /);
+});
