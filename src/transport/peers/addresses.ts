@@ -89,9 +89,12 @@ export function endpointOf({ protocol, hostname, port }: URL): HostAndPort {
   return { host: hostname.replace(/^\[(.*)\]$/, '$1'), port: port === '' ? standardPort : Number(port) };
 }
 
-/** Hides what may be a password in an address that cannot be parsed. */
+/** Hides what may be a password or token in an address, even if it cannot be parsed. */
 export function withoutLogin(address: unknown): unknown {
-  return typeof address === 'string' ? address.replace(/^.*@/s, '…@').replace(/\?.*/s, '?…') : address;
+  if (typeof address !== 'string') return address;
+  // This is either a password with ? or #, or a query with @, so neither side can be shown.
+  if (/[?#].*@/s.test(address)) return '…';
+  return address.replace(/^.*@/s, '…@').replace(/([?#]).*/s, '$1…');
 }
 
 /** The protocol and credentials of a driver, which decide the addresses that it may use. */

@@ -9,7 +9,7 @@ import { MAX_ANSWER_BYTES } from '../control/node-report.js';
 import { encodeQuestion, type QuestionKind } from '../control/protocol.js';
 import { isRecord, type JsonObject, parseJsonObject } from '../json.js';
 import { NameResolver } from '../name-resolver.js';
-import type { PeerProtocol } from './addresses.js';
+import { type PeerProtocol, withoutLogin } from './addresses.js';
 import { CLUSTER_HEADER, TO_HEADER } from './authentication.js';
 import {
   authorization,
@@ -131,9 +131,11 @@ export class PeerInquirer implements Inquirer {
     const failures = this.#failures;
     if (failures.size === 0) return undefined;
     const names = [...this.#peers.keys(), ...this.#endpoints.map(({ base }) => base)];
-    const reasons = [...new Set(failures.values())].map(
-      (reason) => `${names.filter((name) => failures.get(name) === reason).join(', ')} cannot be asked: ${reason}`,
-    );
+    const reasons = [...new Set(failures.values())].map((reason) => {
+      const failed = names.filter((name) => failures.get(name) === reason);
+      const shown = failed.map((name) => (isNodeId(name) ? name : withoutLogin(name)));
+      return `${shown.join(', ')} cannot be asked: ${reason}`;
+    });
     // A node behind TLS may require a client certificate.
     const { secure } = this.#transport.protocol;
     const lacksCertificate = !this.#options.tls && this.#targets.some(({ base }) => base.startsWith(secure));
