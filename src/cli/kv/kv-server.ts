@@ -11,7 +11,7 @@ import { HttpListener } from '../http/listener.js';
 import { KV_STATUS, KvError } from './kv-error.js';
 import { readKvRequest } from './kv-request.js';
 import { KvRoutes } from './kv-routes.js';
-import { hasCommentMarker, writeCommentMarker } from './token-comments.js';
+import { mayHaveLoneToken, writeMarker } from './token-comments.js';
 
 /** Limits on the resources that clients can hold. */
 export const KV_LIMITS = {
@@ -154,11 +154,17 @@ export class KvAccess implements Disposable {
     if (tokenFile === undefined && !isLoopback(host)) {
       throw new UsageError(`--serve is at ${host}, where other machines could change every key: give --token-file too`);
     }
-    const acceptsLoneToken = tokenFile !== undefined && directory !== undefined && !(await hasCommentMarker(directory));
+    const acceptsLoneToken = tokenFile !== undefined && directory !== undefined && (await mayHaveLoneToken(directory));
     const credentials = new Credentials({ secretFile: tokenFile }, '--token-file', { acceptsLoneToken });
     await credentials.read().catch((error: Error) => {
       throw new UsageError(error.message);
     });
+    if (directory !== undefined && credentials.acceptsLoneToken) {
+      // Before the log exists, so that an interrupted first start can be repeated.
+      await writeMarker(directory, 'token-literal').catch((cause: Error) =>
+        options.warn(`--dir cannot be written (${cause.message}): the next start may need a token without #`),
+      );
+    }
     return new KvAccess(credentials, options);
   }
 
@@ -175,11 +181,11 @@ export class KvAccess implements Disposable {
     });
   }
 
-  /** Records in the directory, which must exist, that a lone `#` line is a comment from now on. Never rejects. */
+  /** Records in the directory that a lone `#` line is a comment from now on. Never rejects. */
   async persist(): Promise<void> {
     const { tokenFile, directory, warn } = this.#options;
     if (tokenFile === undefined || directory === undefined || this.#credentials.acceptsLoneToken) return;
-    await writeCommentMarker(directory).catch((cause: Error) =>
+    await writeMarker(directory, 'token-comments').catch((cause: Error) =>
       warn(`--dir cannot be written (${cause.message}): to retire the last token, put # and a blank before it`),
     );
   }

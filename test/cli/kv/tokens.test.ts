@@ -3,6 +3,8 @@ import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/free-port.mjs';
+import { KvAccess } from '../../../src/cli/kv/kv-server.js';
+import { SAMPLES, SAMPLES_413DDF5, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { graftHere } from '../graft-here.js';
@@ -48,7 +50,9 @@ test('a lone token that begins with # is accepted with a warning, also after a r
 });
 
 test('a token that is commented out while the node is stopped stays retired; mutant: not without the marker', async () => {
-  const node = await nodeWith(TOKEN);
+  const node = await nodeWith(`#first-${TOKEN}`);
+  await (await node.start(`#first-${TOKEN}`))();
+  await writeFile(node.file, TOKEN);
   await (await node.start(TOKEN))();
   await writeFile(node.file, `#${TOKEN}\n`);
   expect(await node.run()).toMatchObject(REFUSED);
@@ -66,6 +70,25 @@ test('a token that replaces a lone # line and is then commented out stays retire
   expect(await node.statusFor(`#${TOKEN}`)).toBe(401);
   await stop();
   expect(await node.run()).toMatchObject(REFUSED);
+});
+
+test.each([
+  ['0.2 wrote', 'accepted', SAMPLES.kv],
+  ['0.3 founded', 'has only comments', SAMPLES_413DDF5.kv],
+])('a lone # line in a directory that release %s: %s', async (_release, expected, stored) => {
+  await using sample = await UnpackedSample.of(stored);
+  const tokenFile = await (await temporaryFiles())('tokens', `#${TOKEN}\n`);
+  const open = async () => {
+    using _access = await KvAccess.open({
+      host: '127.0.0.1',
+      tokenFile,
+      directory: sample.path('a'),
+      warn: expect.fail,
+    });
+    return 'accepted';
+  };
+  expect(await open().catch(String)).toContain(expected);
+  expect(await open().catch(String)).toContain(expected);
 });
 
 test.each([`# ${TOKEN}`, `##${TOKEN}`, `#${TOKEN}\n#2${TOKEN}`, '#the tokens of the shop', `#${'-'.repeat(20)}`, '#'])(
