@@ -12,6 +12,7 @@ import { Voter } from '../../../src/pool/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { SAMPLES, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { NatsServer } from '../../support/nats-server.js';
+import { variants } from '../../support/rounds.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { Authority } from '../../transport/http/certificates.js';
 import { graftHere } from '../graft-here.js';
@@ -136,18 +137,25 @@ test.each(pairs)('graft %s names --%s and its wrong value, without a stack trace
   expect(String(await warnings())).not.toContain(SECRET);
 });
 
-// These run at once, because each query of a pool retries for some seconds.
-test('every command names the flag whose value fails the NATS connection', async () => {
-  const warnings = recordWarnings();
-  await Promise.all(
-    pairs.flatMap(([name, flag]) =>
-      casesOf(name, flag)
-        .filter(({ isRetried }) => isRetried)
-        .flatMap((wrong) => wrong.values.map((value) => expectClearError(name, flag, expand(value), wrong))),
-    ),
+const retriedCases = (name: string) =>
+  Object.keys(allFlags(commands.get(name))).flatMap((flag) =>
+    casesOf(name, flag)
+      .filter(({ isRetried }) => isRetried)
+      .flatMap((wrong) => wrong.values.map((value) => ({ flag, value, wrong }))),
   );
-  expect(String(await warnings())).not.toContain(SECRET);
-}, 60_000);
+
+// The cases of a command run at once, because each query of a pool retries for some seconds. The commands do not:
+// so many logins would exceed their timeout on a busy machine.
+test.each(variants([...commands.keys()].filter((name) => retriedCases(name).length > 0)))(
+  'graft %s names the flag whose value fails the NATS connection',
+  async (name) => {
+    const warnings = recordWarnings();
+    await Promise.all(
+      retriedCases(name).map(({ flag, value, wrong }) => expectClearError(name, flag, expand(value), wrong)),
+    );
+    expect(String(await warnings())).not.toContain(SECRET);
+  },
+);
 
 test('a rejected token from the environment is attributed to its variable', async () => {
   const result = await graftHere(['status', '-c', 'c'], { env: { NATS_URL: places.LOCKED, NATS_TOKEN: SECRET } });
