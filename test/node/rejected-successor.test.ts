@@ -47,3 +47,15 @@ test('a minority that rejects the successor does not disrupt it, even while its 
   await sim.clock.advance(2000);
   expect(successor.fencingToken).toBe(term + 1);
 });
+
+test('the rejecting voters campaign one after another, so they do not split the vote while one of five is down', async () => {
+  const { sim, nodes } = await clusterWith([2, 1, 2, 2, 2]);
+  const { term } = nodes[0];
+  sim.network.setConditions({ delayMs: 15 });
+  sim.crash(nodes[4].id);
+  const states = [];
+  nodes[3].on('stateChange', ({ to }) => states.push(to));
+  await sim.run(nodes[0].stepDown(), 300);
+  expect(nodes[2].term).toBe(term + 2);
+  expect(states).toEqual([]);
+});

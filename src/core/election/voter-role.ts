@@ -61,7 +61,7 @@ export class VoterRole {
       this.#respond(request, { granted: false, retryAfterMs: voterState.blockedForMs(request, at.nowMs) });
       return;
     }
-    if (refusal === 'position' && voterState.isReleasedBy(request)) this.onRejectedSuccessor(at);
+    if (refusal === 'position' && voterState.isReleasedBy(request)) this.onRejectedSuccessor(request, at);
     if (request.term > voterState.term) state.adoptTerm(request.term, at);
     if (refusal !== undefined) {
       this.#respond(request, { granted: false });
@@ -82,15 +82,18 @@ export class VoterRole {
    * without a pre-vote would depose the winner. Replicas need none of this, since their leader waits until the target
    * has caught up.
    */
-  onRejectedSuccessor({ nowMs }: Instant): void {
-    const { state } = this;
-    const { voterState, deadlines, role, seats, settings, termLeader } = state;
+  onRejectedSuccessor({ candidate }: VoteRequest, { nowMs }: Instant): void {
+    const { voterState, deadlines, electorate, rng, role, seats, settings, termLeader } = this.state;
     if (seats !== undefined) return;
     voterState.releaseGrant();
     const isOutgoingLeader = termLeader === settings.id;
     if (role !== 'follower' || isOutgoingLeader || !settings.preVote) return;
-    // The random delay keeps several rejecting voters from splitting the vote.
-    deadlines.set(DUE.election, nowMs + state.rng.next() * settings.timings.requestIntervalMs);
+    // The rejecting voters all get here at once. They go in the order of their ids, each with time for one retry, so
+    // that they rarely split the vote. Without a voter list, the order is random.
+    const ahead = electorate.voters?.filter((id) => id < settings.id && id !== candidate && id !== termLeader);
+    const rank = ahead?.length ?? rng.next() * Math.max(0, electorate.size - 3);
+    const startMs = nowMs + rank * 2 * settings.timings.requestIntervalMs;
+    deadlines.set(DUE.election, Math.min(startMs, deadlines.at(DUE.election)));
   }
 
   /**

@@ -541,7 +541,7 @@ export const WithGrantEndedByAnyRejection = electorWith({
     new (class extends VoterRole {
       override onVoteRequest(request: VoteRequest, grantVote: boolean, at: Instant): void {
         if (request.transferTerm > 0 && this.refusalOf(request, grantVote, at) === 'position')
-          this.onRejectedSuccessor(at);
+          this.onRejectedSuccessor(request, at);
         super.onVoteRequest(request, grantVote, at);
       }
     })(state, leader),

@@ -111,7 +111,7 @@ describe('rule 13: the position of a candidate comes with the input', () => {
 describe('rules 9 and 13: a voter that rejects the target of a transfer', () => {
   const transfer = voteRequest({ term: 6, candidate: 'c', transferTerm: 5 });
 
-  test('starts a pre-vote within a request interval', () => {
+  test('starts a pre-vote without waiting for the election timeout', () => {
     const voter = follower();
     voter.hears(transfer, REFUSING);
     expect(voter.wakesUntil(530)).toContainEqual(broadcast(preVoteRequest({ term: 7, candidate: 'a', round: 1 })));
