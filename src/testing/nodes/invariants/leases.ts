@@ -147,7 +147,7 @@ interface GrantRecord {
   grantedUntilMs: number;
   grantedTo: string;
   grantedInTerm: number;
-  /** The newest term whose leader has stepped down, as shown by a transfer's vote request that it sent or received. */
+  /** The newest term whose grants a leadership transfer has ended. */
   releasedTerm: number;
   /** The request that it last voted for. Repeating that vote does not count as a new one. */
   vote: string;
@@ -172,7 +172,8 @@ interface GrantRecord {
  *   longer.
  * - A vote request for a leadership transfer overrides these two. It overrides neither a grant of a later term than the
  *   outgoing leader's, nor the wait of a new log.
- * - Such a request also ends the grants up to the outgoing leader's term, for the voters that sent or received it.
+ * - Such a request also ends the grants up to the outgoing leader's term, for the voters that receive it, and for its
+ *   sender once that has lost.
  * - A leader whose lease holds never votes.
  * - While its grant lasts, a voter does not adopt the term of a candidate that requests its vote.
  *
@@ -182,7 +183,7 @@ export class LeaseGrantsAreKept implements Invariant {
   readonly name = 'promises are kept';
   readonly source = 'rules 7, 8; diss. 4.2.3';
   readonly kind = 'safety';
-  readonly hears = ['started', 'diskReplaced', 'durable', 'sent', 'delivered'] as const;
+  readonly hears = ['started', 'diskReplaced', 'durable', 'sent', 'delivered', 'stateChange'] as const;
   readonly messages = ['voteRequest', 'voteResponse', 'heartbeat', 'heartbeatResponse', 'timeoutNow'] as const;
   readonly #sent = new HeartbeatTimes();
   readonly #campaigns = new CampaignTimes();
@@ -219,6 +220,9 @@ export class LeaseGrantsAreKept implements Invariant {
         return undefined;
       case 'durable':
         return this.#onDurable(event, record, nowMs);
+      case 'stateChange':
+        if (event.reason === 'lostElection') release(record, this.#transfers.get(`${event.by} ${event.term}`) ?? 0);
+        return undefined;
       default:
         return undefined;
     }
@@ -261,7 +265,6 @@ export class LeaseGrantsAreKept implements Invariant {
       case 'voteRequest':
         this.#campaigns.note(message, world.nowMs);
         if (message.transferTerm > 0) this.#transfers.set(`${from} ${message.term}`, message.transferTerm);
-        release(this.#records.get(from), message.transferTerm);
         return this.#vote(
           { voter: from, candidate: from, term: message.term, preVote: false, round: message.round },
           world,
@@ -315,8 +318,8 @@ export class LeaseGrantsAreKept implements Invariant {
   }
 }
 
-function release(record: GrantRecord | undefined, transferTerm: number): void {
-  if (record === undefined || transferTerm <= record.releasedTerm) return;
+function release(record: GrantRecord, transferTerm: number): void {
+  if (transferTerm <= record.releasedTerm) return;
   record.releasedTerm = transferTerm;
   if (record.grantedInTerm <= transferTerm) record.grantedUntilMs = Number.NEGATIVE_INFINITY;
 }
