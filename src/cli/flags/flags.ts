@@ -130,7 +130,7 @@ const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
 /** Checks the value of a flag, and may return another to use instead. An empty one counts as absent. */
 type FlagCheck = (text: string, flags: FlagValues) => string | undefined;
 
-/** Runs a parser whose error has the form `NAME is VALUE`, and puts `flag` in place of the name. */
+/** Runs a parser whose error has the form `NAME is VALUE`, and replaces the name with `flag`. */
 export function namingFlag<Value>(flag: string, parse: () => Value): Value {
   try {
     return parse();
