@@ -117,7 +117,10 @@ describe('a cluster of three with mutual TLS', () => {
     const operator = await showing('operator', await ours.issue(['operator']));
     const plain = peers.replaceAll('https:', 'http:');
     const { code, stderr } = await graftHere(['status', '-c', 'web', '--peers', plain, ...operator]);
-    expect([code, stderr]).toEqual([2, 'graft: peers.a is not an https: address, and tls is given\n']);
+    expect([code, stderr]).toEqual([
+      2,
+      `graft: peers.a is not an https: address, and tls is given (check --peers "${plain}")\n`,
+    ]);
   });
 });
 
