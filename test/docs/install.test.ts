@@ -58,5 +58,7 @@ test('every docker build command names a Dockerfile by its path from the root, w
 
 test('the build context of the images has every file of the package', () => {
   const included = readFileSync(join(root, '.dockerignore'), 'utf8').match(/(?<=^!).*/gm);
-  expect(included).toEqual(expect.arrayContaining(manifest.files.filter((path) => path !== 'dist')));
+  expect(included).toEqual(
+    expect.arrayContaining(manifest.files.filter((path) => path !== 'dist' && !path.startsWith('!'))),
+  );
 });
