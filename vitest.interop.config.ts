@@ -6,8 +6,7 @@ export default defineConfig({
     include: ['test/verification/interop/**/*.test.ts'],
     // Each file has several processes at a time, which keep heartbeats of 100 ms and mostly wait.
     maxWorkers: 2,
-    // failover.test.ts kills leaders until chance has elected each kind ten times. Each wait has its own, shorter limit.
-    testTimeout: 360_000,
+    testTimeout: 180_000,
     hookTimeout: 60_000,
   },
 });
