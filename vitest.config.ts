@@ -119,8 +119,9 @@ class SlowFirst extends BaseSequencer {
 /**
  * Resolves imports of src/ to the compiled library, which child processes need anyway. Node.js loads it natively, which
  * saves transforming every file, and an indirection at each call between modules.
+ * @param prefix limits this to the paths below src/ that begin with it.
  */
-function useCompiledLibrary(): Plugin {
+function useCompiledLibrary(prefix: string): Plugin {
   const source = join(import.meta.dirname, 'src') + sep;
   const { folder } = compiledLibrary();
   return {
@@ -129,12 +130,14 @@ function useCompiledLibrary(): Plugin {
     resolveId(id, importer) {
       if (importer === undefined || !id.startsWith('.')) return undefined;
       const path = resolve(dirname(importer), id);
-      return path.startsWith(source) ? join(folder, path.slice(source.length)) : undefined;
+      return path.startsWith(source + prefix) ? join(folder, path.slice(source.length)) : undefined;
     },
   };
 }
-// Coverage is reported for the files that vitest transforms, so it needs src/ itself.
-const plugins = mode === undefined || process.argv.includes('--coverage') ? [] : [useCompiledLibrary()];
+// Coverage is reported for the files that vitest transforms, so it needs src/ itself. The exception is the module that
+// reads the dashboard's compiled scripts from its own folder.
+const compiledPrefix = process.argv.includes('--coverage') ? join('cli', 'dashboard', 'assets.js') : '';
+const plugins = mode === undefined ? [] : [useCompiledLibrary(compiledPrefix)];
 
 const common = {
   testTimeout: 60_000,
