@@ -44,7 +44,12 @@ export class ElectorShell extends Shell<Effect, WriteEnd> {
     const { clock, rng, election } = options;
     const settings = settle(ownId(options, recovered), { ...election, firstTerm: firstTermOf(election, clock) });
     const identity = { incarnation: drawIncarnation(rng), location: ownLocation(clock) };
-    super(options, new Elector({ settings, rng, recovered, ...identity }), publisher);
+    super(
+      options,
+      new Elector({ settings, rng, recovered, ...identity }),
+      { blocked: publisher === undefined ? 'unblockNode' : 'unblockThread' },
+      publisher,
+    );
     this.#options = options;
     this.#writer = new LogWriter({
       persist: (state) => this.#persist(state),

@@ -1,6 +1,7 @@
 import { GraftError } from '../base/errors.js';
 import { type Message, senderOf } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
+import { diagnose, type Remedy } from '../base/remedies.js';
 import type { Timings } from '../base/timings.js';
 import type { Elector } from '../core/election/elector.js';
 import type { Input } from '../core/election/inputs.js';
@@ -73,18 +74,9 @@ export interface EventLoopDelayOptions {
    * A delay of more than a third of the lease is reported: one more such delay, or a lost heartbeat, ends leadership.
    */
   readonly leaseMs: number;
-  /** True if the event loop is a worker's, on which nothing but the node runs. The advice in reports depends on it. */
-  readonly inThread: boolean;
+  readonly remedy: Remedy;
   readonly report: (error: GraftError) => void;
 }
-
-const ADVICE =
-  "break long work up, set timings: 'relaxed' on all nodes if a new leader may take 3 s, or start the node in a thread of " +
-  'its own (graft-election/thread)';
-const ADVICE_FOR_REPLICA = "break long work up, or set timings: 'relaxed' on all replicas if a new leader may take 3 s";
-const ADVICE_IN_THREAD =
-  'nothing but the node runs on it, so the machine has too few processors for what it does; give it more, or raise ' +
-  'timings.electionTimeoutMinMs on all nodes';
 
 /** A block may be up to one tick longer than reported. */
 const TICKS_PER_LEASE = 12;
@@ -99,17 +91,10 @@ export class EventLoopDelay {
   /** The maximum since the node was started. */
   longestMs = 0;
   readonly #options: EventLoopDelayOptions;
-  #advice: string;
   #ticks: Timer | undefined;
 
   constructor(options: EventLoopDelayOptions) {
     this.#options = options;
-    this.#advice = options.inThread ? ADVICE_IN_THREAD : ADVICE;
-  }
-
-  /** Omits the advice to use a thread, since a replica cannot run in one. */
-  adviseReplica(): void {
-    this.#advice = ADVICE_FOR_REPLICA;
   }
 
   /** Starts the ticks, if the clock supports them. */
@@ -122,17 +107,14 @@ export class EventLoopDelay {
   }
 
   note(delayMs: number): void {
-    const { leaseMs, report } = this.#options;
+    const { leaseMs, remedy, report } = this.#options;
     this.latestMs = delayMs;
     this.longestMs = Math.max(this.longestMs, delayMs);
     if (delayMs <= leaseMs / 3) return;
-    report(
-      new GraftError(
-        'EVENT_LOOP_BLOCKED',
-        `the event loop was blocked, or the process stopped, for ${Math.round(delayMs)} ms or more, and the lease lasts ` +
-          `${Math.round(leaseMs)} ms: ${this.#advice}`,
-      ),
-    );
+    const text =
+      `the event loop was blocked, or the process stopped, for ${Math.round(delayMs)} ms or more, and the lease lasts ` +
+      `${Math.round(leaseMs)} ms`;
+    report(diagnose('EVENT_LOOP_BLOCKED', { text, remedy }));
   }
 }
 
@@ -207,8 +189,7 @@ export interface LeaderWatchOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly report: (error: GraftError) => void;
-  /** Returns the end of the message, which depends on the product. */
-  readonly advice: () => string;
+  readonly remedy: (() => Remedy | undefined) | undefined;
 }
 
 /** A missing leader is reported after this time, or after three election timeouts if that is longer. */
@@ -274,13 +255,10 @@ export class LeaderWatch {
   }
 
   #report(): void {
-    this.#options.report(
-      new GraftError(
-        'NO_LEADER',
-        `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
-          `must run, reach each other, and have one among them that may lead${this.#ownReason()}${this.#options.advice()}`,
-      ),
-    );
+    const text =
+      `no leader was known for ${Math.round(this.#timeoutMs / 1000)} s${this.#silentVoters()}: a majority of the voters ` +
+      `must run, reach each other, and have one among them that may lead${this.#ownReason()}`;
+    this.#options.report(diagnose('NO_LEADER', { text, remedy: this.#options.remedy?.() }));
   }
 
   /** Empty if the cluster has a size and no list of voters. */

@@ -3,6 +3,7 @@ import type { Instant } from '../base/instants.js';
 import type { Message, ProcessLocation, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { StateChange } from '../base/node-events.js';
+import { diagnose, type Remedy } from '../base/remedies.js';
 import type { State } from '../base/states.js';
 import type { Effect, Persist, Sending } from '../core/election/effects.js';
 import type { Elector } from '../core/election/elector.js';
@@ -40,6 +41,12 @@ export interface StatusPublisher {
    * user's thread must see that before a message leaves that lets another node lead (rule 9, leadership transfer).
    */
   publish(elector: Elector, delay: EventLoopDelay): void;
+}
+
+/** The remedies for the problems that a {@link Shell} detects, which differ between nodes and replicas. */
+interface ShellRemedies {
+  readonly blocked: Remedy;
+  readonly noLeader?: () => Remedy | undefined;
 }
 
 /** How long a closing node waits for pending writes, then for its driver, then for its storage. */
@@ -86,7 +93,12 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   #announcedTerm: Term | undefined;
 
   /** @param publisher given if the node runs in a worker thread. */
-  protected constructor(options: ShellSettings, elector: Elector, publisher?: StatusPublisher) {
+  protected constructor(
+    options: ShellSettings,
+    elector: Elector,
+    remedies: ShellRemedies,
+    publisher?: StatusPublisher,
+  ) {
     const { host, clock, rng, drainTimeoutMs } = options;
     const { settings } = elector;
     const { timings, leaseMs } = settings;
@@ -129,9 +141,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     this.leadershipTransfer = new LeadershipTransfer({ elector, clock, loop, leaderTasks, events });
     this.eligibility = new Eligibility({ elector, loop, leadershipTransfer: this.leadershipTransfer, drainTimeoutMs });
     this.#measurements = new Measurements(elector);
-    this.delay = new EventLoopDelay({ leaseMs, inThread: publisher !== undefined, report });
+    this.delay = new EventLoopDelay({ leaseMs, remedy: remedies.blocked, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
-    const advice = (): string => this.noLeaderAdvice();
     this.#leaderWatch = new LeaderWatch({
       settings,
       elector,
@@ -139,7 +150,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
       clock,
       timers,
       report,
-      advice,
+      remedy: remedies.noLeader,
     });
     // Observers never campaign, and interop mode runs other code than the warm-up does.
     if (settings.observer || settings.interop) return;
@@ -165,11 +176,6 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
 
   protected closeDriver(): Promise<unknown> {
     return this.#options.rpc.close();
-  }
-
-  /** Ends the report that there has been no leader for long. */
-  protected noLeaderAdvice(): string {
-    return '';
   }
 
   /** Called after the effects of each input. */
@@ -221,7 +227,7 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   protected announce(effect: Exclude<Effect, Persist | Sending>): void {
     switch (effect.kind) {
       case 'report':
-        this.reporter.report(new GraftError(effect.code, effect.text));
+        this.reporter.report(diagnose(effect.code, effect));
         return;
       case 'leaderChange':
         this.#leaderWatch.noteLeader(effect.leader);

@@ -2,6 +2,7 @@ import type { BackupProgress, SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
 import type { ClusterName } from '../base/names.js';
 import { type OptionTable, ofType, oneOf } from '../base/options.js';
+import { diagnose } from '../base/remedies.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import { frameState, StateDigest, type StateFrame } from '../storage/segments/snapshot-format.js';
@@ -118,7 +119,7 @@ export class Backups {
       );
     }
     const text = `replica ${id} has applied nothing since it started, so a backup would be empty. Wait for a leader`;
-    return new GraftError('NO_LEADER', `${text}. If a majority is lost for good, see graft force-new-cluster --help`);
+    return diagnose('NO_LEADER', { text, remedy: 'recoverCluster' });
   }
 }
 

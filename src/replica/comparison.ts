@@ -1,5 +1,6 @@
 import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
+import { diagnose } from '../base/remedies.js';
 import type { ReplicaStatus } from '../base/states.js';
 import type { CoverPort } from '../core/election/cover-port.js';
 import type { LogIndex } from '../core/replication/log.js';
@@ -218,9 +219,8 @@ export class ReplicaComparison {
   #stop(own: Sample, majority: readonly Sample[]): void {
     this.close();
     this.#divergedAt = own.index;
-    const advice = 'Run the same code as they do, move its directory away, and start it again to refill it';
-    const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${advice}. ${LOCAL_RESULTS_ADVICE}`;
-    this.#deps.onFailure(new GraftError('REPLICA_DIVERGED', text));
+    const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${LOCAL_RESULTS_ADVICE}. Otherwise it needs the same code as they run, and their state`;
+    this.#deps.onFailure(diagnose('REPLICA_DIVERGED', { text, remedy: 'replaceData' }));
   }
 
   /** At the end of a round, reports a difference that has not closed this replica. */

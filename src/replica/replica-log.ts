@@ -2,11 +2,12 @@ import { causeText, GraftError } from '../base/errors.js';
 import type { Term, WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
+import { diagnose } from '../base/remedies.js';
 import type { ConfigurationEntry } from '../core/membership/configuration.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore } from '../core/raft/recovery.js';
-import { REPLACED_TEXT } from '../core/raft/succession.js';
+import { REPLACED } from '../core/raft/succession.js';
 import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.js';
 import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type { Timers } from '../runtime/clock.js';
@@ -95,7 +96,7 @@ export class ReplicaLog {
       },
     });
     try {
-      if (log.voters?.roster?.isReplaced === true) throw new GraftError('CLUSTER_REPLACED', REPLACED_TEXT);
+      if (log.voters?.roster?.isReplaced === true) throw diagnose('CLUSTER_REPLACED', REPLACED);
       checkVoters(log.voters, voters);
       snapshot = await this.#openSnapshot(log);
       const content = await readContent(log, snapshot);

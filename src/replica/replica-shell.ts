@@ -1,10 +1,10 @@
 import { GraftError } from '../base/errors.js';
 import type { WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
-import { RECOVERY_ADVICE } from '../core/raft/majority-watch.js';
+import { diagnose } from '../base/remedies.js';
 import { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect, RaftOutcome } from '../core/raft/raft-io.js';
-import { REPLACED_TEXT } from '../core/raft/succession.js';
+import { REPLACED } from '../core/raft/succession.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
 import type { Comparison, ReplicaMessage } from '../core/replication/messages.js';
 import { watchForStall } from '../node/log-writer.js';
@@ -137,7 +137,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       covers: hosting?.covers,
       stoppedAtMs: hosting?.stoppedAtMs,
     });
-    super(options, group.elector);
+    super(options, group.elector, {
+      blocked: 'unblockReplica',
+      noLeader: () => ((group.replicator?.position.index ?? 0) > 0 ? 'recoverCluster' : undefined),
+    });
     const { loop, reporter } = this;
     const { id, membership } = settings;
     const onFailure = (cause: unknown): void => this.#fail(cause);
@@ -188,7 +191,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
-    this.delay.adviseReplica();
     this.onFailure((error) => {
       this.#failure ??= error;
     });
@@ -244,11 +246,6 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const ids = this.members.peek().map(({ id }) => id);
     if (given.length === 0 || ids.length === 0 || [...given].sort().join() === ids.sort().join()) return;
     this.reporter.log('info', `the members are ${ids.join(', ')}, as the log says, and not ${given.join(', ')}`);
-  }
-
-  protected override noLeaderAdvice(): string {
-    const hasEntries = (this.group.replicator?.position.index ?? 0) > 0;
-    return hasEntries ? `. If a majority is lost for good, ${RECOVERY_ADVICE}` : '';
   }
 
   // ---------------------------------------------------------------- inputs
@@ -360,7 +357,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.#onRemoved();
         return;
       case 'replaced':
-        this.#fail(new GraftError('CLUSTER_REPLACED', REPLACED_TEXT));
+        this.#fail(diagnose('CLUSTER_REPLACED', REPLACED));
         return;
       case 'committed':
         this.queue.commit(effect.upTo);
@@ -510,8 +507,8 @@ function entriesLost(id: NodeId, { kind, index }: Extract<RaftEffect, { kind: 'f
   const text =
     kind === 'forgotten'
       ? `replica ${id} has acknowledged entry ${index}, and no longer has it: its directory is an older copy, or its disk ` +
-        'has lost a write. Move the directory away, and start the replica with an empty one'
+        'has lost a write'
       : `the leader has another entry ${index} than replica ${id}, where it was committed: the logs of a majority were ` +
         'lost, or replaced by older copies';
-  return new GraftError('ENTRIES_LOST', text);
+  return diagnose('ENTRIES_LOST', { text, remedy: kind === 'forgotten' ? 'replaceData' : undefined });
 }

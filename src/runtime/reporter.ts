@@ -1,6 +1,7 @@
 import { causeText, GraftError, type GraftErrorCode } from '../base/errors.js';
 import { printable } from '../base/names.js';
 import type { OnIgnored, OptionNames } from '../base/options.js';
+import { diagnose, diagnosisOf } from '../base/remedies.js';
 import type { Clock } from './clock.js';
 import { GuardedEvents } from './events.js';
 import type { LogLevel, WriteLine } from './logger.js';
@@ -131,8 +132,8 @@ export class Reporter<Events extends { readonly asyncError: GraftError } = { rea
     }
     this.#throttles.set(key, { suppressed: 0, nextMs: nowMs + THROTTLE_INTERVAL_MS });
     const suppressed = throttle?.suppressed ?? 0;
-    const text = `${error.message} (and ${suppressed} more since the last report)`;
-    this.deliver(suppressed === 0 ? error : new GraftError(error.code, text, { cause: error }));
+    const note = `and ${suppressed} more since the last report`;
+    this.deliver(suppressed === 0 ? error : diagnose(error.code, { ...diagnosisOf(error), note }, { cause: error }));
   }
 }
 

@@ -17,7 +17,7 @@ import { syncDirectory } from '../../storage/files/node-file-system.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { type FlagValues, namingFlag } from '../flags/flags.js';
+import type { FlagValues } from '../flags/flags.js';
 import type { Terminal } from '../output/terminal.js';
 
 // Backups and recovery of replicas (docs/operations/recovery.md).
@@ -94,7 +94,7 @@ export const saveSnapshotCommand: Command = {
 /** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
 async function save(call: CommandCall, file: string) {
   const group = call.flags.text('group');
-  if (group !== undefined) namingFlag('--group', () => parseGroupName(group));
+  if (group !== undefined) parseGroupName(group, '--group');
   const { flags, terminal, signal } = call;
   const unwritable = (error: unknown): never => {
     throw logFailure('LOG_WRITE_FAILED', `backup ${file} could not be written`, error);

@@ -130,22 +130,13 @@ const MAX_TIMEOUT = { ms: 576 * 3_600_000, text: '576h' } as const;
 /** Checks the value of a flag, and may return another to use instead. An empty one counts as absent. */
 type FlagCheck = (text: string, flags: FlagValues) => string | undefined;
 
-/** Runs a parser whose error has the form `NAME is VALUE`, and replaces the name with `flag`. */
-export function namingFlag<Value>(flag: string, parse: () => Value): Value {
-  try {
-    return parse();
-  } catch (error) {
-    throw error instanceof GraftError ? new GraftError(error.code, error.message.replace(/^.*?(?= is )/, flag)) : error;
-  }
-}
-
 /** The flags that several commands share. They are checked here, so that every command treats a value alike. */
 const SHARED_FLAGS: Readonly<Record<string, FlagCheck>> = {
   cluster: (text) => parseClusterName(text, '--cluster'),
   voters: (_, flags) => parseVoters(flags.list('voters') ?? [], '--voters').join(','),
   id: (text) => parseNodeId(text, '--id'),
-  pool: (text) => namingFlag('--pool', () => parsePoolName(text)),
-  election: (text) => namingFlag('--election', () => parseElectionName(text)),
+  pool: (text) => parsePoolName(text, '--pool'),
+  election: (text) => parseElectionName(text, '--election'),
   to: (text) => parseNodeId(text, '--to'),
   from: (text) => parseNodeId(text, '--from'),
   member: (text) => parseNodeId(text, '--member'),

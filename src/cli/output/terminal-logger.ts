@@ -1,3 +1,6 @@
+import { GraftError } from '../../base/errors.js';
+import { printable } from '../../base/names.js';
+import { type Advice, advise } from '../../base/remedies.js';
 import type { LoggerLike } from '../../pool/index.js';
 import { clockTime } from '../text/time-text.js';
 import type { Terminal } from './terminal.js';
@@ -5,29 +8,33 @@ import type { Terminal } from './terminal.js';
 /** Logs to the standard error: one line per entry, or one object with `--json`. */
 export function terminalLogger(terminal: Terminal): LoggerLike {
   const writer = (level: string) => (message: unknown, fields: unknown) => {
-    const text = terminal.explain(withBlockAdvice(String(message)));
+    const { err, ...rest } = Object(fields);
+    const text = terminal.explain(lineFor(String(message), err));
     const nowMs = Date.now();
     if (!terminal.json) {
       terminal.note(`${clockTime(nowMs)}  ${text}`);
       return;
     }
-    const { err: _, ...rest } = Object(fields);
     terminal.note(JSON.stringify({ at: new Date(nowMs).toISOString(), level, message: text, ...rest }));
   };
   return { debug: () => undefined, info: writer('info'), warn: writer('warn'), error: writer('error') };
 }
 
-/** The advice at the end of `EVENT_LOOP_BLOCKED`. Only the count of suppressed reports may follow it. */
-const ADVICE_FOR_CODE = /(?<=lease lasts \d+ ms: )break long work up.*?(?= \(and \d+ more|$)/;
-
-/**
- * Replaces the advice of `EVENT_LOOP_BLOCKED`, and returns any other text as it is. The library advises changes to the
- * code, which the user of a command cannot make.
- */
-export function withBlockAdvice(text: string): string {
-  return text.replace(ADVICE_FOR_CODE, (advice) => {
-    const ofPool = /raise promiseMs.*/.exec(advice)?.[0].replace('promiseMs', '--promise');
-    const remedy = ofPool ?? 'all nodes longer timings, such as --timings relaxed';
-    return `if it happens often, give this process more processor time, or ${remedy}`;
-  });
+/** The library's line for an error is the name of its source and the code, followed by the message. */
+function lineFor(line: string, error: unknown): string {
+  const advised = advise(error, COMMAND_ADVICE);
+  if (advised === error || !(error instanceof GraftError && advised instanceof GraftError)) return line;
+  const heading = line.slice(0, -printable(error.message).length);
+  return heading + printable(advised.message);
 }
+
+const MORE_CPU = 'If it happens often, give this process more processor time';
+const LONGER_TIMINGS = `${MORE_CPU}, or all nodes longer timings, such as --timings relaxed`;
+
+/** The library advises changes to the code, which the user of a command cannot make. */
+export const COMMAND_ADVICE: Advice = Object.freeze({
+  unblockNode: LONGER_TIMINGS,
+  unblockReplica: LONGER_TIMINGS,
+  unblockVoterPool: `${MORE_CPU}, or raise --promise of the voters`,
+  unblockBucketPool: `${MORE_CPU}, or raise --promise`,
+});

@@ -161,7 +161,7 @@ function participantOf({ pool, candidacy, log, marginsOf }: ParticipantOptions):
 function loggerTo(log: RunLog): LoggerLike {
   const note = (_text: unknown, fields: unknown): void => {
     const error: unknown = Reflect.get(Object(fields), 'err');
-    if (error instanceof GraftError) log.note({ what: 'error', code: error.code, message: error.message });
+    if (error instanceof GraftError) log.noteError(error);
   };
   return { debug: note, info: note, warn: note, error: note };
 }

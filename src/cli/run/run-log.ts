@@ -1,5 +1,7 @@
+import type { GraftError } from '../../base/errors.js';
+import { advise } from '../../base/remedies.js';
 import type { Terminal } from '../output/terminal.js';
-import { withBlockAdvice } from '../output/terminal-logger.js';
+import { COMMAND_ADVICE } from '../output/terminal-logger.js';
 import { clockTime } from '../text/time-text.js';
 
 /** The log entries of `graft run`. They go to the standard error, since the program owns the standard output. */
@@ -32,11 +34,14 @@ export class RunLog {
     return shard === undefined ? this : new RunLog(this.#terminal, this.#id, shard);
   }
 
+  noteError(error: GraftError): void {
+    const { code, message } = advise(error, COMMAND_ADVICE);
+    this.note({ what: 'error', code, message });
+  }
+
   note(original: RunLogEntry): void {
     const entry =
-      original.what === 'error'
-        ? { ...original, message: this.#terminal.explain(withBlockAdvice(original.message)) }
-        : original;
+      original.what === 'error' ? { ...original, message: this.#terminal.explain(original.message) } : original;
     const nowMs = Date.now();
     if (this.#terminal.json) {
       const at = new Date(nowMs).toISOString();

@@ -1,6 +1,7 @@
 import type { GraftErrorCode } from '../../base/errors.js';
 import type { Message, Term, WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
+import type { Remedy } from '../../base/remedies.js';
 import type { ChangeReason, State } from '../../base/states.js';
 
 /** The node's visible state has changed. */
@@ -60,7 +61,7 @@ function isPreVote(message: Message): boolean {
  */
 export type Effect =
   | StateChangeEffect
-  | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string }
+  | { readonly kind: 'report'; readonly code: GraftErrorCode; readonly text: string; readonly remedy?: Remedy }
   | Persist
   | Sending
   /** The known leader has changed, or there is none. */

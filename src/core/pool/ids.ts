@@ -36,20 +36,20 @@ export type VoterSetId = number;
 export const MAX_RANDOM_ID = 2 ** 48 - 1;
 
 /** @throws GraftError `INVALID_OPTION`. */
-export function parsePoolName(text: unknown): PoolName {
+export function parsePoolName(text: unknown, what = 'pool'): PoolName {
   if (isPoolName(text)) return text;
   throw new GraftError(
     'INVALID_OPTION',
-    `pool is ${describe(text)}: a pool's name is 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
+    `${what} is ${describe(text)}: a pool's name is 1 to ${MAX_NAME_LENGTH} letters, digits, '_' and '-'`,
   );
 }
 
 /** @throws GraftError `INVALID_OPTION`. */
-export function parseElectionName(text: unknown): ElectionName {
+export function parseElectionName(text: unknown, what = 'election'): ElectionName {
   if (isElectionName(text)) return text;
   throw new GraftError(
     'INVALID_OPTION',
-    `election is ${describe(text)}: an election's name is letters, digits, '_' and '-', with dots between tokens, ` +
+    `${what} is ${describe(text)}: an election's name is letters, digits, '_' and '-', with dots between tokens, ` +
       `${MAX_NAME_LENGTH} characters at most`,
   );
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
+import type { Remedy } from '../../base/remedies.js';
 import { storageIdOf } from '../membership/configuration.js';
 import type { SeatNotice } from '../replication/messages.js';
 import type { OwnLog } from './candidate.js';
@@ -8,6 +9,7 @@ export interface MajorityReport {
   readonly kind: 'report';
   readonly code: 'MAJORITY_LOST';
   readonly text: string;
+  readonly remedy: Remedy;
 }
 
 /** The time without a leader before empty directories count as the reason. An original may still be starting. */
@@ -15,10 +17,6 @@ const LOST_AFTER_MS = 5_000;
 const REPORT_EVERY_MS = 60_000;
 /** A replica that waits for its admission announces itself more often than this. */
 const NOTICE_VALID_MS = 3_000;
-
-export const RECOVERY_ADVICE =
-  'stop all replicas, and run graft force-new-cluster --dir DIR, or forceNewCluster(), on the survivor with the newest log ' +
-  '(docs/operations/recovery.md)';
 
 /**
  * Tells the operator of a surviving replica that too many voters have come back with empty directories
@@ -44,7 +42,7 @@ export class MajorityWatch {
     const voters = configuration.saved?.seats.length ?? 0;
     if (emptied.length === 0 || voters - emptied.length >= quorumSize(voters)) return undefined;
     this.#notBeforeMs = nowMs + REPORT_EVERY_MS;
-    const text = `a majority is lost: the directories of ${emptied.sort().join(', ')} are empty. Unless the originals come back`;
-    return { kind: 'report', code: 'MAJORITY_LOST', text: `${text}, ${RECOVERY_ADVICE}` };
+    const text = `a majority is lost: the directories of ${emptied.sort().join(', ')} are empty. The cluster resumes if the originals come back`;
+    return { kind: 'report', code: 'MAJORITY_LOST', text, remedy: 'recoverCluster' };
   }
 }

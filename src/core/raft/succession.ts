@@ -1,4 +1,5 @@
 import type { Message } from '../../base/messages.js';
+import type { Diagnosis } from '../../base/remedies.js';
 import { listOf, rosterOf } from '../membership/roster.js';
 import type { Roster, SeatList } from '../membership/seats.js';
 import type { LogRecord } from '../replication/log.js';
@@ -21,9 +22,10 @@ export const YIELDING_TEXT =
   'this recovered cluster does not begin, since another one of its name has a leader or was recovered later. To replace ' +
   'that one, stop its members. For a drill, restore under another name';
 
-export const REPLACED_TEXT =
-  'a recovery has replaced the cluster of this replica. Nothing was deleted: move its directory away, and start it with ' +
-  'an empty one to join the new cluster';
+export const REPLACED: Diagnosis = Object.freeze({
+  text: 'a recovery has replaced the cluster of this replica. Nothing was deleted',
+  remedy: 'replaceData',
+});
 
 /**
  * Decides which of two clusters with one name goes on, after a recovery (docs/internals/replication.md, rule 43, recovery).

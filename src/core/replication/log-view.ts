@@ -1,5 +1,5 @@
-import { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
+import { diagnose } from '../../base/remedies.js';
 import type { ConfigurationEntry } from '../membership/configuration.js';
 import type { SeatList, StorageId } from '../membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogPosition } from './log.js';
@@ -197,8 +197,7 @@ export function openLog({ snapshot, positions, nextIndex }: FoundLog): OpenedLog
   const base = snapshot ?? none;
   if (firstIndex > base.index + 1) {
     const text = `the entries from ${base.index + 1} to ${firstIndex - 1} are missing, between the snapshot and the log`;
-    const advice = 'move the directory away, and start the node with an empty one';
-    throw new GraftError('LOG_CORRUPT', `${text}: ${advice}`);
+    throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
   }
   const isWhole = firstIndex === 1 || first === undefined;
   // The term of the entry before the oldest one is unknown, so the oldest one becomes the base.

@@ -36,7 +36,7 @@ const SILENCE_MS = 5_000;
 export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly rules: BucketMemberRules;
   readonly promiseMs: number;
-  readonly promiseOption = 'promiseMs';
+  readonly blockRemedy = 'unblockBucketPool';
   readonly scheduleStore: BucketScheduleStore;
   readonly #settings: PoolSettings;
   readonly #bucketSettings: BucketSettings;

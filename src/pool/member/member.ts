@@ -2,6 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import type { Instant } from '../../base/instants.js';
 import { leaseDurationMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
+import { diagnose, type Remedy } from '../../base/remedies.js';
 import type { ScheduleStatus } from '../../base/schedule.js';
 import type { ElectionName, Session } from '../../core/pool/ids.js';
 import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
@@ -62,8 +63,8 @@ export interface PoolBackend<Event, Message> {
   };
   /** How long others wait for a silent leader. */
   readonly promiseMs: number;
-  /** Where {@link promiseMs} is configured, for error messages. */
-  readonly promiseOption: string;
+  /** The remedy for a blocked event loop, which depends on where `promiseMs` is set. */
+  readonly blockRemedy: Remedy;
   /** Where schedules are recorded, if the backend has a place for that. */
   readonly scheduleStore?: ScheduleStore;
   /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
@@ -238,7 +239,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   #checkDelay(delayMs: number): void {
     if (this.#ledCount === 0) return;
-    const error = describeBlock({ delayMs, leaseMs: this.leaseMs, remedy: `raise ${this.#backend.promiseOption}` });
+    const error = describeBlock({ delayMs, leaseMs: this.leaseMs, remedy: this.#backend.blockRemedy });
     if (error !== undefined) this.listener.report(error);
   }
 
@@ -251,7 +252,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 interface EventLoopBlock {
   readonly delayMs: number;
   readonly leaseMs: number;
-  readonly remedy: string;
+  readonly remedy: Remedy;
 }
 
 /** A leader renews its lease from the event loop, so a long block endangers it. Returns `undefined` for a short one. */
@@ -259,6 +260,6 @@ export function describeBlock({ delayMs, leaseMs, remedy }: EventLoopBlock): Gra
   if (delayMs <= leaseMs / 3) return undefined;
   const text =
     `the event loop was blocked, or the process stopped, for ${Math.round(delayMs)} ms or more, and a lease lasts ` +
-    `${Math.round(leaseMs)} ms: break long work up, or ${remedy}`;
-  return new GraftError('EVENT_LOOP_BLOCKED', text);
+    `${Math.round(leaseMs)} ms`;
+  return diagnose('EVENT_LOOP_BLOCKED', { text, remedy });
 }

@@ -22,7 +22,7 @@ import { type OwnProfile, ProfileSchedule } from './own-profile.js';
 /** Connects {@link MemberRules} to the voters. */
 export class VoterBackend implements PoolBackend<FromVoter, Broadcast>, VoterConnection {
   readonly rules: MemberRules;
-  readonly promiseOption = 'promiseMs of the voters';
+  readonly blockRemedy = 'unblockVoterPool';
   readonly #settings: PoolSettings;
   readonly #driver: ChannelDriver;
   readonly #silence: SilenceWatch;

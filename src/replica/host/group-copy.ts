@@ -1,7 +1,7 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber } from '../../base/names.js';
+import { type Advice, advise } from '../../base/remedies.js';
 import type { GroupProblem } from '../../base/states.js';
-import { RECOVERY_ADVICE } from '../../core/raft/majority-watch.js';
 import { CLOSE_TIMEOUT_MS } from '../../node/shell.js';
 import { untilAborted, within } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
@@ -152,7 +152,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     const aborts = new AbortController();
     const storage = context.log.storageOf(this.number);
     const handler = {
-      asyncError: (error: GraftError) => context.report(this.name, withGroupAdvice(this.name, error)),
+      asyncError: (error: GraftError) => context.report(this.name, advise(error, groupAdvice(this.name))),
     };
     // Without `cluster.voters` no copy can found a cluster. One that has no seat joins (rule G3, new groups).
     const joining = { join: ALL_HOSTS, ...context.joiningOf(this) };
@@ -175,7 +175,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
       const failure = run.replica === undefined ? explainStartFailure(cause) : cause;
       // A replica that `start` has not waited for would keep the group's log open.
       aborts.abort(failure);
-      if (!this.#isStopped) this.#fail(withGroupAdvice(this.name, failure));
+      if (!this.#isStopped) this.#fail(advise(failure, groupAdvice(this.name)));
       await run.replica?.close();
       await run.driver.close();
     }
@@ -236,7 +236,7 @@ export class GroupCopy<Group> implements HostTask, RunListener {
     await replica?.close();
     this.run = undefined;
     this.#running = undefined;
-    this.failure ??= withGroupAdvice(this.name, replica?.failure);
+    this.failure ??= advise(replica?.failure, groupAdvice(this.name));
     if (this.#isStopped) return;
     if (this.isRemoved) context.onRemoved();
     if (this.#started !== undefined) this.queueStart(RANK.awaited);
@@ -269,18 +269,13 @@ function deferred<Value>(): Deferred<Value> {
   return { promise, ...settle };
 }
 
-/** How the errors of a single replica end if its log is unusable. */
-const DIRECTORY_ADVICE = /(m)ove (?:the|its) directory away.*$/is;
-const RESTORE_ADVICE = 'restore the group with replace: true (docs/operations/recovery.md#hosts)';
-
 /** The remedies for a single replica concern its directory. On a host they would discard or recover all groups. */
-function withGroupAdvice<Failure>(name: string, error: Failure): Failure | GraftError {
-  if (!(error instanceof GraftError)) return error;
-  const refill = `refill(${describe(name)}) on this host, which replaces only this copy`;
-  const message = error.message
-    .replace(DIRECTORY_ADVICE, (_, initial) => `${initial === 'M' ? 'Call' : 'call'} ${refill}`)
-    .replace(RECOVERY_ADVICE, RESTORE_ADVICE);
-  return message === error.message ? error : new GraftError(error.code, message, { cause: error.cause });
+function groupAdvice(name: string): Advice {
+  return {
+    replaceData: `If the group has a leader elsewhere, call refill(${describe(name)}) on this host, which replaces only this copy`,
+    recoverCluster:
+      'If a majority is lost for good, restore the group with replace: true (docs/operations/recovery.md#hosts)',
+  };
 }
 
 function stopped(name: string): GraftError {

@@ -167,13 +167,9 @@ export function isGroupName(name: unknown): name is string {
 }
 
 /** @throws GraftError `INVALID_OPTION`. */
-export function parseGroupName(name: unknown): string {
+export function parseGroupName(name: unknown, what = 'the name of the group'): string {
   if (isGroupName(name)) return name;
-  throw invalidOption(
-    'the name of the group',
-    name,
-    `give 1 to ${MAX_NAME_LENGTH} characters, and no control character`,
-  );
+  throw invalidOption(what, name, `give 1 to ${MAX_NAME_LENGTH} characters, and no control character`);
 }
 
 /** @throws GraftError `INVALID_CLUSTER`, `INVALID_ID`. */

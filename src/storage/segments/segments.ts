@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
+import { diagnose } from '../../base/remedies.js';
 import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
@@ -255,12 +256,10 @@ function headerOf({ header, place }: PlacedWrite, path: string): SegmentHeader {
 
 /** Creates the error for a corrupt segment, with instructions for recovery. */
 export function corruptSegment(path: string, { at, expected, found }: Corruption): GraftError {
-  return new GraftError(
-    'LOG_CORRUPT',
+  const text =
     `log segment ${path} is damaged at byte ${at}: expected ${expected}, found ${found}. Nothing was changed. Entries ` +
-      'that others rely on may be missing, so this node must not go on with this log. Move its directory away, and ' +
-      'start the node with an empty one: it then catches up from the other replicas',
-  );
+    'that others rely on may be missing, so this node must not go on with this log';
+  return diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
 }
 
 const SPARE_NAME = /^\d{16}\.spare$/;

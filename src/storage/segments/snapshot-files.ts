@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
+import { diagnose } from '../../base/remedies.js';
 import type { LogPosition } from '../../core/replication/log.js';
 import { decodeStateHeader, formatOf } from '../../wire/replica/codec.js';
 import { ByteQueue, ChunkSplitter } from '../../wire/replica/state-chunks.js';
@@ -271,6 +272,6 @@ async function openFile({ fs }: LogDirectory, path: string): Promise<{ file: Sna
 
 function unusable(path: string, { kind, reason }: SnapshotDefect): GraftError {
   if (kind === 'unknown') return new GraftError('LOG_CORRUPT', `snapshot ${path} cannot be used: ${reason}`);
-  const text = `snapshot ${path} is damaged: ${reason}. Nothing was changed. Move the directory away, and start the`;
-  return new GraftError('LOG_CORRUPT', `${text} node with an empty one: it then catches up from the other replicas`);
+  const text = `snapshot ${path} is damaged: ${reason}. Nothing was changed`;
+  return diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
 }

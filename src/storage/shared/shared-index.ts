@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { GroupNumber } from '../../base/names.js';
+import { diagnose } from '../../base/remedies.js';
 import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import type { EntryObserver } from '../segments/segments.js';
 import { Copy } from './copy.js';
@@ -130,9 +131,6 @@ export class SharedIndex implements EntryObserver {
 
 /** Creates the error for a damaged shared log, with instructions for recovery. */
 function damaged(directory: string, reason: string): GraftError {
-  return new GraftError(
-    'LOG_CORRUPT',
-    `the shared log in ${directory} is damaged: ${reason}. Nothing was changed. Put missing files back if you have them. ` +
-      'Otherwise move the directory away, and start the host with an empty one: it then catches up from the other hosts',
-  );
+  const text = `the shared log in ${directory} is damaged: ${reason}. Nothing was changed. Put missing files back if you have them`;
+  return diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
 }

@@ -2,32 +2,50 @@
 
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
+import { GraftError } from '../../../src/base/errors.js';
 import { Output } from '../../../src/cli/output/output.js';
 import { Terminal } from '../../../src/cli/output/terminal.js';
-import { terminalLogger, withBlockAdvice } from '../../../src/cli/output/terminal-logger.js';
+import { terminalLogger } from '../../../src/cli/output/terminal-logger.js';
 import { RunLog } from '../../../src/cli/run/run-log.js';
 import { EventLoopDelay } from '../../../src/node/health.js';
 import { describeBlock } from '../../../src/pool/member/member.js';
+import { lineWriter } from '../../../src/runtime/logger.js';
+import { Reporter } from '../../../src/runtime/reporter.js';
 
-test.each(['', ' (and 2 more since the last report)'])('a report keeps its numbers, and names a flag%s', (more) => {
-  const texts: string[] = [];
-  new EventLoopDelay({ leaseMs: 450, inThread: false, report: ({ message }) => texts.push(message + more) }).note(200);
-  expect(texts.map(withBlockAdvice)).toEqual([
-    'the event loop was blocked, or the process stopped, for 200 ms or more, and the lease lasts 450 ms: if it happens ' +
-      `often, give this process more processor time, or all nodes longer timings, such as --timings relaxed${more}`,
-  ]);
-});
-
-test.each([false, true])('both logs of commands replace the advice, also that of a pool (json: %s)', (json) => {
+function command(json = false) {
   const stream = new PassThrough();
   const out = new Output(stream);
   const terminal = new Terminal({ out, error: out, env: {}, json, noColor: true });
-  const message = describeBlock({ delayMs: 200, leaseMs: 450, remedy: 'raise promiseMs of the voters' })?.message ?? '';
-  terminalLogger(terminal).warn(message);
-  new RunLog(terminal, 'a').note({ what: 'error', code: 'EVENT_LOOP_BLOCKED', message });
-  expect(String(stream.read()).match(/processor time, or raise --promise of the voters/g)).toHaveLength(2);
+  const clock = { atMs: 0, nowMs: () => clock.atMs };
+  const writeLine = lineWriter(terminalLogger(terminal));
+  const { report } = new Reporter({ clock, events: { asyncError: true }, writeLine, name: 'graft a' });
+  return { terminal, clock, report, printed: () => String(stream.read()) };
+}
+
+test('a report keeps its numbers and the count of suppressed ones, and names a flag', () => {
+  const { clock, report, printed } = command();
+  const delay = new EventLoopDelay({ leaseMs: 450, remedy: 'unblockNode', report });
+  const line =
+    'graft a: EVENT_LOOP_BLOCKED: the event loop was blocked, or the process stopped, for 200 ms or more, and the lease ' +
+    'lasts 450 ms. If it happens often, give this process more processor time, or all nodes longer timings, such as ' +
+    '--timings relaxed';
+  for (let count = 0; count < 3; count++) delay.note(200);
+  expect(printed()).toContain(`${line}\n`);
+  clock.atMs = 1_000;
+  delay.note(200);
+  expect(printed()).toContain(`${line} (and 2 more since the last report)\n`);
 });
 
-test('twin: any other text stays as it is', () => {
-  expect(withBlockAdvice('the lease lasts 450 ms: see its log')).toBe('the lease lasts 450 ms: see its log');
+test.each([false, true])('both logs of commands give their own advice, also for a pool (json: %s)', (json) => {
+  const { terminal, report, printed } = command(json);
+  const error = describeBlock({ delayMs: 200, leaseMs: 450, remedy: 'unblockVoterPool' });
+  report(error);
+  new RunLog(terminal, 'a').noteError(error);
+  expect(printed().match(/processor time, or raise --promise of the voters/g)).toHaveLength(2);
+});
+
+test('an error without a remedy stays as it is, whatever its words', () => {
+  const { report, printed } = command();
+  report(new GraftError('WORK_FAILED', 'the lease lasts 450 ms: break long work up'));
+  expect(printed()).toContain('WORK_FAILED: the lease lasts 450 ms: break long work up\n');
 });

@@ -58,7 +58,7 @@ describe('a start is refused, names the file, the place and the way back, and ch
       code: 'LOG_CORRUPT',
       message: expect.stringMatching(message),
     });
-    await expect(LogUser.open(storage)).rejects.toThrow(/start the node with an empty one: it then catches up/);
+    await expect(LogUser.open(storage)).rejects.toThrow(/start with an empty one, which catches up/);
     expect(await readdir(directory)).toEqual(before);
   });
 
@@ -90,7 +90,7 @@ test('a damaged snapshot refuses the start, and stays as it is', async () => {
   const damaged = await readFile(path);
   await expect(LogUser.open(storage)).rejects.toMatchObject({
     code: 'LOG_CORRUPT',
-    message: expect.stringMatching(/3\.snapshot is damaged.*start the node with an empty one/),
+    message: expect.stringMatching(/3\.snapshot is damaged.*start with an empty one/),
   });
   expect(await readFile(path)).toEqual(damaged);
 });
