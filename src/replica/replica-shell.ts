@@ -272,7 +272,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.reads.receive(message);
         return;
       case 'snapshotPart':
-        void this.#snapshotReceiver.onPart(message);
+        // No leader has a snapshot of a later term than its own.
+        if (message.last.term <= message.term) void this.#snapshotReceiver.onPart(message);
         return;
       case 'snapshotProgress':
         this.#snapshotSender.onProgress(message);

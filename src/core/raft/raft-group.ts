@@ -10,6 +10,7 @@ import { Admission } from './admission.js';
 import { decodeCandidate, mayVoteFor } from './candidate.js';
 import { isPlainGraft } from './cluster-filter.js';
 import { ClusterMembership, type MembershipParts } from './cluster-membership.js';
+import { assertInvariants, stateBefore } from './invariants.js';
 import { RaftLeadership } from './leadership.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
@@ -152,6 +153,7 @@ export class RaftGroup {
 
   handle(input: RaftInput): RaftOutcome {
     const state = this.#state;
+    const before = stateBefore(state);
     this.#rest?.before(input);
     this.#dispatch(input);
     // Each half may have changed something that the other one depends on.
@@ -162,6 +164,7 @@ export class RaftGroup {
     this.#leadership.advance(input);
     state.finishPersist(input);
     this.#rest?.advance(input);
+    assertInvariants(before, state);
     const nextDeadlineMs = Math.min(
       state.nextDeadlineMs,
       this.#leadership.nextDeadlineMs(input),

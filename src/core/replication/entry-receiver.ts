@@ -41,6 +41,8 @@ export class EntryReceiver {
   onRequest(request: AppendRequest): void {
     const { election, term } = this.state;
     if (request.term !== term || election.leads) return;
+    // No leader has an entry of a later term than its own. Storing one would break an invariant of this replica.
+    if (request.entries.some((entry) => entry.term > term)) return;
     const leader = this.#follow(request);
     leader.isWaiting = true;
     const { previous, entries } = request;
