@@ -4,6 +4,13 @@ export interface Instant {
   readonly nowMs: number;
   /** Wall time in milliseconds. Only used to expire a lease while the monotonic clock is suspended (rule 8). */
   readonly wallMs: number;
+  /** The date, for cores that need one. It differs from `wallMs` if the system's clock was set after the process started. */
+  readonly dateMs?: number;
+}
+
+/** The date in whole milliseconds since 1970. Use it for whatever is stored, or compared with another machine's time. */
+export function dateOf({ wallMs, dateMs }: Instant): number {
+  return dateMs ?? Math.floor(wallMs);
 }
 
 /** Whether `instantMs` has passed. True for `undefined`. */

@@ -22,6 +22,7 @@ import {
   settle,
 } from '../core/election/options.js';
 import type { Clock } from '../runtime/clock.js';
+import { calendarMs } from '../runtime/clock.js';
 import { CLOCK, Host, RNG } from '../runtime/host.js';
 import { type LoggerLike, lineWriter, type WriteLine } from '../runtime/logger.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
@@ -210,7 +211,5 @@ function randomId(rng: Rng): NodeId {
 export function firstTermOf({ firstTerm, interop }: ElectionOptions, clock: Clock): Term {
   if (firstTerm !== undefined) return firstTerm;
   if (interop === true || clock.watchDelay === undefined) return 1;
-  // A clock's wall time must be read right after its monotonic time.
-  clock.nowMs();
-  return Math.max(1, Math.floor(clock.wallMs()));
+  return Math.max(1, calendarMs(clock));
 }

@@ -73,10 +73,17 @@ export function steplessClock(machine: Clock & MachineClocks): SteplessClock {
   };
 }
 
-/** Returns the date and time in whole milliseconds since 1970, with the adjustments that a stepless clock removes. */
-export function calendarMs(clock: Clock | SteplessClock): number {
+/**
+ * Returns the date and time in whole milliseconds since 1970, with the adjustments that a stepless clock removes. Use it for
+ * every date: `wallMs()` keeps the error that the system's clock had when the process started, and is only fit for leases.
+ */
+export function calendarMs(clock: Clock): number {
   clock.nowMs();
-  const wallMs = clock.wallMs();
+  return toCalendarMs(clock, clock.wallMs());
+}
+
+/** As {@link calendarMs}, for a wall time that has just been read from `clock`. */
+export function toCalendarMs(clock: Clock | SteplessClock, wallMs: number): number {
   return Math.floor('wallTime' in clock ? wallMs + clock.wallTime.comparison.stepsMs + ROUNDING_MS : wallMs);
 }
 

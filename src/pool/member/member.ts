@@ -17,6 +17,7 @@ import type {
 import type { ShardGroup } from '../../core/pool/shards.js';
 import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
+import { toCalendarMs } from '../../runtime/clock.js';
 import type { ScheduleStore } from '../../runtime/schedule/options.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
@@ -103,7 +104,11 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
     this.#settings = settings;
     this.#backend = backend;
     this.#loop = new StepLoop(clock, {
-      handle: (input) => backend.rules.handle({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), ...input }),
+      handle: (input) => {
+        const nowMs = clock.nowMs();
+        const wallMs = clock.wallMs();
+        return backend.rules.handle({ nowMs, wallMs, dateMs: toCalendarMs(clock, wallMs), ...input });
+      },
       perform: (effect) => this.#perform(effect),
       afterStep: () => {
         for (const [resolve, isDone] of this.#flushes) if (isDone()) resolve();

@@ -2,6 +2,7 @@ import type { SnapshotStream } from '../../base/backups.js';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
 import type { Clock } from '../../runtime/clock.js';
+import { calendarMs } from '../../runtime/clock.js';
 import { timePassed, untilAborted } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
 import type { SnapshotOptions } from '../backups.js';
@@ -265,7 +266,7 @@ function byName(one: { readonly name: string }, other: { readonly name: string }
 function notBefore(wallMs: number, clock: Clock): Clock {
   return {
     nowMs: () => clock.nowMs(),
-    wallMs: () => Math.max(wallMs, clock.wallMs()),
+    wallMs: () => Math.max(wallMs, calendarMs(clock)),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
     afterPendingInput: (callback) => clock.afterPendingInput(callback),
   };

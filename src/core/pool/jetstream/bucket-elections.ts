@@ -1,4 +1,4 @@
-import type { Instant } from '../../../base/instants.js';
+import { dateOf, type Instant } from '../../../base/instants.js';
 import { OwnGroups, type OwnShard } from '../balance/own-groups.js';
 import type { ElectionName } from '../ids.js';
 import type { LossReason } from '../member-io.js';
@@ -411,7 +411,7 @@ export class BucketElections {
     // A retry must repeat the same claim, since the first attempt may have succeeded.
     if (one.claim?.expected !== revision || one.claim.record.session !== own.session) {
       // The wall clock keeps tokens rising even if the servers have lost confirmed writes (rule J8, token).
-      const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, Math.floor(at.wallMs));
+      const term = Math.max((record?.term ?? 0) + 1, one.formerTerm + 1, dateOf(at));
       if (term > Number.MAX_SAFE_INTEGER) {
         outbox.report('TERM_EXHAUSTED', `election ${one.election} has reached the maximum term: rename it`);
         return;

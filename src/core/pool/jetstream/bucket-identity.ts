@@ -1,4 +1,4 @@
-import type { Instant } from '../../../base/instants.js';
+import { dateOf, type Instant } from '../../../base/instants.js';
 import { leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
 import type { Rng } from '../../../base/random.js';
 import type { Session } from '../ids.js';
@@ -126,7 +126,7 @@ export class BucketIdentity {
     if (at.nowMs < this.#writeMs) return;
     const { settings, requests, rng } = this.#deps;
     this.#writeMs = at.nowMs + retryAfterMs(settings.promiseMs);
-    const record = { id: drawId(rng), createdMs: Math.max(0, Math.floor(at.wallMs)) };
+    const record = { id: drawId(rng), createdMs: Math.max(0, dateOf(at)) };
     const readBack = (): void => {
       this.#dueMs = Number.NEGATIVE_INFINITY;
     };

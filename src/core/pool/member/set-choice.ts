@@ -1,4 +1,4 @@
-import type { Instant } from '../../../base/instants.js';
+import { dateOf, type Instant } from '../../../base/instants.js';
 import type { MemberOutbox } from '../member-io.js';
 import type { Answer } from '../messages.js';
 import { describeSet, type ObservedSet, ObservedSets } from '../reconfiguration/voter-sets.js';
@@ -22,7 +22,7 @@ export class SetChoice {
   readonly #sets = new ObservedSets();
   #followed: ObservedSet | undefined;
   /** From the followed set's latest response. */
-  #last = { wallMs: 0, promiseMs: 0 };
+  #last = { dateMs: 0, promiseMs: 0 };
   /** When this member becomes bound; `undefined` unless exactly one set has a quorum. */
   #bindsAtMs: number | undefined;
   #isBound = false;
@@ -41,7 +41,8 @@ export class SetChoice {
   }
 
   /** @param sentMs when the heartbeat that `answer` responds to was sent. */
-  receive(answer: Answer, sentMs: number, { nowMs, wallMs }: Instant): SetVerdict {
+  receive(answer: Answer, sentMs: number, at: Instant): SetVerdict {
+    const { nowMs } = at;
     const { voter, list, promiseMs, idleMs, hearsForeignSet = false } = answer;
     this.#wasWarned ||= hearsForeignSet;
     const set = this.#sets.of(list, nowMs, this.#followed);
@@ -52,7 +53,7 @@ export class SetChoice {
       ? this.#keepOrSucceed(before, set, nowMs)
       : this.#choose(before, set, promiseMs, nowMs);
     if (set !== this.#followed) return 'foreign';
-    this.#last = { wallMs, promiseMs };
+    this.#last = { dateMs: dateOf(at), promiseMs };
     return set === before ? 'followed' : 'switched';
   }
 
@@ -82,9 +83,9 @@ export class SetChoice {
    */
   #keepOrSucceed(followed: ObservedSet, set: ObservedSet, nowMs: number): ObservedSet {
     if (set === followed) return followed;
-    const { wallMs, promiseMs } = this.#last;
+    const { dateMs, promiseMs } = this.#last;
     // Only a first list's number is a creation time. It must also exceed the old list's, or tokens would fall.
-    const isNew = set.list.set === undefined && set.list.number > Math.max(wallMs, followed.list.number);
+    const isNew = set.list.set === undefined && set.list.number > Math.max(dateMs, followed.list.number);
     if (isNew && namesOf(set) === namesOf(followed) && set.firstSeenMs > followed.lastSeenMs) {
       // Other members may hold leases from the former set for this long.
       return set.hasQuorum(nowMs) && nowMs >= set.firstSeenMs + promiseMs ? set : followed;
