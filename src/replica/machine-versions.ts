@@ -10,10 +10,12 @@ import type { ReplicatedState } from './replicated-state.js';
 export interface MachineVersionDeps {
   readonly group: RaftGroup;
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
+  readonly queue: { readonly applied: number };
   readonly state: Pick<
     ReplicatedState<unknown, unknown>,
     | 'checksums'
     | 'codeVersion'
+    | 'declaredVersion'
     | 'declaresVersion'
     | 'machineVersion'
     | 'defersVersion'
@@ -38,7 +40,7 @@ export class MachineVersions {
   /** Whether this replica leads, and its code is newer than the version in effect. */
   get couldRaise(): boolean {
     const { group, state } = this.#deps;
-    if (state.codeVersion <= state.machineVersion || group.elector.state !== 'LEADER') return false;
+    if (state.declaredVersion <= state.machineVersion || group.elector.state !== 'LEADER') return false;
     // Format 2 has already ended the option to roll back (rule 45, formats).
     return !state.defersVersion || group.replicator?.configuration.hasRoles === true;
   }
@@ -48,11 +50,21 @@ export class MachineVersions {
     const { group, loop, state } = this.#deps;
     if (!this.couldRaise || group.isTransferring) return;
     const { term } = group.elector;
-    const version = this.commonVersion(answers);
+    const version = Math.min(this.commonVersion(answers), this.#isBlank ? state.codeVersion : state.declaredVersion);
     if (version <= Math.max(state.machineVersion, this.#raised?.term === term ? this.#raised.version : 1)) return;
     const before = group.replicator?.position.index ?? 0;
     loop.post({ kind: 'propose', payloads: [encodeMachineVersion(version)] });
     if ((group.replicator?.position.index ?? 0) > before) this.#raised = { term, version };
+  }
+
+  /** Whether the log is known to have no command. After a restart, the state has none until the log is applied. */
+  get #isBlank(): boolean {
+    const { group, queue, state } = this.#deps;
+    const { replicator } = group;
+    if (state.hasCommands || replicator === undefined) return false;
+    const unapplied = replicator.recent(queue.applied + 1, 0) ?? [];
+    const isWhole = queue.applied + unapplied.length === replicator.position.index;
+    return isWhole && unapplied.every(({ payload }) => payload.length === 0);
   }
 
   /** The version that all members have. One that is silent may run release 03c27d7, and counts as version 1. */

@@ -5,7 +5,7 @@ import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/recent-proposals.js';
-import { instantOf, type Timer } from '../runtime/clock.js';
+import { calendarMs, instantOf, type Timer } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
@@ -310,7 +310,7 @@ class ProposalAppender {
   flush(): void {
     if (this.#group.length === 0) return;
     const { clock, group, loop, channel, comparison } = this.#deps;
-    const payloads = encodeCommandBatches(this.#group, Math.floor(clock.wallMs()), comparison.takeReset());
+    const payloads = encodeCommandBatches(this.#group, calendarMs(clock), comparison.takeReset());
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     const proposers = this.#proposers;
     this.#group = [];

@@ -7,6 +7,7 @@ import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
 import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersionIn } from '../wire/replica/codec.js';
 import { Checksums } from './checksums.js';
+import { FOUNDING_VERSION, randomFirstIndex } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
 import { describeRefused, isMachineVersion, isThenable } from './state-machine.js';
@@ -39,6 +40,8 @@ interface RunningEntry<Result> {
 export class ReplicatedState<Command, Result> {
   readonly checksums: Checksums;
   /** The version that the state machine declares (rule 46, machine versions). */
+  readonly declaredVersion: number;
+  /** The highest version that this code can apply: the declared one, or the machine's {@link FOUNDING_VERSION}. */
   readonly codeVersion: number;
   readonly declaresVersion: boolean;
   #machineVersion = 1;
@@ -65,7 +68,8 @@ export class ReplicatedState<Command, Result> {
     this.checksums = new Checksums(machine, report);
     const { machineVersion } = machine;
     this.declaresVersion = isMachineVersion(machineVersion);
-    this.codeVersion = isMachineVersion(machineVersion) ? machineVersion : 1;
+    this.declaredVersion = isMachineVersion(machineVersion) ? machineVersion : 1;
+    this.codeVersion = FOUNDING_VERSION in machine ? Number(machine[FOUNDING_VERSION]) : this.declaredVersion;
     this.#onApplied = onApplied;
     this.#machine = machine;
     this.#codec = codec;
@@ -109,6 +113,7 @@ export class ReplicatedState<Command, Result> {
     if (finding !== 'new') return this.#onApplied({ id, outcome: 'unknown' });
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
+    if (!this.hasCommands && this.#machineVersion > this.declaredVersion) this.#commandIndex = randomFirstIndex(origin);
     const outcome: CommandOutcome<Result>[] = [];
     while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
     this.#onApplied({ id, outcome });

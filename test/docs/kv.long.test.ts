@@ -68,7 +68,7 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
   const changes = type(/`(curl -sN [^`]+)`/.exec(text)?.[1]);
   await vi.waitUntil(() => changes.output.includes('current'), LIMIT);
 
-  // Each election takes a version, so those of the page are mapped to the real ones.
+  // Versions begin at a random number, so those of the page are mapped to the real ones.
   const VERSION = /(?<=version":|version |If-Match: ")\d+/g;
   const versions = new Map<string, string>();
   const real = (line: string) => line.replace(VERSION, (shown) => versions.get(shown) ?? shown);
@@ -85,7 +85,7 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
 
   const [lock = '', renewal = ''] = marked('with expiry').split('\n');
   const locked = JSON.parse(await outputOf(lock));
-  const withVersion = (line: string) => line.replace(/(?<=Match: "|"version": )4/, locked.version);
+  const withVersion = (line: string) => line.replace(/(?<=Match: "|"version": )538100704/, locked.version);
   expect(JSON.parse(await outputOf(withVersion(renewal)))).toEqual({ ...locked, expiresAtMs: expect.any(Number) });
   const { version } = JSON.parse(await outputOf(withVersion(marked('as a transaction'))));
   const resumed = type(`curl -sN '127.0.0.1:${ports.all[2]}/changes?since=${locked.version}'`);

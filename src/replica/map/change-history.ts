@@ -1,6 +1,8 @@
 // The recent changes of a map, from which all readers of a replica read (docs/internals/replication.md, rule 50, change
 // history).
+
 import { GraftError } from '../../base/errors.js';
+import { MIN_RANDOM_INDEX } from '../first-index.js';
 
 /** A change that has been made. */
 export interface MapChange<Value> {
@@ -47,6 +49,7 @@ export interface CursorOptions {
 type CursorBatch<Value> = MapChanges<Value> & { readonly isSummary?: true };
 
 const REMOVAL_BYTES = 96;
+const LIST_AGAIN = 'List the keys again, and resume from the version of that listing';
 
 export function removalOf(key: string, version: number, cause: 'deleted' | 'expired'): ChangeRecord<never> {
   const bytes = REMOVAL_BYTES + 2 * key.length;
@@ -66,6 +69,8 @@ export class ChangeHistory<Value> {
   #bytes = 0;
   #oldest = 0;
   #version = 0;
+  /** The first version after 0 that was committed here. */
+  #first = 0;
   #isClosed = false;
 
   constructor(maxBytes: number) {
@@ -94,6 +99,7 @@ export class ChangeHistory<Value> {
 
   /** Ends the command. Listeners are called before anything is dropped, so one that reads at once misses nothing. */
   commit(version: number): void {
+    if (this.#version === 0) this.#first = version;
     this.#version = version;
     if (this.#records.at(-1)?.version !== version) return;
     this.#notify();
@@ -131,6 +137,19 @@ export class ChangeHistory<Value> {
   cursor(options: CursorOptions): ChangeCursor<Value> {
     if (options.after < this.oldest) throw tooOld(options.after, this.oldest);
     return new ChangeCursor(this, options);
+  }
+
+  /**
+   * Opens a cursor at a version that a client has given. The replica must have caught up.
+   * @throws GraftError `VERSION_TOO_OLD`, also for a version that this map never had.
+   */
+  resume(options: CursorOptions): ChangeCursor<Value> {
+    const { after } = options;
+    // No map has a change at version 0 or 1, so both stand for the empty map.
+    const isBeforeFirst = this.#first >= MIN_RANDOM_INDEX && after > 1 && after < this.#first - 1;
+    if (!isBeforeFirst && after <= this.#version) return this.cursor(options);
+    const text = `version ${after} is unknown to this map, which is at ${this.#version}: it may have been set up anew`;
+    throw new GraftError('VERSION_TOO_OLD', `${text}. ${LIST_AGAIN}`);
   }
 
   /**
@@ -218,5 +237,5 @@ function changeOf<Value>({ key, value, version, expired }: ChangeRecord<Value>):
 
 function tooOld(version: number, oldest: number): GraftError {
   const text = `version ${version} is too old: this replica has the changes after version ${oldest}`;
-  return new GraftError('VERSION_TOO_OLD', `${text}. List the keys again, and resume from the version of that listing`);
+  return new GraftError('VERSION_TOO_OLD', `${text}. ${LIST_AGAIN}`);
 }

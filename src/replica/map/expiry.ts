@@ -1,5 +1,5 @@
 // The time by which keys expire, and the leader's timer that removes them (docs/internals/replication.md, rule 49, expiry).
-import { type Clock, instantOf, type Timer } from '../../runtime/clock.js';
+import { type Clock, calendarMs, type Timer } from '../../runtime/clock.js';
 import type { MapCommand, Stall } from './commands.js';
 
 const TICK_MS = 1_000;
@@ -91,7 +91,7 @@ export class ExpiryTimer {
       return;
     }
     const nowMs = clock.nowMs();
-    const leftMs = expiryMs - Math.max(clock.wallMs(), machine.clock.logMs);
+    const leftMs = expiryMs - Math.max(calendarMs(clock), machine.clock.logMs);
     // Waking several times a tick notices a stall, and a wall clock that has jumped.
     const delayMs = Math.min(Math.max(MIN_DELAY_MS, Math.ceil(leftMs)), TICK_MS / 4);
     if (this.#timer !== undefined && this.#timer.atMs <= nowMs + delayMs + 1) return;
@@ -111,7 +111,7 @@ export class ExpiryTimer {
     this.#isProposing = true;
     try {
       const stall = this.#dueTick();
-      if (stall !== undefined || this.#isDue(readWallMs(clock))) await replica.propose({ expire: [], stall });
+      if (stall !== undefined || this.#isDue(calendarMs(clock))) await replica.propose({ expire: [], stall });
       // The next tick is measured from here.
       this.#dueTick();
       // Each command removes a bounded number of keys.
@@ -133,14 +133,9 @@ export class ExpiryTimer {
     const { clock, machine } = this.#deps;
     const nowMs = clock.nowMs();
     const { stall } = machine.clock;
-    if (clock.wallMs() >= stall.atMs) return undefined;
+    if (calendarMs(clock) >= stall.atMs) return undefined;
     const seen = this.#seen?.atMs === stall.atMs && this.#seen.ticks === stall.ticks ? this.#seen : undefined;
     this.#seen = seen ?? { ...stall, sinceMs: nowMs };
     return stall.ticks === 0 || nowMs - this.#seen.sinceMs >= TICK_MS ? stall : undefined;
   }
-}
-
-/** The time that this replica would give a command if it led. */
-export function readWallMs(clock: Clock): number {
-  return Math.floor(instantOf(clock).wallMs);
 }

@@ -2,6 +2,7 @@
 //
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
+import { FOUNDING_VERSION } from '../first-index.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { ChangeHistory, removalOf } from './change-history.js';
 import {
@@ -46,6 +47,7 @@ interface Update<Value> {
 /** The state of a replicated map. */
 export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOutcome> {
   readonly machineVersion = TRANSACTIONS_VERSION;
+  readonly [FOUNDING_VERSION] = TRANSACTIONS_VERSION + 1;
   readonly snapshotIsRepeatable = true;
   readonly history: ChangeHistory<Value>;
   /** Called when {@link nextExpiryMs} may have become earlier. Must not throw. */

@@ -1,6 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import { invalidOption } from '../../base/options.js';
-import type { Clock } from '../../runtime/clock.js';
+import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { Host } from '../../runtime/host.js';
 import type { Waiting } from '../../runtime/timeouts.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
@@ -14,7 +13,7 @@ import {
   TRANSACTIONS_VERSION,
   type TransactionCommand,
 } from './commands.js';
-import { ExpiryTimer, readWallMs } from './expiry.js';
+import { ExpiryTimer } from './expiry.js';
 import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
 import { type MapUsage, mapFull } from './map-size.js';
@@ -161,13 +160,10 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
 
   /**
    * Opens a cursor once this replica has every version that another one may have given out.
-   * @throws GraftError `VERSION_TOO_OLD`; `INVALID_OPTION` if the map has not reached `after`; as `Replica.read`.
+   * @throws GraftError `VERSION_TOO_OLD`; as `Replica.read`.
    */
   follow(options: CursorOptions, waiting?: Waiting): Promise<ChangeCursor<Value>> {
-    return this.#read(({ version, history }) => {
-      if (options.after <= version) return history.cursor(options);
-      throw invalidOption('the version to resume from', options.after, `this map has only reached ${version}`);
-    }, waiting);
+    return this.#read(({ history }) => history.resume(options), waiting);
   }
 
   /** Gives the event loop a turn. */
@@ -189,7 +185,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   async #readUnexpired<Found>(query: ExpiringQuery<Value, Found>, waiting: Waiting | undefined): Promise<Found> {
     let found: Found = await this.#read(query.run, waiting);
     if ((query.expiryOf(found) ?? Infinity) === Infinity) return found;
-    let dueMs = Math.max(readWallMs(this.#clock), this.machine.clock.logMs);
+    let dueMs = Math.max(calendarMs(this.#clock), this.machine.clock.logMs);
     while ((query.expiryOf(found) ?? Infinity) <= dueMs && (await this.#expire(query.keys, waiting))) {
       dueMs = Math.min(dueMs, this.machine.clock.logMs);
       found = query.run(this.machine);

@@ -34,9 +34,7 @@ test('a watcher ends by return(), by its signal and with the map, and refuses a 
   const controller = new AbortController();
   const [left, aborted, closed] = [map.watch(), map.watch({ signal: controller.signal }), map.watch()];
   const results = Promise.all([left.next(), aborted.next().catch(String), closed.next()]);
-  await expect(cluster.settled(map.watch({ after: 9_999 }).next())).rejects.toThrow(
-    /is 9999: this map has only reached/,
-  );
+  await expect(cluster.settled(map.watch({ after: 2 ** 31 }).next())).rejects.toMatchObject(TOO_OLD);
   await left.return();
   controller.abort('enough');
   await cluster.settled(map.close());

@@ -18,7 +18,7 @@ async function flood(cluster: Cluster, members: readonly Member[]): Promise<stri
 }
 
 describe.each([
-  [2, false, 10_000],
+  [3, false, 10_000],
   [1, true, 30_000],
 ])('at machine version %i', (machineVersion, isOld, mostBytes) => {
   async function flooded() {

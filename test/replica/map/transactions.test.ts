@@ -79,7 +79,7 @@ describe('rule 46: a cluster of format 1', () => {
 
   test('mutant: loses its rollback unasked if the map does not defer the version', async () => {
     vi.spyOn(MapMachine.prototype, 'defersVersion', 'get').mockReturnValue(false);
-    expect((await idle()).a.status.machineVersion).toBe(2);
+    expect((await idle()).a.status.machineVersion).toBe(3);
   });
 
   test('refuses transactions and expiry while the version of a member is unknown', async () => {

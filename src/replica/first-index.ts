@@ -1,0 +1,21 @@
+// The versions of a map are the indexes of its commands. If every map counted from 1, a client that kept its cache while the
+// cluster was set up anew would resume at the same version of a different map, and an old `If-Match` would fit a new value.
+// So a new map begins at a random index (docs/internals/replication.md, rule 50, change history).
+
+/**
+ * The key under which a machine names its *founding version*: a machine version that only makes the first index random.
+ * Older code stops at that version, and so cannot give the same commands other indexes. A cluster that has commands
+ * already never gets it, and keeps its rollback.
+ */
+export const FOUNDING_VERSION: unique symbol = Symbol('founding version');
+
+/** Maps that count from 1 stay below this for their first 16 million commands. */
+export const MIN_RANDOM_INDEX: number = 2 ** 24;
+/** Leaves a billion commands before a version exceeds a 32-bit integer, which V8 and many databases store cheaply. */
+const MAX_RANDOM_INDEX = 2 ** 30;
+
+/** @param origin the random id of the process that proposed the first command. */
+export function randomFirstIndex(origin: number): number {
+  // A generator with 32 bits leaves the low bits of an id constant, so the modulus must be odd.
+  return MIN_RANDOM_INDEX + (origin % (MAX_RANDOM_INDEX - MIN_RANDOM_INDEX - 1));
+}

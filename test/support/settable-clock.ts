@@ -1,0 +1,20 @@
+import { type Clock, steplessClock } from '../../src/runtime/clock.js';
+
+/**
+ * The clock that a process has in production, on a machine whose date is wrong by `errorMs` until `correct()` is called.
+ * A plain simulated clock would not do: only this one hides steps from leases, which must not hide them from dates.
+ */
+export function clockWithWrongDate(base: Clock, errorMs: number) {
+  let offsetMs = errorMs;
+  const clock = steplessClock({
+    nowMs: () => base.nowMs(),
+    uptimeMs: () => base.nowMs(),
+    wallMs: () => base.wallMs() + offsetMs,
+    setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),
+    afterPendingInput: (callback) => base.afterPendingInput(callback),
+  });
+  const correct = (): void => {
+    offsetMs = 0;
+  };
+  return { clock, correct };
+}
