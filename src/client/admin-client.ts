@@ -14,6 +14,8 @@ export interface AdminCall {
   readonly from?: string | undefined;
   /** Members to ask only if no other allows it, such as those that the request removes. */
   readonly avoid?: readonly string[];
+  /** Picks the member from those that allow it, which are in the default order. May throw. Default: the first. */
+  readonly choose?: ((members: readonly NodeReport[]) => NodeReport | undefined) | undefined;
   /** For the reply, and then for each part of its stream. */
   readonly limitMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -61,7 +63,7 @@ export class AdminClient {
     return { id, result, stream: typeof stream === 'string' ? this.#pull(id, stream, call) : undefined };
   }
 
-  async #choose({ from, avoid = [], signal }: AdminCall): Promise<NodeId> {
+  async #choose({ from, avoid = [], choose, signal }: AdminCall): Promise<NodeId> {
     const wanted = from === undefined ? undefined : parseNodeId(from, 'from');
     const { nodes } = await this.#source.status({ signal });
     const answered = nodes.filter(({ id }) => wanted === undefined || id === wanted);
@@ -69,7 +71,8 @@ export class AdminClient {
     if (answered.length === 0) throw new GraftError('DRIVER_FAILED', `${who} does not answer`);
     const rank = ({ id, isLeader, leader }: NodeReport): number =>
       (avoid.includes(id) ? 1 : 0) + (isLeader ? 0 : leader === undefined ? 4 : 0.5);
-    const [best] = answered.filter(({ allowAdmin }) => allowAdmin).sort((one, other) => rank(one) - rank(other));
+    const allowing = answered.filter(({ allowAdmin }) => allowAdmin).sort((one, other) => rank(one) - rank(other));
+    const best = choose?.(allowing) ?? allowing[0];
     if (best === undefined) throw adminOff(who);
     return best.id;
   }

@@ -3,12 +3,13 @@ import { GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
+import type { NodeReport } from '../transport/control/node-report.js';
 import { isRecord } from '../transport/json.js';
 import type { AdminClient } from './admin-client.js';
 
 /** The options of `ClusterClient.snapshot`. */
 export interface SnapshotRequest {
-  /** The member to ask. Default: the leader, or any that allows it. */
+  /** The member to ask. Default: the leader, or any that allows it; with `stale`, the one that has applied most. */
   readonly from?: string | undefined;
   /** The group. Required if the members are hosts of many groups, and rejected otherwise. */
   readonly group?: string | undefined;
@@ -38,11 +39,33 @@ const OPTIONS: OptionTable<SnapshotRequest> = {
   signal: ABORT_SIGNAL,
 };
 
+/** A member that is still being filled has an arbitrarily old state, which would pass for a recent backup. */
+function mostComplete(members: readonly NodeReport[]): NodeReport | undefined {
+  const applied = ({ replica }: NodeReport): number => replica?.appliedIndex ?? 0;
+  const withState = members.filter((member) => applied(member) > 0);
+  const filled = withState.filter(({ replica }) => replica?.role !== 'joining' && replica?.role !== 'staging');
+  const [filling] = withState;
+  if (filling !== undefined && filled.length === 0) {
+    const text = `${filling.id} is still being filled, so its state may lack any number of writes`;
+    throw new GraftError('BUSY', `${text}: ask another member. If it is the last one, stop it and copy its directory`);
+  }
+  return filled.find(({ isLeader }) => isLeader) ?? filled.sort((one, other) => applied(other) - applied(one))[0];
+}
+
 /** See `ClusterClient.snapshot`. */
 export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequest): Promise<RemoteSnapshot> {
   checkOptions(request, { call: 'snapshot', prefix: '', names: OPTIONS });
   const { from, group, stale, onProgress, limitMs = SNAPSHOT_LIMIT_MS, signal } = request;
-  const { id, result, stream } = await admin.request({ op: 'snapshot', args: { stale, group }, from, limitMs, signal });
+  // The status of a host describes its catalogue, and not the group.
+  const choose = stale === true && group === undefined ? mostComplete : undefined;
+  const { id, result, stream } = await admin.request({
+    op: 'snapshot',
+    args: { stale, group },
+    from,
+    choose,
+    limitMs,
+    signal,
+  });
   const numberIn = (field: string): number => {
     const value = isRecord(result) ? result[field] : undefined;
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;

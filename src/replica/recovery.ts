@@ -1,21 +1,21 @@
-import { open, readFile, realpath, stat } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { causeText, GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, required } from '../base/options.js';
 import type { Rng } from '../base/random.js';
-import type { SeatList } from '../core/membership/seats.js';
 import type { Clock } from '../runtime/clock.js';
 import { CLOCK, RNG } from '../runtime/host.js';
-import { type ByteRange, logFailure } from '../storage/files/file-system.js';
-import { nodeFileSystem, readRange } from '../storage/files/node-file-system.js';
+import { openFailure } from '../storage/files/denied-access.js';
+import { unlessMissing } from '../storage/files/file-system.js';
+import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import { giveAwayDirectory } from '../storage/files/ownership.js';
 import { FileLock } from '../storage/lock/lock.js';
 import { inspectLog, LOCKED_NAME } from '../storage/segments/directory-log-storage.js';
 import type { LogOwner, LogStorage } from '../storage/segments/log-storage.js';
-import { type SnapshotDefect, SnapshotFile } from '../storage/segments/snapshot-format.js';
 import { snapshotStreamsOf, writeSnapshot } from '../storage/segments/snapshot-streams.js';
 import { DirectoryHostStorage, readHostOwner } from '../storage/shared/directory-host-storage.js';
-import { votersIn } from '../wire/replica/state-chunks.js';
+import { type BackupSummary, inspectBackup, type OpenBackup, openBackup } from './backup-reader.js';
 import { recoverHost } from './host/host-recovery.js';
 import { idsIn, RecoveringLog, type Recovery } from './recovering-log.js';
 
@@ -40,7 +40,7 @@ export interface ForceNewClusterOptions {
 
 /** The options of {@link restoreSnapshot}. */
 export interface RestoreSnapshotOptions extends ForceNewClusterOptions {
-  /** The path of a backup or of a snapshot file from a replica's directory, or its bytes. */
+  /** The path of a backup or of a snapshot file from a replica's directory, or its bytes. It may be gzipped. */
   readonly file: string | Uint8Array;
   /** An empty directory. It is made if it is missing, but its parent must exist. */
   readonly directory?: string | undefined;
@@ -54,6 +54,7 @@ export interface RestoreSnapshotOptions extends ForceNewClusterOptions {
 export interface VerifiedSnapshot {
   /** The name of the cluster that it was taken from. */
   readonly name: ClusterName;
+  /** Its length without compression. */
   readonly bytes: number;
   /** The last log entry that it includes. */
   readonly index: number;
@@ -80,13 +81,15 @@ const RESTORE_OPTIONS: OptionTable<RestoreSnapshotOptions> = {
 };
 
 /**
- * Checks the length and the checksum of a backup, given as a path or as bytes.
+ * Checks the length and the checksum of a backup, given as a path or as bytes. It may be gzipped.
  * @throws GraftError `BACKUP_CORRUPT`; `LOG_READ_FAILED` if the file cannot be read.
  */
 export async function verifySnapshot(file: string | Uint8Array): Promise<VerifiedSnapshot> {
-  await using backup = await openBackup(file);
-  const { index, term } = backup.snapshot.place;
-  return { name: backup.name, bytes: backup.bytes, index, term, members: idsIn(backup.list) };
+  return describeBackup(await inspectBackup(file));
+}
+
+export function describeBackup({ name, bytes, place, list }: BackupSummary): VerifiedSnapshot {
+  return { name, bytes, index: place.index, term: place.term, members: idsIn(list) };
 }
 
 /**
@@ -96,16 +99,31 @@ export async function verifySnapshot(file: string | Uint8Array): Promise<Verifie
  */
 export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<Recovery> {
   checkOptions(options, { call: 'restoreSnapshot', prefix: '', names: RESTORE_OPTIONS });
-  const id = parseNodeId(options.id);
-  await using backup = await openBackup(options.file);
-  const { name, snapshot, list } = backup;
-  const owner = { cluster: parseClusterName(options.name ?? name, 'name'), id };
+  parseNodeId(options.id);
+  await using backup = await openBackup(options.file, { directory: options.directory });
+  return await restoreBackup(backup, options);
+}
+
+/** The part of {@link restoreSnapshot} that writes. */
+export async function restoreBackup(
+  backup: OpenBackup,
+  options: Omit<RestoreSnapshotOptions, 'file'>,
+): Promise<Recovery> {
+  const { name, place, list } = backup;
+  const { directory, storage } = options;
+  const owner = { cluster: parseClusterName(options.name ?? name, 'name'), id: parseNodeId(options.id) };
+  if (directory && storage === undefined) {
+    // An empty directory of root is from `sudo mkdir`, or from a restore that was killed right after creating it.
+    await unlessMissing(giveAwayDirectory(directory)).catch(async (error: unknown) => {
+      throw await openFailure(`the log in ${directory} could not be opened`, directory, error);
+    });
+  }
   await using log = await RecoveringLog.open(options, owner);
-  await log.assertEmpty(snapshot);
+  await log.assertEmpty(await backup.snapshot());
   // The entry comes first. A crash then leaves a log that cannot be started, instead of a snapshot of the old cluster
   // with no sign of the recovery.
-  const recovery = await log.appendRecovery({ last: snapshot.place, isRestarted: true, lists: [list] });
-  await writeSnapshot(snapshotStreamsOf(log.stored), snapshot.place, snapshot.read());
+  const recovery = await log.appendRecovery({ last: place, isRestarted: true, lists: [list] });
+  await writeSnapshot(snapshotStreamsOf(log.stored), place, (await backup.snapshot()).read());
   return recovery;
 }
 
@@ -132,61 +150,6 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   return await log.force();
 }
 
-/** A backup that has been verified, and is open for reading. */
-interface OpenBackup extends AsyncDisposable {
-  readonly name: ClusterName;
-  readonly bytes: number;
-  readonly snapshot: SnapshotFile;
-  readonly list: SeatList | undefined;
-}
-
-async function openBackup(file: string | Uint8Array): Promise<OpenBackup> {
-  const what = typeof file === 'string' ? `backup ${file}` : 'the backup';
-  const unreadable = (error: unknown): never => {
-    throw logFailure('LOG_READ_FAILED', `${what} cannot be read`, error);
-  };
-  const errorFor = ({ kind, reason }: SnapshotDefect): GraftError => {
-    const text =
-      kind === 'corrupt'
-        ? `is corrupt: ${reason}. Copy it again, or use another one`
-        : `is not a snapshot that this release can read: ${reason}. Check the path, or use the release that wrote it`;
-    return new GraftError('BACKUP_CORRUPT', `${what} ${text}`);
-  };
-  const { size, readAt, close } = typeof file === 'string' ? await openPath(file).catch(unreadable) : inMemory(file);
-  try {
-    const snapshot = await SnapshotFile.open({ size, readAt: (range) => readAt(range).catch(unreadable), errorFor });
-    await snapshot.verify();
-    try {
-      const [name, list] = [parseClusterName(snapshot.cluster), await votersIn(snapshot.read())];
-      return { name, bytes: size, snapshot, list, [Symbol.asyncDispose]: close };
-    } catch (cause) {
-      throw errorFor({ kind: 'unknown', reason: causeText(cause) });
-    }
-  } catch (error) {
-    await close();
-    throw error;
-  }
-}
-
-interface BackupBytes {
-  readonly size: number;
-  readonly readAt: (range: ByteRange) => Promise<Uint8Array>;
-  readonly close: () => Promise<void>;
-}
-
-async function openPath(path: string): Promise<BackupBytes> {
-  const stats = await stat(path);
-  // A pipe can be read only once.
-  if (!stats.isFile()) return inMemory(await readFile(path));
-  const file = await open(path, 'r');
-  return { size: stats.size, readAt: (range) => readRange(file, range), close: () => file.close() };
-}
-
-function inMemory(bytes: Uint8Array): BackupBytes {
-  const readAt = async ({ position, length }: ByteRange) => bytes.subarray(position, position + length);
-  return { size: bytes.length, readAt, close: async () => undefined };
-}
-
 /** Returns undefined unless the directory is that of a host. {@link ownerOf} then says what else is wrong with it. */
 async function hostOf(directory: string): Promise<LogOwner | undefined> {
   return await readHostOwner(directory).catch((error: unknown) => {
@@ -202,6 +165,6 @@ async function ownerOf(directory: string): Promise<LogOwner> {
     const lock = await FileLock.acquire(join(path, LOCKED_NAME));
     return (await inspectLog(nodeFileSystem(process.platform), path).finally(() => lock.release())).owner;
   } catch (error) {
-    throw logFailure('LOG_READ_FAILED', `the log in ${directory} could not be opened`, error);
+    throw await openFailure(`the log in ${directory} could not be opened`, directory, error);
   }
 }

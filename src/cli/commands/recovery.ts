@@ -1,19 +1,19 @@
-import { open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { stat } from 'node:fs/promises';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { SNAPSHOT_LIMIT_MS } from '../../client/backups.js';
 import type { BackupProgress } from '../../client/index.js';
+import { type BackupInput, inspectBackup, openBackup } from '../../replica/backup-reader.js';
 import { parseGroupName } from '../../replica/host/options.js';
-import {
-  forceNewCluster,
-  type RecoveredGroups,
-  type Recovery,
-  restoreSnapshot,
-  verifySnapshot,
-} from '../../replica/index.js';
+import { forceNewCluster, type RecoveredGroups, type Recovery } from '../../replica/index.js';
+import { describeBackup, restoreBackup } from '../../replica/recovery.js';
+import { quoted } from '../../storage/files/denied-access.js';
 import { logFailure } from '../../storage/files/file-system.js';
-import { syncDirectory } from '../../storage/files/node-file-system.js';
+import { inheritedFile, resolveFile } from '../../storage/files/named-files.js';
+import { isRoot } from '../../storage/files/ownership.js';
+import { FileTarget } from '../backup/file-target.js';
+import { openStreamTarget } from '../backup/stream-target.js';
+import { type BackupTarget, checkNotLock } from '../backup/target.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
@@ -24,6 +24,7 @@ import type { Terminal } from '../output/terminal.js';
 
 const PROGRESS_EVERY_MS = 1_000;
 const MAX_NAMED_GROUPS = 20;
+const INPUT_HELP = 'FILE may be gzipped. It may be a pipe, or - for the standard input.';
 
 export const snapshotCommand: Command = {
   summary: 'saves, verifies and restores backups of replicas',
@@ -48,6 +49,7 @@ export const saveSnapshotCommand: Command = {
   details: [
     'The backup has every write that was acknowledged before the command began. It is synced and verified before it',
     'replaces FILE. The member must have been started with allowAdmin (graft kv --allow-admin).',
+    'FILE may be a pipe, or - for the standard output. The result then goes to the standard error. Use set -o pipefail.',
     'A host of many groups serves one at a time, and needs --group.',
   ],
   examples: [
@@ -73,51 +75,66 @@ export const saveSnapshotCommand: Command = {
   exits: ['noLeader', 'refused', 'unreachable', 'log', 'unanswered'],
   async run(call) {
     const file = readFileArgument(call.flags);
-    const { id, index, term, bytes, unappliedEntries } = await save(call, file).catch((error: unknown) => {
+    const { backup, target } = await save(call, file).catch((error: unknown) => {
       if (error instanceof GraftError && error.code === 'NOT_HERE') {
         throw new GraftError('NOT_HERE', `${error.message}. To ask that host, give --from`);
       }
-      // A scheduler that stops the command must not see a success.
-      throw call.signal.aborted ? new GraftError('NO_ANSWER', `interrupted: ${file} was not written`) : error;
+      return failInterrupted(call, `${file} was not written`)(error);
     });
+    const { id, index, term, bytes, unappliedEntries } = backup;
     if (unappliedEntries > 0) {
-      const text = `warning: the backup lacks ${unappliedEntries} entries that ${id} has in its log but has not applied`;
-      call.terminal.note(`${text}. graft force-new-cluster on its directory would keep them`);
+      const text = `the backup lacks ${unappliedEntries} entries that ${id} has in its log but has not applied`;
+      noteWarning(call.terminal, `${text}. graft force-new-cluster on its directory would keep them`);
     }
-    call.terminal.result({ file, from: id, index, term, bytes, unappliedEntries }, [
-      `saved and verified ${file}: ${bytes} bytes, up to entry ${index}, from ${id}`,
-    ]);
+    const result = { file, from: id, index, term, bytes, unappliedEntries };
+    const name = file === '-' ? 'the standard output' : file;
+    const done = target.isDurable ? `saved and verified ${name}` : `verified and sent to ${name}`;
+    const line = `${done}: ${bytes} bytes, up to entry ${index}, from ${id}`;
+    if (target.isStandardOutput) call.terminal.note(call.terminal.json ? JSON.stringify(result) : line);
+    else call.terminal.result(result, [line]);
     return EXIT.done;
   },
 };
 
-/** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
+/** An interrupted command exits with 0 by default, which a scheduler would take for a success. */
+function failInterrupted({ signal }: CommandCall, outcome: string): (error: unknown) => never {
+  return (error) => {
+    throw signal.aborted ? new GraftError('NO_ANSWER', `interrupted: ${outcome}`) : error;
+  };
+}
+
 async function save(call: CommandCall, file: string) {
   const group = call.flags.text('group');
   if (group !== undefined) parseGroupName(group, '--group');
   const { flags, terminal, signal } = call;
   const unwritable = (error: unknown): never => {
+    if (error instanceof UsageError) throw error;
     throw logFailure('LOG_WRITE_FAILED', `backup ${file} could not be written`, error);
   };
   await using client = await openClient(call);
-  const temporary = `${file}.${process.pid}.part`;
-  // A backup has all values, so only its owner may read it.
-  const handle = await open(temporary, 'w', 0o600).catch(unwritable);
-  try {
-    const backup = await client.snapshot({
-      ...{ from: flags.text('from'), stale: flags.switch('stale'), limitMs: flags.durationMs('timeout') },
-      ...{ group, onProgress: progressNotes(terminal), signal },
-    });
-    for await (const part of backup) await handle.writeFile(part).catch(unwritable);
-    await handle.sync().catch(unwritable);
-    await verifySnapshot(temporary);
-    await rename(temporary, file).catch(unwritable);
-    await syncDirectory(dirname(file)).catch(unwritable);
-    return backup;
-  } finally {
-    await handle.close();
-    await rm(temporary, { force: true });
-  }
+  await using target = await openTarget(call, file).catch(unwritable);
+  const backup = await client.snapshot({
+    ...{ from: flags.text('from'), stale: flags.switch('stale'), limitMs: flags.durationMs('timeout') },
+    ...{ group, onProgress: progressNotes(terminal), signal },
+  });
+  await target.write(backup).catch(unwritable);
+  return { backup, target };
+}
+
+async function openTarget({ flags, terminal, signal }: CommandCall, file: string): Promise<BackupTarget> {
+  const options = {
+    ...{ file, signal, isStale: flags.switch('stale'), isGroup: flags.text('group') !== undefined },
+    timeoutMs: flags.durationMs('timeout') ?? SNAPSHOT_LIMIT_MS,
+    warn: (text: string): void => noteWarning(terminal, text),
+  };
+  await checkNotLock(options);
+  const target = await (file === '-' ? inheritedFile(1) : resolveFile(file));
+  const isReplaceable = target.descriptor === undefined && (target.stats?.isFile() ?? true);
+  return await (isReplaceable ? FileTarget.open(target, options) : openStreamTarget(target, options));
+}
+
+function noteWarning(terminal: Terminal, warning: string): void {
+  terminal.note(terminal.json ? JSON.stringify({ warning }) : `warning: ${warning}`);
 }
 
 /** Reports progress once a second, so a small backup prints none. */
@@ -135,14 +152,16 @@ export function progressNotes(terminal: Pick<Terminal, 'note' | 'json'>, nowMs =
 export const verifySnapshotCommand: Command = {
   summary: 'checks the length and checksum of a backup',
   usage: 'FILE',
-  details: ["FILE is a backup, or a snapshot file from a replica's directory. Nothing is changed."],
+  details: ["FILE is a backup, or a snapshot file from a replica's directory. Nothing is changed.", INPUT_HELP],
   examples: ['graft snapshot verify flags.snapshot'],
   flags: [],
   takesWords: true,
-  exits: ['log'],
-  async run({ flags, terminal }) {
+  exits: ['log', 'unanswered'],
+  async run(call) {
+    const { flags, terminal, signal } = call;
     const file = readFileArgument(flags);
-    const verified = await verifySnapshot(file);
+    const summary = await inspectBackup(inputOf(file), signal).catch(failInterrupted(call, 'nothing was verified'));
+    const verified = describeBackup(summary);
     const { name, bytes, index } = verified;
     terminal.result({ file, ...verified }, [
       `${file} is intact: ${bytes} bytes, up to entry ${index} of cluster ${name}`,
@@ -158,6 +177,7 @@ export const restoreSnapshotCommand: Command = {
     'Verifies FILE, and puts it into an empty directory as a cluster of one. Run it for one node only: the others join',
     'with empty directories. Fencing tokens and versions keep rising. If it is interrupted, run it again.',
     'The new cluster replaces any older one of its name. For a drill, give another name.',
+    INPUT_HELP,
   ],
   examples: [
     'graft snapshot restore flags.snapshot --dir ./a --id a',
@@ -174,10 +194,14 @@ export const restoreSnapshotCommand: Command = {
     },
   ],
   takesWords: true,
-  exits: ['log'],
-  async run({ flags, terminal }) {
+  exits: ['log', 'unanswered'],
+  async run(call) {
+    const { flags, terminal, signal } = call;
     const [file, directory, id] = [readFileArgument(flags), flags.required('dir'), flags.required('id')];
-    showRecovery(terminal, directory, await restoreSnapshot({ file, directory, id, name: flags.text('cluster') }));
+    const interrupted = failInterrupted(call, 'nothing was restored');
+    await using backup = await openBackup(inputOf(file), { directory, signal }).catch(interrupted);
+    showRecovery(terminal, directory, await restoreBackup(backup, { directory, id, name: flags.text('cluster') }));
+    await noteOwner(terminal, directory);
     return EXIT.done;
   },
 };
@@ -231,8 +255,20 @@ function groupNames(names: readonly string[]): string {
     : shown;
 }
 
+/** Root can only infer the service's user for a new directory, so the operator gets to see the outcome. */
+async function noteOwner(terminal: Terminal, directory: string): Promise<void> {
+  if (!isRoot()) return;
+  const { uid } = await stat(directory);
+  const advice = `If the service runs as another user, run: chown -hR USER: ${quoted(directory)}`;
+  noteWarning(terminal, `${directory} belongs to ${uid === 0 ? 'root' : `user ${uid}`}. ${advice}`);
+}
+
+function inputOf(file: string): BackupInput {
+  return file === '-' ? 0 : file;
+}
+
 function readFileArgument({ words }: FlagValues): string {
   const [file, ...rest] = words;
-  if (file === undefined || rest.length > 0) throw new UsageError('give one FILE');
+  if (!file || rest.length > 0) throw new UsageError('give one FILE');
   return file;
 }

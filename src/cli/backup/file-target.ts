@@ -1,0 +1,108 @@
+import { randomBytes } from 'node:crypto';
+import { copyFile, type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { GraftError } from '../../base/errors.js';
+import { type BackupSummary, inspectBackup } from '../../replica/backup-reader.js';
+import type { Pieces } from '../../replica/backup-stream.js';
+import { errnoOf, unlessMissing } from '../../storage/files/file-system.js';
+import { isSameFile, type NamedFile } from '../../storage/files/named-files.js';
+import { syncDirectory } from '../../storage/files/node-file-system.js';
+import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.js';
+
+/** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
+export class FileTarget implements BackupTarget {
+  readonly isDurable = true;
+  readonly isStandardOutput = false;
+  readonly #target: NamedFile;
+  readonly #options: TargetOptions;
+  readonly #temporary: string;
+  readonly #handle: FileHandle;
+
+  static async open(target: NamedFile, options: TargetOptions): Promise<FileTarget> {
+    await checkDataDirectory(target.path, options);
+    // Not the pid, which is the same in two containers that share a volume.
+    const temporary = `${target.path}.${randomBytes(4).toString('hex')}.part`;
+    // A backup has all values, so only its owner may read it.
+    return new FileTarget(target, options, temporary, await open(temporary, 'wx', 0o600));
+  }
+
+  private constructor(target: NamedFile, options: TargetOptions, temporary: string, handle: FileHandle) {
+    this.#target = target;
+    this.#options = options;
+    this.#temporary = temporary;
+    this.#handle = handle;
+  }
+
+  async write(backup: Pieces): Promise<void> {
+    const { path, stats } = this.#target;
+    const { file, signal, warn } = this.#options;
+    for await (const part of backup) await this.#handle.writeFile(part);
+    await this.#handle.sync();
+    await this.#handle.close();
+    await this.#protectPrevious(await inspectBackup(this.#temporary));
+    signal.throwIfAborted();
+    await rename(this.#temporary, path);
+    await syncDirectory(dirname(path));
+    if ((stats?.nlink ?? 1) > 1) warn(`the other hard links of ${file} keep their previous content`);
+    // Release 0.3 saves a plain file under such a name, and could not restore a compressed one.
+    if (/\.(?:gz|zst|xz|bz2)$/.test(file)) {
+      warn(`${file} is not compressed, despite its name: pipe graft snapshot save - into a compressor`);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // An error here would hide the one that has ended the save.
+    await this.#handle.close().catch(() => undefined);
+    await rm(this.#temporary, { force: true }).catch(() => undefined);
+  }
+
+  /** Deals with a backup at the target that may have writes which the new one lacks. */
+  async #protectPrevious(next: BackupSummary): Promise<void> {
+    const { path, stats: atStart } = this.#target;
+    const { file, isStale, isGroup, signal } = this.#options;
+    let stats = await unlessMissing(lstat(path));
+    while (stats?.isFile() && !signal.aborted) {
+      const previous = await inspectBackup(path).catch(() => undefined);
+      const isConcurrent = !isSameFile(stats, atStart) || stats.mtimeMs !== atStart?.mtimeMs;
+      if (previous?.name === next.name) {
+        if ((isStale || isConcurrent) && isNewer(previous, next)) {
+          const text = `${file} has a newer backup, up to entry ${previous.place.index} instead of ${next.place.index}`;
+          const why = isConcurrent ? 'another save has written it meanwhile' : 'ask another member with --from';
+          throw new GraftError('UNSAFE_CHANGE', `${text}, and was kept: ${why}. To have both, give another FILE`);
+        }
+        // A backup does not name its group, and a script may use one file for each group in turn.
+        if (!isGroup && isOtherHistory(previous, next)) await this.#keep(previous);
+      }
+      // Verifying a large file takes long enough for another save to finish.
+      const checked = stats;
+      stats = await unlessMissing(lstat(path));
+      if (isSameFile(stats, checked)) return;
+    }
+  }
+
+  /** After all disks were lost, the nightly job would otherwise replace the last backup with one of an empty cluster. */
+  async #keep({ name, place }: BackupSummary): Promise<void> {
+    const { path } = this.#target;
+    const kept = `${path}.${place.term}-${place.index}.kept`;
+    try {
+      await link(path, kept);
+    } catch (error) {
+      // Some file systems have no hard links. Copying a file onto another link to itself changes nothing.
+      if (errnoOf(error) === 'ENOENT') return;
+      await copyFile(path, kept);
+      await using copy = await open(kept, 'r');
+      await copy.sync();
+    }
+    await syncDirectory(dirname(path));
+    this.#options.warn(`cluster ${name} was founded or recovered since the previous backup, which is kept as ${kept}`);
+  }
+}
+
+function isNewer({ place: one }: BackupSummary, { place: other }: BackupSummary): boolean {
+  return one.term === other.term ? one.index > other.index : one.term > other.term;
+}
+
+function isOtherHistory(previous: BackupSummary, next: BackupSummary): boolean {
+  const clusterId = previous.list?.roster?.clusterId ?? 0;
+  return previous.place.index > next.place.index || (clusterId !== 0 && clusterId !== next.list?.roster?.clusterId);
+}
