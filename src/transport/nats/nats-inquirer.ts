@@ -5,6 +5,7 @@ import { checkValue, milliseconds } from '../../base/options.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
 import { encodeQuestion } from '../control/protocol.js';
+import { AdminReplies, type NatsRequest } from './admin-replies.js';
 import type { NatsConnectionLike, NatsMessageLike, NatsSource, NatsSubscriptionLike } from './connection-like.js';
 import { readClientFailure } from './connection-monitor.js';
 import { NatsChannel } from './nats-channel.js';
@@ -14,13 +15,15 @@ import { ClusterSubjects } from './subjects.js';
 
 /**
  * Queries nodes over NATS, on the caller's connection or on its own. It needs permission to publish to the cluster's
- * `status` and `*.step_down`, and to subscribe to its `*.answer`, and nothing else (docs/reference/nats.md).
+ * `status` and `*.step_down`, and to subscribe to its `*.answer`. Administrative requests also need `*.to.admin` and
+ * `*.from.admin` (docs/reference/nats.md).
  */
 export class NatsInquirer implements Inquirer {
   readonly #link: NatsLink;
   readonly #timeoutMs: number;
-  /** The failure callbacks of the pending requests to one node, by subject. */
-  readonly #pending = new Map<string, (reason: string) => void>();
+  /** The failure callbacks of the pending requests to one node, each with its subject. */
+  readonly #pending = new Map<(reason: string) => void, string>();
+  readonly #replies = new AdminReplies((request, signal) => this.#request(request, signal));
   #channel: NatsChannel | undefined;
   #opening: Promise<void> | undefined;
   #stopListening: (() => void) | undefined;
@@ -64,7 +67,11 @@ export class NatsInquirer implements Inquirer {
       if (error !== null) {
         this.#obstacle = `the server does not let this user subscribe to ${reply}`;
         if (of !== undefined) fail({ of, reason: this.#obstacle, mayBeTaken: true });
-      } else if (!signal.aborted) hear({ payload: message.data, roundTripMs: performance.now() - sentAtMs });
+      } else if (!signal.aborted) {
+        const roundTripMs = performance.now() - sentAtMs;
+        this.#replies.noteStatus(cluster, message.data);
+        hear({ payload: message.data, roundTripMs });
+      }
     };
     try {
       const subscription = connection.subscribe(reply, { callback });
@@ -72,8 +79,9 @@ export class NatsInquirer implements Inquirer {
       if (inquiry === 'status') connection.publish(subjects.status(), encodeQuestion(body), { reply });
       else if (of !== undefined) {
         const subject = subjects.stepDown(of);
-        this.#pending.set(subject, (reason) => fail({ of, reason, mayBeTaken: false }));
-        signal.addEventListener('abort', () => this.#pending.delete(subject), { once: true });
+        const onDenied = (reason: string): void => fail({ of, reason, mayBeTaken: false });
+        this.#pending.set(onDenied, subject);
+        signal.addEventListener('abort', () => this.#pending.delete(onDenied), { once: true });
         connection.publish(subject, encodeQuestion(body), { reply });
       }
     } catch (cause) {
@@ -83,10 +91,14 @@ export class NatsInquirer implements Inquirer {
   }
 
   /** {@inheritDoc Inquirer.exchange} */
-  async exchange({ cluster, to, payload }: AdminRequest, signal: AbortSignal): Promise<Uint8Array> {
+  exchange(request: AdminRequest, signal: AbortSignal): Promise<Uint8Array> {
+    return this.#replies.exchange(request, signal);
+  }
+
+  async #request({ subject, reply, payload }: NatsRequest, signal: AbortSignal): Promise<Uint8Array> {
+    signal.throwIfAborted();
     const connection = this.#requireConnection();
-    const subjects = new ClusterSubjects(cluster, { interop: false });
-    const [subject, reply] = [subjects.admin(to), subjects.responseTo(parseNodeId(randomUUID()))];
+    let onDenied = (_reason: string): void => undefined;
     let subscription: NatsSubscriptionLike | undefined;
     try {
       const response = new Promise<Uint8Array>((resolve, reject) => {
@@ -94,7 +106,8 @@ export class NatsInquirer implements Inquirer {
         subscription = connection.subscribe(reply, {
           callback: (error, message) => (error ? reject(new GraftError('NO_ANSWER', denied)) : resolve(message.data)),
         });
-        this.#pending.set(subject, (reason) => reject(new GraftError('DRIVER_FAILED', reason)));
+        onDenied = (reason) => reject(new GraftError('DRIVER_FAILED', reason));
+        this.#pending.set(onDenied, subject);
         connection.publish(subject, payload, { reply });
       });
       return await untilAborted(response, signal);
@@ -103,7 +116,7 @@ export class NatsInquirer implements Inquirer {
       const text = `the NATS connection rejects requests: ${readClientFailure(cause).text}`;
       throw new GraftError('DRIVER_FAILED', text, { cause });
     } finally {
-      this.#pending.delete(subject);
+      this.#pending.delete(onDenied);
       subscription?.unsubscribe();
     }
   }
@@ -140,7 +153,7 @@ export class NatsInquirer implements Inquirer {
     // Other subjects belong to other users of a shared connection.
     if (!/^graft\..*\.(?:status|step_down|to\.admin)$/.test(subject)) return;
     this.#obstacle = `the server does not let this user publish to ${subject}`;
-    this.#pending.get(subject)?.(this.#obstacle);
+    for (const [onDenied, pending] of this.#pending) if (pending === subject) onDenied(this.#obstacle);
   }
 
   /** Throws while the connection is down. The client would send the request after the reconnect, when nobody waits. */

@@ -9,7 +9,8 @@ import type { Channel, ChannelContext, ChannelDriver } from '../channel-driver.j
 import { ControlServer } from '../control/control-server.js';
 import type { QuestionKind } from '../control/protocol.js';
 import type { DriverContext, RpcDriver } from '../rpc-driver.js';
-import type { NatsMessageLike, NatsSource } from './connection-like.js';
+import { adminProbe, warnOfSharedReplies } from './admin-replies.js';
+import type { NatsMessageLike, NatsServerInfoLike, NatsSource } from './connection-like.js';
 import { openByteChannel } from './nats-byte-channel.js';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from './nats-channel.js';
 import { SharedHellos } from './nats-hellos.js';
@@ -117,6 +118,11 @@ export class NatsRpcDriver implements RpcDriver, ChannelDriver {
     this.warmUp(message);
   }
 
+  /** @internal */
+  get serverInfo(): NatsServerInfoLike | undefined {
+    return this.#session?.channel.linked?.connection.info;
+  }
+
   /** {@inheritDoc RpcDriver.shared} */
   get shared(): SharedParts {
     return this.#link.shared;
@@ -153,6 +159,7 @@ class NodeSession {
   #ownHeartbeat: Uint8Array | undefined;
   #windowStartMs = Number.NEGATIVE_INFINITY;
   #requestsInWindow = 0;
+  #hasWarnedOfReplies = false;
 
   constructor(
     link: NatsLink,
@@ -255,7 +262,14 @@ class NodeSession {
     if (!this.control.allowsAdmin) return [];
     // `AdminServer` has its own limits. The one for status requests would slow down a backup.
     const receive = ({ data, reply }: NatsMessageLike): void => {
-      if (!this.channel.isOpen || !reply || !this.#mayRespond('an admin', reply)) return;
+      if (!this.channel.isOpen || !reply) return;
+      if (!this.#subjects.isAdminResponse(reply) && !this.#mayRespond('an admin', reply)) return;
+      if (!this.#hasWarnedOfReplies && this.#subjects.covers(reply) && Buffer.compare(data, adminProbe()) !== 0) {
+        this.#hasWarnedOfReplies = true;
+        const { cluster, id } = this.#context;
+        const advice = `upgrade it to release 0.4, and allow graft.${cluster}.*.from.admin`;
+        warnOfSharedReplies(cluster, `a client has asked ${id} to respond there; ${advice}`);
+      }
       const maxBytes = this.channel.linked?.connection.info?.max_payload;
       void this.control.administer(data, maxBytes).then((payload) => this.channel.publish(reply, payload));
     };

@@ -127,6 +127,15 @@ export class ClusterSubjects {
     return `${this.#prefix}${token}.answer`;
   }
 
+  /** The reply subject of an administrative request. The permission for {@link responseTo} does not cover it. */
+  adminResponseTo(token: NodeId): string {
+    return `${this.#prefix}${token}.from.admin`;
+  }
+
+  isAdminResponse(reply: string): boolean {
+    return reply.startsWith(this.#prefix) && /^[\w-]{1,128}\.from\.admin$/.test(reply.slice(this.#prefix.length));
+  }
+
   /**
    * Accepts an inbox, a {@link responseTo} subject, or the server's substitute for one. With any other subject, a client
    * could make this node publish there with this node's permissions.
