@@ -13,6 +13,7 @@ import { type StatusReply, serveHealth } from '../http/status-server.js';
 import { terminalLogger } from '../output/terminal-logger.js';
 import { limitHeapGrowth } from './heap-growth.js';
 import { KvAccess, KvServer } from './kv-server.js';
+import { openPeersWarning } from './open-peers.js';
 
 const REPLICA_FLAGS = {
   cluster: NODE_FLAGS.cluster,
@@ -134,6 +135,8 @@ async function serveKv(call: CommandCall): Promise<number> {
   });
   await using replica = store.replica;
   await access.persist();
+  const openPeers = await openPeersWarning(call, rpc);
+  if (openPeers !== undefined) logger.warn(`graft kv ${replica.id}: ${openPeers}`);
   started = replica;
   if (health?.prometheus) new NodeMetrics(health.prometheus).watchMap({ replica, usage: () => store.usage });
   limitHeapGrowth(store.machine);

@@ -1,0 +1,41 @@
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePort } from '../../../scripts/free-port.mjs';
+import { NatsServer } from '../../support/nats-server.js';
+import { temporaryFiles } from '../../support/temporary-files.js';
+import { graftHere } from '../graft-here.js';
+
+/** Starts a node, and returns whether it has warned. `FILE` in the flags stands for a file with a secret. */
+async function warns(flags: string): Promise<boolean> {
+  const file = await (await temporaryFiles())('secret', 'Zq8sVb2LmXw4Tn6RkYp0');
+  const args = `kv -c c --voters a --id a --serve 0 ${flags}`.split(' ').map((arg) => (arg === 'FILE' ? file : arg));
+  const exit = new AbortController();
+  const onStderr = (text: string) => text.includes('serves http') && exit.abort();
+  const { code, stderr } = await graftHere([...args, '--dir', join(dirname(file), 'a')], {
+    signal: exit.signal,
+    onStderr,
+  });
+  expect(code, stderr).toBe(0);
+  return stderr.includes('can join as a peer');
+}
+
+test.each(['http', 'grpc'])('over %s, tokens for clients without a secret for peers get a warning', async (scheme) => {
+  const address = async () => `--address ${scheme}://127.0.0.1:${await freePort()}`;
+  expect(await warns(`${await address()} --token-file FILE`)).toBe(true);
+  expect(await warns(`${await address()} --token-file FILE --secret-file FILE`)).toBe(false);
+  expect(await warns(await address())).toBe(false);
+});
+
+const USERS = 'authorization { users: [{ user: u, password: p }] }';
+
+test.each([
+  ['', '', true],
+  ['', 'u:p@', true],
+  [`${USERS}, no_auth_user: u`, '', true],
+  [USERS, 'u:p@', false],
+])('over NATS with the configuration "%s" and the login "%s", a warning is %s', async (config, login, expected) => {
+  await using server = await NatsServer.start({ config });
+  expect(await warns(`--token-file FILE --server ${server.url.replace(/^(nats:\/\/)?/, `nats://${login}`)}`)).toBe(
+    expected,
+  );
+});
