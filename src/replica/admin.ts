@@ -68,7 +68,12 @@ async function snapshot(replica: Administered, group: unknown, options: Snapshot
   }
   const groups = host.backups();
   if (groups === undefined) throw new GraftError('BUSY', `host ${settings.id} is starting: try again`);
-  return await groups.snapshot(parseText('group', group), options);
+  const name = parseText('group', group);
+  if (options.stale === true && groups.isFilling(name)) {
+    const text = `group ${describe(name)} is still being filled on ${settings.id}, and may lack any number of writes`;
+    throw new GraftError('BUSY', `${text}: ask another host`);
+  }
+  return await groups.snapshot(name, options);
 }
 
 function parseRole(role: unknown): 'voter' | 'learner' {

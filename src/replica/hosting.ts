@@ -59,5 +59,7 @@ export abstract class HostedDriver {
 export interface HostFront {
   members(): ReplicaMembers | undefined;
   groups(): GroupsStatus | undefined;
-  backups(): { snapshot(group: string, options: SnapshotOptions): Promise<SnapshotStream> } | undefined;
+  backups():
+    | { snapshot(group: string, options: SnapshotOptions): Promise<SnapshotStream>; isFilling(group: string): boolean }
+    | undefined;
 }

@@ -1,7 +1,7 @@
 // A token file with the single line `#abc` may hold a token that begins with `#`, as release 0.2 allowed, or the last
 // token, commented out. Only the node's history tells them apart. If it guessed wrong, the holder of the retired token
 // `abc` could send `#abc` after a restart.
-import { access, writeFile } from 'node:fs/promises';
+import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../../storage/files/file-system.js';
 import { makeDirectory, nodeFileSystem, syncDirectory } from '../../storage/files/node-file-system.js';
@@ -27,7 +27,12 @@ export async function mayHaveLoneToken(directory: string): Promise<boolean> {
 
 export async function writeMarker(directory: string, marker: Marker): Promise<void> {
   await makeDirectory(directory);
-  await writeFile(join(directory, marker), '', { flush: true });
+  const path = join(directory, marker);
+  // Root would remove an existing marker before creating it, and a crash in between would lose it.
+  if (!(await exists(path))) {
+    const file = await nodeFileSystem(process.platform).open(path, 'w');
+    await file.sync().finally(() => file.close());
+  }
   await syncDirectory(directory);
 }
 

@@ -5,9 +5,10 @@ import type { Clock } from '../../runtime/clock.js';
 import { calendarMs } from '../../runtime/clock.js';
 import { timePassed, untilAborted } from '../../runtime/timeouts.js';
 import type { SharedLog } from '../../storage/shared/host-storage.js';
+import { type OpenBackup, openBackup } from '../backup-reader.js';
 import type { SnapshotOptions } from '../backups.js';
 import { forEachAtOnce, Permits } from '../host-limits.js';
-import { restoreSnapshot, verifySnapshot } from '../recovery.js';
+import { restoreBackup, restoreSnapshot } from '../recovery.js';
 import {
   BackupDirectory,
   type GroupFailure,
@@ -73,6 +74,12 @@ export class GroupBackups<Group> {
     return await copy.replica.backups.create(options);
   }
 
+  /** Whether the local replica of this group has not caught up since it was created. */
+  isFilling(name: string): boolean {
+    const configuration = this.#host.groups.get(name)?.replica?.group.replicator?.configuration;
+    return configuration !== undefined && !configuration.isVoter && configuration.ownMember?.role !== 'learner';
+  }
+
   /** See `ReplicaHost.backup`. */
   async backup(path: string, options: BackupOptions): Promise<HostBackup> {
     const { catalogue, groups } = this.#host;
@@ -111,8 +118,8 @@ export class GroupBackups<Group> {
     const { replace = false, signal } = options;
     parseGroupName(name);
     const voters = await this.#host.finder.checkHosts(options);
-    await verifySnapshot(file);
-    const failure = await this.#restore(name, file, { voters, replace, signal });
+    await using backup = await openBackup(file);
+    const failure = await this.#restore(name, backup, { voters, replace, signal });
     if (failure !== undefined) throw failure;
   }
 
@@ -176,7 +183,7 @@ export class GroupBackups<Group> {
   }
 
   /** @returns the error of the replica, if the group was created and cannot start. */
-  async #restore(name: string, file: string | Uint8Array, plan: RestorePlan): Promise<unknown> {
+  async #restore(name: string, file: string | OpenBackup, plan: RestorePlan): Promise<unknown> {
     await this.#takeTurn(plan.signal);
     try {
       const release = await this.#writes.acquire();
@@ -208,7 +215,7 @@ export class GroupBackups<Group> {
   /** Fills a copy that nobody knows of, and then lists it in one step. */
   async #publish(
     name: string,
-    file: string | Uint8Array,
+    file: string | OpenBackup,
     { voters, replace, signal }: RestorePlan,
   ): Promise<GroupNumber> {
     const { catalogue, groups, log, settings, id } = this.#host;
@@ -219,7 +226,9 @@ export class GroupBackups<Group> {
       const reserve = { op: 'reserve', name, by: id, replace, limit: settings.maxGroups } as const;
       const { number = 0, turn = 0, firstTerm = 0 } = (await catalogue.propose(reserve, { signal })) ?? {};
       const target = { storage: log.storageOf(number), id, name: election.membership.name };
-      const fill = () => restoreSnapshot({ file, ...target, clock: notBefore(firstTerm, clock), rng });
+      const options = { ...target, clock: notBefore(firstTerm, clock), rng };
+      const fill = () =>
+        typeof file === 'string' ? restoreSnapshot({ file, ...options }) : restoreBackup(file, options);
       const { term } = await groups.createUnpublished(number, { name, turn }, fill);
       await catalogue.propose({ op: 'publish', name, number, firstTerm: term, voters, replace }, { signal });
       return number;

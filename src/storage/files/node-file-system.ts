@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { isError } from '../../base/errors.js';
 import type { ByteRange, LogFileHandle, SegmentFileSystem } from './file-system.js';
 import { errnoOf } from './file-system.js';
+import { createOwned, giveAwayDirectory } from './ownership.js';
 
 /**
  * Local file systems, by their statfs(2) magic number. Only one kernel can have such a file system mounted at a time; a
@@ -66,7 +67,11 @@ export function nodeFileSystem(
       // A file that does not exist yet will be on the file system of its directory.
       const isSynchronous = flags !== 'r' && (await writesSynchronously(flags === 'w' ? dirname(path) : path));
       if (isSynchronous) local.add(dirname(path));
-      const file = await open(path, isSynchronous ? SYNCHRONOUS[flags] : flags, mode);
+      const usual = isSynchronous ? SYNCHRONOUS[flags] : flags;
+      const exclusive = isSynchronous ? SYNCHRONOUS.w | constants.O_EXCL : 'wx';
+      const file = await (flags === 'w'
+        ? createOwned(path, ({ isExclusive }) => open(path, isExclusive ? exclusive : usual, mode))
+        : open(path, usual, mode));
       return {
         chmod: (to) => file.chmod(to),
         readFile: () => file.readFile(),
@@ -121,6 +126,7 @@ const SYNCHRONOUS = { 'r+': O_RDWR | O_DSYNC, w: O_WRONLY | O_CREAT | O_TRUNC | 
 export async function makeDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory);
+    await giveAwayDirectory(directory);
   } catch (error) {
     if (errnoOf(error) === 'EEXIST') return;
     if (errnoOf(error) === 'ENOENT' && isError(error)) error.message += `; create or mount ${dirname(directory)} first`;

@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../core/pool/ids.js';
 import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../core/pool/voter/journal.js';
+import { openFailure } from '../files/denied-access.js';
 import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
 import { logFailure, readIfThere } from '../files/file-system.js';
 import { makeDirectory, nodeFileSystem } from '../files/node-file-system.js';
@@ -52,8 +53,8 @@ export class DirectoryJournal implements VoterJournal {
     if (this.#open !== undefined) {
       throw new GraftError('LOG_LOCKED', `the journal in ${this.#directory} is already open: give every voter its own`);
     }
-    const location = await this.acquire().catch((error: unknown) => {
-      throw logFailure('LOG_READ_FAILED', `the journal in ${this.#directory} could not be opened`, error);
+    const location = await this.acquire().catch(async (error: unknown) => {
+      throw await openFailure(`the journal in ${this.#directory} could not be opened`, this.#directory, error);
     });
     const { path, lock } = location;
     try {
@@ -69,7 +70,7 @@ export class DirectoryJournal implements VoterJournal {
     } catch (error) {
       // The reason why the journal could not be opened matters more than a lock that is left behind.
       await lock?.release().catch(() => undefined);
-      throw logFailure('LOG_READ_FAILED', `journal ${path} could not be opened`, error);
+      throw await openFailure(`journal ${path} could not be opened`, this.#directory, error);
     }
   }
 

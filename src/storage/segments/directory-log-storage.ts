@@ -4,9 +4,9 @@ import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import type { ReplicaSeat } from '../../core/membership/seats.js';
 import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
+import { openFailure } from '../files/denied-access.js';
 import { directFileSystem } from '../files/direct-file-system.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
-import { logFailure } from '../files/file-system.js';
 import { makeDirectory } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
@@ -85,7 +85,7 @@ export async function openLocked<Log>(
       throw error;
     }
   } catch (error) {
-    throw logFailure('LOG_READ_FAILED', `the log in ${path} could not be opened`, error);
+    throw await openFailure(`the log in ${path} could not be opened`, path, error);
   }
 }
 

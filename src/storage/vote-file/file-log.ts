@@ -2,6 +2,7 @@ import { lstat, readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import { openFailure } from '../files/denied-access.js';
 import { type Overwrite, OverwrittenFile, replaceFile } from '../files/durable-writes.js';
 import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
 import { errnoOf, logFailure } from '../files/file-system.js';
@@ -52,7 +53,7 @@ export class FileLog implements TermLog {
     try {
       return await this.#take();
     } catch (error) {
-      throw logFailure('LOG_READ_FAILED', `log ${this.#path} could not be opened`, error);
+      throw await openFailure(`log ${this.#path} could not be opened`, dirname(this.#path), error);
     }
   }
 

@@ -1,0 +1,66 @@
+// A recovery that root runs does not lock the service out. as-user.mjs says what stands in for root where there is none.
+import { execFile, execSync } from 'node:child_process';
+import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { unprivileged } from '../log-process.js';
+import { scratchDirectory } from '../scratch.js';
+
+const user = process.getuid() === 0 ? unprivileged : { uid: process.getuid(), gid: process.getgid() };
+
+async function service(isHost = false) {
+  const [folder, library] = [await scratchDirectory(), await compiledSourceDir()];
+  const [directory, home] = [join(folder, "the service's"), join(folder, 'home')];
+  for (const path of [directory, home]) await mkdir(path).then(() => chown(path, user.uid, user.gid));
+  const run = (step: string, options = {}) =>
+    new Promise<string>((resolve) => {
+      const args = [
+        join(import.meta.dirname, 'as-user.mjs'),
+        JSON.stringify({ library, step, directory, isHost, ...options }),
+      ];
+      execFile(process.execPath, args, (error, stdout, stderr) => resolve(error?.signal ?? (stdout.trim() || stderr)));
+    });
+  const file = join(home, 'backup');
+  expect(await run('serve', { user, file })).toBe('start 1');
+  return { directory, home, file, run };
+}
+
+test.each([false, true])('the service starts after a killed and after a whole force (host: %s)', async (isHost) => {
+  const { run } = await service(isHost);
+  expect(await run('force', { killAt: 1 })).toBe('SIGKILL');
+  expect(await run('serve', { user })).toBe('start 2');
+  expect(await run('force')).toBe('done');
+  expect(await run('serve', { user })).toBe('start 3');
+});
+
+test('it starts after root has run it, in a directory that it does not own', async () => {
+  const { run, directory } = await service();
+  await chown(directory, process.getuid(), process.getgid());
+  await chmod(directory, 0o777);
+  expect(await run('serve')).toBe('start 2');
+  expect(await run('serve', { user })).toBe('start 3');
+});
+
+test('a restore that creates the directory takes the owner of the moved one or of the parent, also when repeated', async () => {
+  const { run, directory: moved, home, file } = await service();
+  await rename(moved, `${moved}.old`);
+  expect(await run('restore', { file, killAt: 1 })).toBe('SIGKILL');
+  for (const directory of [moved, join(home, 'new')]) {
+    expect(await run('restore', { file, directory })).toBe('done');
+    expect(await run('serve', { user, directory })).toBe('start 2');
+    expect(await stat(directory)).toMatchObject(user);
+  }
+});
+
+test('mutant: a file that stays with root stops the service, whose error has the command that fixes it', async () => {
+  const { run, directory } = await service();
+  await run('force', { isMutant: true });
+  const newest = (await readdir(directory)).findLast((name) => name.endsWith('.log'));
+  // Without root, no file can belong to another user.
+  if (process.getuid() !== 0) await chmod(join(directory, newest), 0);
+  const message = await run('serve', { user });
+  expect(message).toMatch(/EACCES.*\d{16}\.log belongs to (root|user \d+) with mode/);
+  execSync(/(?:chown|chmod) .*$/.exec(message)[0]);
+  expect(await run('serve', { user })).toBe('start 2');
+});
