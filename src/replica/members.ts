@@ -47,7 +47,7 @@ export interface ReplicaMembers {
   promote(id: string, options?: Waiting): Promise<void>;
   /** Makes a member a learner. A leader transfers leadership first. */
   demote(id: string, options?: Waiting): Promise<void>;
-  /** Removes members one at a time, the silent ones first. A leader transfers leadership first. */
+  /** Removes members one at a time, first those that are silent or cannot write. A leader transfers leadership first. */
   remove(...ids: readonly string[]): Promise<void>;
 }
 
@@ -206,7 +206,10 @@ function errorFor({ outcome, ids }: ChangeAnswer, change: MemberChange, timeoutM
     }
     case 'unsafe': {
       const text = `cannot ${what}: the remaining voters would have no quorum without ${named}, which did not answer`;
-      return new GraftError('UNSAFE_CHANGE', `${text} for ${timeoutMs} ms. Start or remove ${named} first`);
+      return new GraftError(
+        'UNSAFE_CHANGE',
+        `${text} or could not write to its disk for ${timeoutMs} ms. Start, repair or remove ${named} first`,
+      );
     }
     case 'tooDistant':
       return new GraftError('UNSAFE_CHANGE', `cannot ${what}: ${tooDistantText(ids)}`);

@@ -57,7 +57,7 @@ export type ChangeOutcome =
   | 'stale'
   /** The change is in progress, or waits for another one. */
   | 'waiting'
-  /** The change waits for members that are silent (rule 35). */
+  /** The change waits for members that are silent or cannot write (rule 35). */
   | 'unsafe'
   /** The change waits for members whose round trip is too long for the lease (rule 35). */
   | 'tooDistant'

@@ -23,6 +23,8 @@ export interface Obstacle {
   readonly ids: readonly NodeId[];
 }
 
+export const WAITING: Obstacle = Object.freeze({ outcome: 'waiting', ids: [] });
+
 /** The members of a leader's configuration, with what it knows about them. */
 export function describeMembers({
   elector,

@@ -15,8 +15,9 @@ import type { Roster, RosterMember, SeatList, StorageId } from '../membership/se
 import type { LogIndex } from '../replication/log.js';
 import type { SeatNotice } from '../replication/messages.js';
 import { FormatUpgrade } from './format-upgrade.js';
-import { describeMembers, type LeaderView, type Obstacle } from './leader-view.js';
+import { describeMembers, type LeaderView, type Obstacle, WAITING } from './leader-view.js';
 import { RoundTrips, tooDistantText } from './round-trips.js';
+import { WriteProbe } from './write-probe.js';
 
 export type ChangeEffect =
   | { readonly kind: 'answerChange'; readonly to: NodeId; readonly message: ChangeAnswer }
@@ -30,6 +31,7 @@ interface PendingChange {
   version: number;
   /** The first heartbeat after its arrival. A member that was stopped just before has answered the earlier ones. */
   readonly firstRound: number;
+  readonly probe: WriteProbe;
   expiresAtMs: number;
   isAnswerDue: boolean;
 }
@@ -41,6 +43,7 @@ interface Applicant {
   readonly expiresAtMs: number;
   /** The latest heartbeat that its directory has answered while another one was listed. */
   round: number;
+  readonly probe: WriteProbe;
 }
 
 /** A request is repeated while its caller waits, so one that is not repeated has been given up. */
@@ -48,7 +51,6 @@ const REQUEST_LIFETIME_MS = 300;
 const HELLO_LIFETIME_MS = 1_500;
 /** The limit for pending requests, and for applicants. Further ones are dropped, and their senders repeat them (rule 29). */
 const MAX_PENDING = 2 * MAX_MEMBERS;
-const WAITING: Obstacle = Object.freeze({ outcome: 'waiting', ids: [] });
 
 /**
  * Decides which configuration a leader appends next, during one term (docs/internals/replication.md, rules 34 to 39, 44 and
@@ -62,6 +64,10 @@ export class MemberChanges {
   readonly #catchUps = new Map<NodeId, { readonly target: LogIndex; readonly sinceMs: number }>();
   /** For each member that has caught up: its directory, and the newest heartbeat at that moment. */
   readonly #caughtUp = new Map<NodeId, { readonly storageId: StorageId; readonly round: number }>();
+  /** For each staging member that has been ready for its promotion. */
+  readonly #promotions = new Map<NodeId, WriteProbe>();
+  /** The newest entry that any probe waits for. */
+  #probedIndex: LogIndex = 0;
   readonly #upgrade: FormatUpgrade;
   readonly #roundTrips = new RoundTrips();
   /** The staging members that were reported as too distant for a vote. */
@@ -82,7 +88,8 @@ export class MemberChanges {
     const key = `${request.origin} ${request.serial}`;
     const known = this.#requests.get(key);
     if (known === undefined && this.#requests.size >= MAX_PENDING) return;
-    const pending = known ?? { request, version: request.version, firstRound: heartbeats.rounds.newest + 1 };
+    const firstRound = heartbeats.rounds.newest + 1;
+    const pending = known ?? { request, version: request.version, firstRound, probe: new WriteProbe() };
     this.#requests.set(key, { ...pending, expiresAtMs: nowMs + REQUEST_LIFETIME_MS, isAnswerDue: true });
   }
 
@@ -94,8 +101,8 @@ export class MemberChanges {
     const known = this.#applicants.get(notice.voter);
     const hasRoom = known !== undefined || this.#applicants.size < MAX_PENDING;
     if ((verdict === 'pending' || verdict === 'listed') && hasRoom && hello.toldVersion === view.list.version) {
-      const round = known?.notice.storageId === notice.storageId ? known.round : 0;
-      this.#applicants.set(notice.voter, { notice, hello, expiresAtMs: view.nowMs + HELLO_LIFETIME_MS, round });
+      const { round = 0, probe = new WriteProbe() } = known?.notice.storageId === notice.storageId ? known : {};
+      this.#applicants.set(notice.voter, { notice, hello, expiresAtMs: view.nowMs + HELLO_LIFETIME_MS, round, probe });
     }
     return verdict;
   }
@@ -125,6 +132,7 @@ export class MemberChanges {
     // A catch-up that begins once this configuration is committed includes it.
     this.#catchUps.clear();
     this.#caughtUp.clear();
+    this.#promotions.clear();
     for (const id of roster.removed) {
       this.#roundTrips.forget(id);
       this.#tooDistant.delete(id);
@@ -134,7 +142,7 @@ export class MemberChanges {
 
   /** The leader has to append an entry if its log ends before this index. */
   get awaitedIndex(): LogIndex {
-    return this.#upgrade.awaitedIndex;
+    return Math.max(this.#upgrade.awaitedIndex, this.#probedIndex);
   }
 
   takeEffects(): readonly ChangeEffect[] {
@@ -170,11 +178,14 @@ export class MemberChanges {
   }
 
   /** Returns the next roster for a request, or its outcome. */
-  #stepOf({ request, version, firstRound }: PendingChange, view: LeaderView): Roster | Obstacle {
+  #stepOf({ request, version, firstRound, probe }: PendingChange, view: LeaderView): Roster | Obstacle {
     const { elector, heartbeats, list } = view;
     const own = elector.settings.id;
-    // Silent members go first, since each of them brings the quorum closer to its limit (rule 39, removal).
-    const rank = (id: NodeId): number => (id === own ? Number.MAX_SAFE_INTEGER : heartbeats.roundOf(id));
+    const canWrite = (id: NodeId): boolean =>
+      rosterOf(list).members.some((member) => member.id === id && probe.isPersistedBy(member, view));
+    // Members that cannot write or are silent go first, since each brings the quorum closer to its limit (rule 39, removal).
+    const rank = (id: NodeId): number =>
+      id === own ? Number.MAX_SAFE_INTEGER : heartbeats.roundOf(id) + (canWrite(id) ? heartbeats.rounds.newest : 0);
     const ids = [...new Set(request.ids)].sort((one, other) => rank(one) - rank(other));
     const plan = planChange(rosterOf(list), { ...request, ids });
     if (plan.kind === 'done') return { outcome: 'done', ids: [] };
@@ -186,12 +197,11 @@ export class MemberChanges {
     if (plan.kind === 'refused') return { outcome: plan.reason, ids: plan.ids };
     const { next, final } = plan;
     const takesVote = votersOf(final).length < list.seats.length;
+    const obstacle = this.findOldMembers(final, view) ?? this.#findMissingQuorum([final, next], probe, view);
     if (takesVote && heartbeats.quorumRound < firstRound) return WAITING;
-    const obstacle =
-      this.findOldMembers(final, view) ?? this.findSilentVoters(final, view) ?? this.findSilentVoters(next, view);
     if (obstacle !== undefined) return obstacle;
     if (!this.mustHandOver(next, own)) return next;
-    const to = elector.heirs().find((heir) => findMember(final, heir)?.role === 'voter');
+    const to = elector.heirs().find((heir) => findMember(final, heir)?.role === 'voter' && canWrite(heir));
     if (to !== undefined && view.nowMs >= this.#handOverAtMs) {
       this.#handOverAtMs = view.nowMs + elector.settings.timings.electionTimeoutMaxMs;
       this.#effects.push({ kind: 'handOver', to });
@@ -220,7 +230,8 @@ export class MemberChanges {
       if (member === undefined) this.#applicants.delete(id);
       if (member === undefined || member === 'later') continue;
       const next = withMember(rosterOf(view.list), member);
-      if ((this.findOldMembers(next, view) ?? this.findSilentVoters(next, view)) === undefined) return next;
+      const obstacle = this.findOldMembers(next, view) ?? this.#findMissingQuorum([next], applicant.probe, view);
+      if (obstacle === undefined) return next;
     }
     return undefined;
   }
@@ -253,10 +264,17 @@ export class MemberChanges {
       const isAlive = heartbeats.isRecent(heartbeats.roundOf(id), nowMs);
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
       const isReady = hasCaughtUp && this.hasSurvivedCatchUp(member, heartbeats.roundOf(id), view) && isAlive;
-      if (isReady && this.findSilentVoters(next, view) === undefined) return next;
+      if (isReady && this.#mayPromote(member, next, view)) return next;
       if (hasCaughtUp || !isAlive) this.#reportIfTooDistant(id, view);
     }
     return undefined;
+  }
+
+  /** The member itself has to be able to write too, or it would only make the quorum larger. */
+  #mayPromote(member: RosterMember, next: Roster, view: LeaderView): boolean {
+    const probe = this.#promotions.get(member.id) ?? new WriteProbe();
+    this.#promotions.set(member.id, probe);
+    return this.#findMissingQuorum([next], probe, view) === undefined && probe.isPersistedBy(member, view);
   }
 
   /** Nobody waits for an automatic promotion, so no call could fail in its place. */
@@ -267,6 +285,27 @@ export class MemberChanges {
   }
 
   // ---------------------------------------------------------------- the conditions
+
+  /**
+   * Rule 35: each roster has a quorum that answers and can write. That also applies if the voters stay the same, because a
+   * configuration that cannot commit would block the removal of the broken voter.
+   */
+  #findMissingQuorum(rosters: readonly Roster[], probe: WriteProbe, view: LeaderView): Obstacle | undefined {
+    probe.start(view);
+    let obstacle: Obstacle | undefined;
+    for (const roster of rosters) obstacle ??= this.findSilentVoters(roster, view);
+    obstacle ??= this.findUnwritableVoters(rosters, probe, view);
+    this.#probedIndex = Math.max(this.#probedIndex, probe.index);
+    return obstacle;
+  }
+
+  protected findUnwritableVoters(
+    rosters: readonly Roster[],
+    probe: WriteProbe,
+    view: LeaderView,
+  ): Obstacle | undefined {
+    return probe.findObstacle(rosters, view);
+  }
 
   /** Rule 34: the previous configuration and an entry of this term are committed. */
   protected mayChange({ replicator }: LeaderView): boolean {

@@ -1,6 +1,7 @@
 // Rule 37, joining, and rule 38, a lost disk: a member that stores the log but cannot apply it gets no vote.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { MemberChanges } from '../../../src/core/raft/member-changes.js';
+import { WriteProbe } from '../../../src/core/raft/write-probe.js';
 import { EntrySender } from '../../../src/core/replication/entry-sender.js';
 import { ReplicatedState } from '../../../src/replica/replicated-state.js';
 import { Cluster, isLog, type Member } from './cluster.js';
@@ -61,6 +62,8 @@ describe('a replica with older code joins a cluster of one', () => {
 
   test('mutant: if an earlier heartbeat counts, it is promoted, and nobody leads', async () => {
     vi.spyOn(MemberChanges.prototype, 'hasSurvivedCatchUp').mockReturnValue(true);
+    // This replica closes so fast that the write probe alone would stop it too.
+    vi.spyOn(WriteProbe.prototype, 'isPersistedBy').mockReturnValue(true);
     const { a } = await joined(0);
     expect([a.roles, a.isLeader]).toEqual(['a b', false]);
   });

@@ -3,6 +3,7 @@ import { recoveryRecords } from '../../../src/core/raft/recovery.js';
 import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { ReplicaConfiguration } from './configurations.js';
+import { DiskCluster } from './disk-cluster.js';
 import { ExchangeCluster } from './exchange-cluster.js';
 import { MemberCluster } from './member-cluster.js';
 import { RaftCluster } from './raft-cluster.js';
@@ -39,6 +40,7 @@ function clusterFor(configuration: ReplicaConfiguration, options: CheckReplicasO
   const { parts, Group = RaftGroup, recover = recoveryRecords } = options;
   const { members, releases, recovery, election } = configuration;
   if (members !== undefined) return new MemberCluster(configuration, members, Group);
+  if (configuration.disks !== undefined) return new DiskCluster(configuration, configuration.disks, Group);
   if (releases !== undefined) return new ReleaseCluster(configuration, releases, Group);
   if (recovery !== undefined) return new RecoveryCluster(configuration, recovery, { Group, recover });
   if (election !== undefined) return new RaftCluster(configuration, Group);

@@ -10,6 +10,11 @@ export interface MemberBounds {
   readonly changingLeaders: number;
 }
 
+export interface DiskBounds extends Pick<MemberBounds, 'roles' | 'changes'> {
+  /** The number of disks that begin to hang. */
+  readonly failures: number;
+}
+
 export interface ReleaseBounds {
   /** How often a machine is rolled back. Each may be upgraded again. */
   readonly rollbacks: number;
@@ -50,6 +55,8 @@ export interface ReplicaConfiguration {
   };
   /** If given, whole RaftGroups are explored with changes of members, in the steps of `MemberCluster`. */
   readonly members?: MemberBounds;
+  /** The same for `DiskCluster`. */
+  readonly disks?: DiskBounds;
   /** The same for `ReleaseCluster`. */
   readonly releases?: ReleaseBounds;
   /** The same for `RecoveryCluster`. A recovered cluster may begin even if `terms` elections have been held. */
@@ -180,6 +187,16 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     snapshots: 0,
     step: 'exchange',
     members: { roles: ['voter', 'voter', 'learner'], changes: 2, changingLeaders: 2 },
+  },
+  {
+    name: 'raft-failed-disks',
+    purpose: 'members are removed or promoted while up to two disks hang, noticed or not',
+    terms: 1,
+    proposals: 0,
+    crashes: 0,
+    snapshots: 0,
+    step: 'exchange',
+    disks: { roles: ['voter', 'voter', 'voter', 'learner'], changes: 3, failures: 2 },
   },
   {
     name: 'raft-releases',

@@ -41,6 +41,8 @@ export interface Machine {
   readonly group: RaftGroup;
   disk: Disk;
   nowMs: number;
+  /** Set by `DiskCluster` once no write of this machine finishes. */
+  isHanging?: boolean;
 }
 
 export interface World {

@@ -1,7 +1,15 @@
 import type { NodeId } from '../../../src/base/names.js';
 import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
 import type { MemberBounds, ReplicaConfiguration } from './configurations.js';
-import { between, ExchangeCluster, isUpToDate, type Move, TIMINGS, type World } from './exchange-cluster.js';
+import {
+  between,
+  ExchangeCluster,
+  type Flight,
+  isUpToDate,
+  type Move,
+  TIMINGS,
+  type World,
+} from './exchange-cluster.js';
 import { isLogMessage } from './raft-machines.js';
 
 const ALL_COMMITTED = 'a commit of all entries';
@@ -18,8 +26,8 @@ export class MemberCluster extends ExchangeCluster {
 
   protected movesIn(before: World): readonly Move[] {
     const { changingLeaders, changes } = this.#bounds;
-    // Every leader appends an entry of its own, and each change is one more.
-    if ((before.committed[0]?.length ?? 0) >= changingLeaders + changes) this.missing.delete(ALL_COMMITTED);
+    // Every leader appends an entry of its own, and each change is a probe and a configuration.
+    if ((before.committed[0]?.length ?? 0) >= changingLeaders + 2 * changes) this.missing.delete(ALL_COMMITTED);
     // The purpose of a leader that changes nothing is its election, at which it must have all committed entries.
     if (before.won.length > changingLeaders) return [];
     return before.machines.flatMap(({ group }, at) => [
@@ -37,9 +45,16 @@ export class MemberCluster extends ExchangeCluster {
     const members = before.machines[at]?.group.replicator?.configuration.newest?.roster?.members ?? [];
     const changes = members
       .filter(({ id, role }) => id !== this.ids[at] && role !== 'staging')
-      .map(({ id, role }) => {
+      .flatMap(({ id, role }) => {
         const action = role === 'voter' ? 'remove' : 'promote';
-        return { at, words: `${action}s ${id}`, spends: 'change', run: () => this.#change(at, action, id) };
+        // With at most three voters afterwards, the leader and one more are a quorum for the write probe (rule 35).
+        const staying = members.filter((each) => each.role === 'voter' && each.id !== id && each.id !== this.ids[at]);
+        return (staying.length === 0 ? [at] : staying.map((each) => this.ids.indexOf(each.id))).map((witness) => ({
+          at,
+          words: `${action}s ${id}, and probes ${this.ids[witness]}`,
+          spends: 'change',
+          run: () => this.#change(at, action, id, witness),
+        }));
       });
     return [...replications, ...changes];
   }
@@ -49,16 +64,25 @@ export class MemberCluster extends ExchangeCluster {
     if (this.#bounds.roles.includes('learner')) this.#renewLease(at, TIMINGS.heartbeatIntervalMs);
   }
 
-  #change(at: number, action: 'remove' | 'promote', id: NodeId): boolean {
+  /** The probe reaches `witness` only, and the new configuration reaches nobody. */
+  #change(at: number, action: 'remove' | 'promote', id: NodeId, witness: number): boolean {
     const { length } = this.machine(at).disk.entries;
     this.request(at, action, id);
-    this.#renewLease(at, 0);
-    return this.machine(at).disk.entries.length > length;
+    const isAppended = (): boolean =>
+      this.machine(at)
+        .disk.entries.slice(length)
+        .some(({ voters }) => voters !== undefined);
+    this.#renewLease(at, 0, (flight) => between(at, witness)(flight) && !isAppended());
+    return isAppended();
   }
 
   /** Lets all machines that are in the leader's term answer a heartbeat. */
-  #renewLease(at: number, afterMs: number): void {
+  #renewLease(at: number, afterMs: number, carriesLog = (_flight: Flight) => false): void {
     const termOf = (each: number) => this.world.machines[each]?.group.elector.term;
-    this.tick(at, ({ from, to, message }) => !isLogMessage(message) && termOf(from) === termOf(to), afterMs);
+    this.tick(
+      at,
+      (flight) => (!isLogMessage(flight.message) || carriesLog(flight)) && termOf(flight.from) === termOf(flight.to),
+      afterMs,
+    );
   }
 }

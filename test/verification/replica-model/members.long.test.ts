@@ -21,6 +21,11 @@ test('mutant: an entry is lost if a leader changes the members before its first 
   expect(story?.lines.at(-1)).toMatch(/was committed, and . is elected without it/);
 });
 
+test('mutant: without a write probe, a leader appends a configuration that cannot commit', { timeout: 60_000 }, () => {
+  const { story } = checkReplicas(replicaConfigurationNamed('raft-failed-disks'), { Group: mutants.TrustsHeartbeats });
+  expect(story?.lines.at(-1)).toMatch(/of which no quorum can write/);
+});
+
 test.each([
   [{ recover: recoveries.keepsTheTerm }, /was won twice|goes on from term \d+, after token/],
   [{ recover: recoveries.dropsTheLastEntry }, /commits another entry|is elected without it/],

@@ -67,6 +67,19 @@ export class ChangesBeforeItsFirstCommit extends RaftGroup {
   }
 }
 
+class IgnoresTheWriteProbe extends MemberChanges {
+  protected override findUnwritableVoters(): undefined {
+    return undefined;
+  }
+}
+
+/** Without a part of rule 35: a voter that answers heartbeats is assumed to be able to write. */
+export class TrustsHeartbeats extends RaftGroup {
+  constructor(options: RaftGroupOptions) {
+    super(options, Object.freeze({ ...RAFT_PARTS, changes: (term: number) => new IgnoresTheWriteProbe(term) }));
+  }
+}
+
 function groupWith(Mutant: typeof FormatUpgrade): typeof RaftGroup {
   const parts = Object.freeze({ ...RAFT_PARTS, changes: (term: number) => new MemberChanges(term, new Mutant()) });
   return class extends RaftGroup {
