@@ -253,8 +253,7 @@ export class EntrySender {
 
   /**
    * The learner's notice may be a late one, and its directory gone. So an entry is appended for it, which only a learner
-   * that is still running can acknowledge. The other voters have to commit the promotion, so a quorum of them must have
-   * persisted that entry too (rule 35).
+   * that is still running can acknowledge.
    */
   #hasCaughtUpSinceNotice(follower: Progress | undefined): boolean {
     if (follower === undefined) return false;
@@ -262,7 +261,12 @@ export class EntrySender {
       this.append([new Uint8Array()]);
       follower.promoteAfter = this.state.log.last.index;
     }
-    return follower.matchIndex >= follower.promoteAfter && this.#isOnQuorum(follower.promoteAfter);
+    return follower.matchIndex >= follower.promoteAfter && this.canCommitPromotion(follower.promoteAfter);
+  }
+
+  /** The other voters have to commit a promotion, so a quorum of them must have persisted that entry too (rule 35). */
+  protected canCommitPromotion(probedIndex: LogIndex): boolean {
+    return this.#isOnQuorum(probedIndex);
   }
 
   /** Whether this leader knows that the previous change is committed. */

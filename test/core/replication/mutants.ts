@@ -9,6 +9,7 @@ import {
   CountsFromTheEntryOn,
   CountsItselfBeforeTheFlush,
   CutsBehindWhatARequestCarries,
+  PromotesWithoutAQuorum,
   TakesAnyDirectoryForTheVoters,
   TakesAnyWriteForAnEntry,
 } from './mutants/without.js';
@@ -81,7 +82,11 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'rule 22: a new directory counts from when its entry is appended',
-    options: { Configuration: CountsFromTheEntryOn, diskLoss: 0.02 },
+    options: {
+      ...withParts({ sender: (state) => new PromotesWithoutAQuorum(state) }),
+      Configuration: CountsFromTheEntryOn,
+      diskLoss: 0.02,
+    },
     from: 7_750,
     seeds: 20,
   },

@@ -1,30 +1,11 @@
 // Rule 35: a change of members needs evidence that a quorum of the new voters can write. Unless a test says otherwise, the
 // cluster is idle when a disk breaks, so nobody has noticed it.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { WriteProbe } from '../../../src/core/raft/write-probe.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { seededRng } from '../../../src/testing/index.js';
-import { Cluster, codeOf, type StartOptions } from './cluster.js';
+import { Cluster, codeOf } from './cluster.js';
+import { DiskCluster } from './disk-cluster.js';
 
 afterEach(() => void vi.restoreAllMocks());
-
-class DiskCluster extends Cluster {
-  readonly faults = new Map<string, 'fails' | 'hangs'>();
-
-  override start(id: string, options: StartOptions = {}) {
-    const storage = new SimulatedLogStorage({
-      owner: { cluster: parseClusterName('map'), id: parseNodeId(id) },
-      rng: seededRng(this.all.length),
-      passage: async (step, land) => {
-        while (this.faults.get(id) === 'hangs') await new Promise<void>((resolve) => this.clock.setTimer(50, resolve));
-        if (this.faults.get(id) === 'fails' && step !== 'close') throw new Error('input/output error');
-        land();
-      },
-    });
-    return super.start(id, { storage, ...options });
-  }
-}
 
 const unsafeWithout = (id: string) => ({
   code: 'UNSAFE_CHANGE',

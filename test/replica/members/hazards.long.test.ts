@@ -16,7 +16,11 @@ describe('an uncommitted configuration', () => {
   async function removing(reachesB: boolean) {
     const cluster = new Cluster();
     const [a, b, c] = await cluster.found('abc');
-    const heal = cluster.drop((flight) => (reachesB ? flight.message.kind === 'acknowledgement' : isLog(flight)));
+    let isAppended = false;
+    const heal = cluster.drop((flight) => {
+      isAppended ||= a.roles === 'a b';
+      return isAppended && (reachesB ? flight.message.kind === 'acknowledgement' : isLog(flight));
+    });
     void codeOf(a.members.remove('c'));
     await cluster.until(() => (reachesB ? b : a).roles === 'a b');
     return { cluster, a, b, c, heal };

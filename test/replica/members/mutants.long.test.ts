@@ -9,6 +9,7 @@ import { Configuration } from '../../../src/core/membership/configuration.js';
 import { Admission } from '../../../src/core/raft/admission.js';
 import { MemberChanges } from '../../../src/core/raft/member-changes.js';
 import { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import { WriteProbe } from '../../../src/core/raft/write-probe.js';
 import { ConfigurationExchange } from '../../../src/core/replication/configuration-exchange.js';
 import { EntrySender } from '../../../src/core/replication/entry-sender.js';
 import { Cluster, codeOf, type Flight, isHello, isLog, type Member } from './cluster.js';
@@ -29,6 +30,23 @@ function replace(prototype: object, method: string, implementation: (...paramete
 function carries({ message }: Flight, voters: string): boolean {
   const lists = message.kind === 'appendRequest' ? message.entries.map((entry) => entry.voters) : [];
   return lists.some((list) => list?.seats.map(({ voter }) => voter).join('') === voters);
+}
+
+/** Drops the log between two members from the next configuration on, so that the write probe before it arrives. */
+function dropFromNextChange(cluster: Cluster, leader: Member, follower: Member): void {
+  let hasChanged = false;
+  cluster.drop((flight) => {
+    const { from, to, message } = flight;
+    if (from !== leader || to !== follower) return false;
+    hasChanged ||= message.kind === 'appendRequest' && message.entries.some(({ voters }) => voters !== undefined);
+    return hasChanged && isLog(flight);
+  });
+}
+
+/** For a condition whose harm the write probe prevents too. */
+function replaceWithProbe(method: string, implementation: () => unknown): void {
+  replace(MemberChanges.prototype, method, implementation);
+  replace(WriteProbe.prototype, 'isPersistedBy', () => true);
 }
 
 function isCampaign({ message }: Flight): boolean {
@@ -172,7 +190,7 @@ const STORIES: readonly Story[] = [
       const cluster = new Cluster();
       const [a, b] = await cluster.found('abc');
       arm();
-      cluster.drop((flight) => flight.from === a && flight.to === b && isLog(flight));
+      dropFromNextChange(cluster, a, b);
       void codeOf(a.members.demote('c'));
       await cluster.run(500);
       a.kill();
@@ -205,7 +223,7 @@ const STORIES: readonly Story[] = [
       const [a, b, c] = await cluster.found('abc');
       arm();
       const heal = cluster.cutOff(c);
-      cluster.drop((flight) => flight.from === a && flight.to === b && isLog(flight));
+      dropFromNextChange(cluster, a, b);
       const replacement = await cluster.start('c', { ...c.options, address: 'new://c' });
       await cluster.run(2_000);
       let isAcknowledged = false;
@@ -281,7 +299,7 @@ const STORIES: readonly Story[] = [
   {
     mutant: 'H49, rule 37: a staging member is promoted before it has caught up',
     harm: 'a write that times out',
-    mutate: () => replace(MemberChanges.prototype, 'hasCaughtUp', () => true),
+    mutate: () => replaceWithProbe('hasCaughtUp', () => true),
     async play(arm) {
       const cluster = new Cluster();
       const [a] = await cluster.found('a', () => ({ timeoutMs: 1_000 }));
@@ -295,7 +313,7 @@ const STORIES: readonly Story[] = [
   {
     mutant: 'rule 35: nobody checks that the new voters have a quorum',
     harm: 'no leader',
-    mutate: () => replace(MemberChanges.prototype, 'findSilentVoters', () => undefined),
+    mutate: () => replaceWithProbe('findSilentVoters', () => undefined),
     async play(arm) {
       const cluster = new Cluster();
       const [a, , c] = await cluster.found('abc');

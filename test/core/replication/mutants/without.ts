@@ -68,7 +68,14 @@ export class CountsFromTheEntryOn extends Configuration {
   }
 }
 
-export class ChangesTheVotersAtOnce extends EntrySender {
+/** Without rule 35 in format 1. That wait makes the schedules rare in which the mutants of rule 22 do harm. */
+export class PromotesWithoutAQuorum extends EntrySender {
+  protected override canCommitPromotion(): boolean {
+    return true;
+  }
+}
+
+export class ChangesTheVotersAtOnce extends PromotesWithoutAQuorum {
   protected override mayChangeConfiguration(): boolean {
     return true;
   }
