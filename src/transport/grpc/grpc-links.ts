@@ -43,6 +43,8 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   readonly #targets: JoinTargets;
   /** The closed named channels, until they are flushed. */
   readonly #closing = new Set<Promise<void>>();
+  /** Aborts the calls of `#sendUnread`. */
+  readonly #closed = new AbortController();
   #timer: TimeLimit | undefined;
   #isClosed = false;
 
@@ -178,7 +180,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
   }
 
   headersTo(id: NodeId | undefined): Readonly<Record<string, string>> {
-    return { ...headersTo(id, this.#context, this.#node.settings), ...authorization(this.#node.credentials) };
+    return { ...headersTo(id, this.#context, this.#node), ...authorization(this.#node.credentials) };
   }
 
   isWanted(id: NodeId): boolean {
@@ -206,6 +208,7 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     this.#isClosed = true;
     this.#node.table.links = undefined;
     this.#timer?.end();
+    this.#closed.abort();
     const over = new AbortController();
     const flushing = [...this.#peers.values()].flatMap((streams) => {
       const { id, address, backoff } = streams.peer;
@@ -264,9 +267,19 @@ export class GrpcLinks implements Subscriber, PeerLinks {
     }
   }
 
+  /**
+   * A peer listens to one address for each id. If it runs and does not listen to this node, another machine may have replaced
+   * this one. The messages then go by `Send`, one packet a tick, so that the peer can say so.
+   */
+  #sendUnread({ peer, election, replica }: PeerStreams): void {
+    const packet = election.subscription.isAnswering && replica.writer.isAboutToDrop ? replica.queue.take() : undefined;
+    if (packet !== undefined) this.#post(peer.id, peer.address, packet, this.#closed.signal).catch(() => undefined);
+  }
+
   #tick(): void {
     this.#node.table.expire(performance.now());
     this.listenToMembers();
+    for (const streams of this.#peers.values()) this.#sendUnread(streams);
     for (const { writer, subscription } of [...this.#peers.values()].flatMap(({ lanes }) => lanes)) {
       writer.tick();
       subscription.tick();

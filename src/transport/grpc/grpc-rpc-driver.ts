@@ -171,6 +171,11 @@ export class GrpcRpcDriver implements RpcDriver, PeerChannelDriver {
     return this.#node.table.address;
   }
 
+  /** {@inheritDoc RpcDriver.configuredAddressOf} */
+  configuredAddressOf(id: NodeId): string | undefined {
+    return this.#node.table.configuredAddressOf(id);
+  }
+
   /** {@inheritDoc RpcDriver.checkAddress} */
   checkAddress(address: string): void {
     parseAddress('the address', address, this.#node.settings);

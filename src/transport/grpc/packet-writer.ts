@@ -50,6 +50,11 @@ export class PacketWriter {
     return this.#readers.length > 0;
   }
 
+  /** Whether the next {@link tick} drops the queued messages, because nobody listens. */
+  get isAboutToDrop(): boolean {
+    return !this.hasReader && this.#ticksWithoutReader > 0;
+  }
+
   /** The number of streams that have ended during a write. */
   get lost(): number {
     return this.#lost;

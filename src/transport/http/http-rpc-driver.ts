@@ -97,6 +97,11 @@ export class HttpRpcDriver implements RpcDriver, PeerChannelDriver {
     this.#node.table.setMembers(peers);
   }
 
+  /** {@inheritDoc RpcDriver.configuredAddressOf} */
+  configuredAddressOf(id: NodeId): string | undefined {
+    return this.#node.table.configuredAddressOf(id);
+  }
+
   /** {@inheritDoc RpcDriver.checkAddress} */
   checkAddress(address: string): void {
     parseAddress('the address', address, this.#node.settings);

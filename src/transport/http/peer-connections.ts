@@ -69,7 +69,7 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     this.peer = peer;
     this.#connections = connections;
     this.#deps = deps;
-    this.#headers = headersTo(peer.id, deps.context, deps.settings);
+    this.#headers = headersTo(peer.id, deps.context, deps);
     this.#endpoint = this.#connect(peer.address);
   }
 

@@ -23,6 +23,7 @@ export const FROM_HEADER = 'graft-from';
 export const TO_HEADER = 'graft-to';
 /** The address at which the sender can be reached (rule 41, addresses are hints). */
 const ADDRESS_HEADER = 'graft-address';
+const CONFIGURED_ADDRESS_HEADER = 'graft-configured-address';
 
 /** The headers that proxies add. */
 const FORWARDED: readonly string[] = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'];
@@ -159,23 +160,30 @@ function checkWithoutCredentials({ remoteAddress, headers }: RemoteEnd): Authent
 
 /** Tells the table about the sender of a request that has passed all checks. */
 export function noteSender({ headers }: RemoteEnd, own: NodeId, table: PeerTable): void {
-  const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address } = headers;
-  if (isNodeId(from) && from !== own) table.onRequestFrom(from, typeof address === 'string' ? address : undefined);
+  const { [FROM_HEADER]: from, [ADDRESS_HEADER]: address, [CONFIGURED_ADDRESS_HEADER]: configured } = headers;
+  if (isNodeId(from) && from !== own) table.onRequestFrom(from, singleValue(address), singleValue(configured));
+}
+
+function singleValue(header: unknown): string | undefined {
+  return typeof header === 'string' ? header : undefined;
 }
 
 /** The headers of a node's requests to `to`, or without an id to whichever node is at an address. */
 export function headersTo(
   to: NodeId | undefined,
   { cluster, id }: NodeNames,
-  settings: PeerSettings,
+  { settings, table }: { readonly settings: PeerSettings; readonly table: PeerTable },
 ): Readonly<Record<string, string>> {
   // Nodes in each other's `peers` keep to those entries, which may lead through a different gateway for each sender.
   const isConfigured = to !== undefined && settings.peers.has(to);
   const own = settings.address ?? (isConfigured ? undefined : settings.peers.get(id));
+  // A machine that replaces `to` may have no `peers`, and could not answer without this.
+  const configured = own === undefined && table.isOpen ? settings.peers.get(id) : undefined;
   return {
     ...{ [CLUSTER_HEADER]: cluster, [FROM_HEADER]: id },
     ...(to !== undefined && { [TO_HEADER]: to }),
     ...(own !== undefined && { [ADDRESS_HEADER]: own.href }),
+    ...(configured !== undefined && { [CONFIGURED_ADDRESS_HEADER]: configured.href }),
   };
 }
 

@@ -42,6 +42,10 @@ export class Peer {
     return this.#answers;
   }
 
+  get configuredAddress(): URL | undefined {
+    return this.#candidates.get('configured');
+  }
+
   has(source: Source, address: string): boolean {
     return this.#candidates.get(source)?.href === address;
   }
@@ -159,8 +163,11 @@ export class PeerTable {
     for (const id of this.#peers.keys()) if (!this.#guests.has(id)) this.#touch(id);
   }
 
-  /** An authenticated request of `id` has arrived. Such a peer need not wait for a handshake or DNS backoff. */
-  onRequestFrom(id: NodeId, announced: string | undefined): void {
+  /**
+   * An authenticated request of `id` has arrived. Such a peer need not wait for a handshake or DNS backoff.
+   * @param configured its address in its own option `peers`. That counts only if this node's has none.
+   */
+  onRequestFrom(id: NodeId, announced: string | undefined, configured?: string): void {
     this.wasReached = true;
     const peer = this.use(id);
     peer?.backoff.wake();
@@ -168,6 +175,19 @@ export class PeerTable {
     if (this.isOpen && announced !== undefined && !peer?.has('announced', announced)) {
       this.#offer(id, 'announced', announced);
     }
+    if (
+      this.isOpen &&
+      configured !== undefined &&
+      !this.#options.peers.has(id) &&
+      !peer?.has('configured', configured)
+    ) {
+      this.#offer(id, 'configured', configured);
+    }
+  }
+
+  configuredAddressOf(id: NodeId): string | undefined {
+    const address = this.#peers.get(id)?.configuredAddress;
+    return address && textOf(address);
   }
 
   #addressOf(id: NodeId): string | undefined {

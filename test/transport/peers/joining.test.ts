@@ -20,7 +20,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     const node = recorder({ id });
     driver.setPeers([]);
     await driver.init(node);
-    return { address, channel, senders, node, [Symbol.asyncDispose]: () => driver.close() };
+    return { address, driver, channel, senders, node, [Symbol.asyncDispose]: () => driver.close() };
   }
 
   test('a node reaches a join address and is answered; with a wrong secret it is told why not', async () => {
@@ -37,6 +37,20 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     });
     expect(a.senders).toEqual(['b']);
     expect(c.node.errors[0]?.message).toMatch(new RegExp(`^the join address .* status ${statuses.wrongSecret}`));
+  });
+
+  test('a node without peers can answer one that has it in peers, and its own peers take precedence', async () => {
+    await using cluster = await PeerCluster.of(transport, ['a', 'b', 'c', 'gateway']);
+    const { gateway, ...peers } = cluster.peers;
+    await using a = await replica(cluster, 'a', { address: undefined, peers });
+    await using b = await replica(cluster, 'b', {});
+    await using c = await replica(cluster, 'c', { peers: { a: gateway } });
+    await until(() => {
+      for (const { node } of [b, c]) a.channel.send(node.id, HELLO);
+      b.channel.send(a.node.id, HELLO);
+      return a.senders.includes('b') && c.senders.includes('a');
+    });
+    expect([b, c].map(({ driver }) => driver.configuredAddressOf(a.node.id))).toEqual([a.address, gateway]);
   });
 
   test('a node whose messages are accepted, and that nobody reaches, reports its own address', async () => {
