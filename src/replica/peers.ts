@@ -1,8 +1,11 @@
 import { causeText, GraftError } from '../base/errors.js';
 import type { NodeId } from '../base/names.js';
-import { MAX_MEMBERS } from '../core/membership/roster.js';
+import { isReplacedIn } from '../core/membership/former-members.js';
+import type { HelloAnswer } from '../core/membership/messages.js';
+import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
+import { replacementNotice } from '../core/raft/replaced-directories.js';
 import type { SeatNotice } from '../core/replication/messages.js';
 import type { DriverPeer, RpcDriver } from '../transport/rpc-driver.js';
 import type { ReplicaChannel } from './replica-channel.js';
@@ -26,6 +29,11 @@ const MAX_ADDRESSES = 2 * MAX_MEMBERS;
 export class ReplicaPeers {
   readonly #deps: ReplicaPeersDeps;
   readonly #announced = new Map<NodeId, string>();
+  /**
+   * Where the members that announce no address are, by the latest answer that named any. The driver is not given these, since
+   * they may lead through a gateway that is meant for another node. A member that gets a hello there answers with its own.
+   */
+  #configured: HelloAnswer['addresses'] = [];
   #peers: readonly DriverPeer[] = [];
   /** What driver and channel were last told. Undefined if that is out of date. */
   #told: { readonly list: SeatList | undefined; readonly isChanging: boolean; readonly departing: unknown } | undefined;
@@ -57,7 +65,17 @@ export class ReplicaPeers {
   }
 
   /** Learns the sender's address, and those that it relays. What a node has announced itself is the better hint. */
-  onNotice({ voter, address, answer }: SeatNotice): void {
+  onNotice(notice: SeatNotice): void {
+    const { voter, address, answer, hello } = notice;
+    const { group, rpc, channel } = this.#deps;
+    const configuration = group.replicator?.configuration;
+    if (configuration !== undefined && isReplacedIn(configuration.saved, notice)) {
+      // Messages to its id go to the replacement.
+      const target = address ?? rpc.configuredAddressOf?.(voter);
+      if (hello && target !== undefined) channel.sendHello(replacementNotice(configuration, hello), [], [target]);
+      return;
+    }
+    this.#configured = answer?.configuredAddresses?.slice(0, MAX_MEMBERS) ?? this.#configured;
     for (const relayed of answer?.addresses ?? []) {
       if (!this.#announced.has(relayed.id)) this.#learn(relayed.id, relayed.address);
     }
@@ -69,17 +87,24 @@ export class ReplicaPeers {
     if (notice.answer === undefined) return notice;
     const known = new Map(this.#peers.flatMap(({ id, address }) => (address === undefined ? [] : [[id, address]])));
     const addresses = [...new Map([...known, ...this.#announced])].map(([id, address]) => ({ id, address }));
-    return { ...notice, answer: { ...notice.answer, addresses } };
+    const configuredAddresses = this.#peers.flatMap(({ id, address: listed }) => {
+      const address = listed === undefined ? this.#deps.rpc.configuredAddressOf?.(id) : undefined;
+      return address === undefined || address.length > MAX_ADDRESS_LENGTH ? [] : [{ id, address }];
+    });
+    return { ...notice, answer: { ...notice.answer, addresses, configuredAddresses } };
   }
 
   /** Sends a hello to all members, to all nodes whose address is known, and to the `join` targets. */
   sayHello(hello: SeatNotice): void {
-    const { group, channel, joinAddresses } = this.#deps;
+    const { group, rpc, channel, joinAddresses } = this.#deps;
     // A recovered cluster has one member, and has to ask those of the old one (rule 43, recovery).
     const former = (group.isYielding && group.replicator?.configuration.founders.voters) || [];
     const ids = [...this.#peers.map(({ id }) => id), ...former.filter((id) => id !== hello.voter)];
     const others = [...this.#announced].filter(([id]) => !ids.includes(id)).map(([, address]) => address);
-    channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others])]);
+    const isReachable = (id: NodeId): boolean => ids.includes(id) && rpc.configuredAddressOf?.(id) !== undefined;
+    const unknown = this.#configured.filter(({ id }) => id !== hello.voter && !isReachable(id));
+    const configured = unknown.map(({ id, address }) => rpc.configuredAddressOf?.(id) ?? address);
+    channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others, ...configured])]);
   }
 
   #learn(id: NodeId, address: string): void {

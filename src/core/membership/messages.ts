@@ -26,6 +26,8 @@ export interface HelloAnswer {
   readonly verdict: HelloVerdict;
   /** The addresses that the sender uses for its peers (rule 41, addresses). */
   readonly addresses: readonly { readonly id: NodeId; readonly address: string }[];
+  /** For members that announce no address: the one in the sender's options. It is used for hellos only. */
+  readonly configuredAddresses?: HelloAnswer['addresses'] | undefined;
 }
 
 /** The result that a caller wants. `list` changes nothing. */

@@ -2,6 +2,7 @@ import type { HeartbeatResponse, Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import { memberAt } from '../membership/configuration.js';
+import { withFormerMembers } from '../membership/former-members.js';
 import {
   type ChangeAnswer,
   type ChangeRequest,
@@ -137,7 +138,7 @@ export class MemberChanges {
       this.#roundTrips.forget(id);
       this.#tooDistant.delete(id);
     }
-    return listOf(view.list.version + 1, roster);
+    return listOf(view.list.version + 1, this.recordFormerMembers(roster, view));
   }
 
   /** The leader has to append an entry if its log ends before this index. */
@@ -264,14 +265,14 @@ export class MemberChanges {
       const isAlive = heartbeats.isRecent(heartbeats.roundOf(id), nowMs);
       const next = withMember(rosterOf(list), { ...member, role: 'voter' });
       const isReady = hasCaughtUp && this.hasSurvivedCatchUp(member, heartbeats.roundOf(id), view) && isAlive;
-      if (isReady && this.#mayPromote(member, next, view)) return next;
+      if (isReady && this.mayPromote(member, next, view)) return next;
       if (hasCaughtUp || !isAlive) this.#reportIfTooDistant(id, view);
     }
     return undefined;
   }
 
   /** The member itself has to be able to write too, or it would only make the quorum larger. */
-  #mayPromote(member: RosterMember, next: Roster, view: LeaderView): boolean {
+  protected mayPromote(member: RosterMember, next: Roster, view: LeaderView): boolean {
     const probe = this.#promotions.get(member.id) ?? new WriteProbe();
     this.#promotions.set(member.id, probe);
     return this.#findMissingQuorum([next], probe, view) === undefined && probe.isPersistedBy(member, view);
@@ -328,6 +329,11 @@ export class MemberChanges {
    */
   protected mayBeAdded(id: NodeId, { rejoin, wasMember }: Hello, { removed }: Roster): boolean {
     return rejoin || !(removed.includes(id) || (wasMember && removed.length >= MAX_REMOVED));
+  }
+
+  /** Rule 38: a replaced directory does not come back. */
+  protected recordFormerMembers(next: Roster, { list }: LeaderView): Roster {
+    return withFormerMembers(next, rosterOf(list));
   }
 
   /** Rule 38: swapping a voter's directory in one step would take one vote and give another. */

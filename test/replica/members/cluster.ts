@@ -27,6 +27,8 @@ export interface StartOptions extends Partial<Omit<MapOptions, 'storage'>> {
   /** Its driver does not declare format 2, so to the others it looks like release 03c27d7. */
   readonly isOld?: boolean;
   readonly address?: string;
+  /** The class of an earlier release. */
+  readonly release?: typeof ReplicatedMap;
 }
 
 /** One process with a replica of a map. */
@@ -123,13 +125,20 @@ export class Cluster extends StoryWorld {
   async start(id: string, options: StartOptions = {}): Promise<Member> {
     const rng = seededRng(1 + this.all.length);
     const owner = { cluster: parseClusterName('map'), id: parseNodeId(id) };
-    const { voters, storage = new SimulatedLogStorage({ owner, rng }), isOld, address, ...more } = options;
+    const {
+      voters,
+      storage = new SimulatedLogStorage({ owner, rng }),
+      isOld,
+      address,
+      release = ReplicatedMap,
+      ...more
+    } = options;
     const member = new Member(owner.id, options, storage, new NodeClock(this.clock));
     const handler = { asyncError: (error: GraftError) => void member.errors.push(error) };
     const rpc = this.#driverOf(member);
     this.all.push(member);
     const common = { cluster: { name: 'map', voters }, id, rpc, storage, rng, handler, clock: member.clock };
-    member.map = await this.settled(ReplicatedMap.start({ ...common, ...more }));
+    member.map = await this.settled(release.start({ ...common, ...more }));
     return member;
   }
 

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
+import { storedReplacement } from './stored-replacement.js';
 
 const FIXTURES = fileURLToPath(new URL('../../fixtures/stored-format-2', import.meta.url));
 const { cluster, clusterId, term, lastIndex, members, values } = JSON.parse(
@@ -47,4 +48,13 @@ test('each directory has its members and its log, and together they serve the va
     expect(Object.fromEntries(map.peekAll())).toEqual(values);
   }
   await vi.waitFor(() => expect(statusOf(3)?.replica?.role).toBe('removed'), { timeout: 40_000 });
+}, 90_000);
+
+test('a stored configuration tells a replaced directory so, which stores that and refuses to start', async () => {
+  const start = storedReplacement(ReplicatedMap);
+  await start('a');
+  const old = await start('c');
+  await vi.waitFor(() => expect(old.replica.election.status().state).toBe('CLOSED'), { timeout: 40_000 });
+  await old.close();
+  await expect(start('c')).rejects.toMatchObject({ code: 'VOTER_REPLACED' });
 }, 90_000);
