@@ -46,7 +46,7 @@ test.each([
   ['VotesWithoutComparingLogs', 'raft-two-elections', /entry 1 was committed, and . is elected without it/],
   ['IgnoresTheLengthOfLogs', 'raft-command', /entry 2 was committed, and . is elected without it/],
   ['VotesBeforeTheWrite', 'raft-crash', /have both won term 2/],
-  ['TransfersAtOnce', 'raft-transfer', /is asked to take over without entry 1/],
+  ['TransfersAtOnce', 'raft-transfer', /is asked to take over without entry 2/],
 ] as const)('mutant: %s does harm in %s', (mutant, configuration, harm) => {
   const { story } = checkReplicas(replicaConfigurationNamed(configuration), { Group: groupMutants[mutant] });
   expect(story?.lines.at(-1)).toMatch(harm);
