@@ -2,8 +2,10 @@ import { GraftError } from '../base/errors.js';
 import type { WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
+import { isReplacedIn } from '../core/membership/former-members.js';
 import { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect, RaftOutcome } from '../core/raft/raft-io.js';
+import { replacedDirectory } from '../core/raft/replaced-directories.js';
 import { REPLACED } from '../core/raft/succession.js';
 import type { LogIndex, LogRecord } from '../core/replication/log.js';
 import type { Comparison, ReplicaMessage } from '../core/replication/messages.js';
@@ -126,6 +128,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     checkFormat(options, content);
     const incarnation = drawIncarnation(rng);
     const hosting = rpc instanceof HostedDriver ? rpc.hosting : undefined;
+    if (hosting === undefined && isReplacedIn(content.voters, { voter: settings.id, storageId: content.storageId })) {
+      throw diagnose('VOTER_REPLACED', replacedDirectory(settings.id));
+    }
     const limits = hosting?.limits;
     const group = new RaftGroup({
       settings,
@@ -359,6 +364,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'replaced':
         this.#fail(diagnose('CLUSTER_REPLACED', REPLACED));
+        return;
+      case 'directoryReplaced':
+        this.#fail(diagnose('VOTER_REPLACED', replacedDirectory(this.settings.id)));
         return;
       case 'committed':
         this.queue.commit(effect.upTo);

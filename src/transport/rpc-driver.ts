@@ -101,6 +101,11 @@ export interface RpcDriver {
    * the driver also delivers the messages of authenticated nodes that are not listed, and `send` reaches them.
    */
   setPeers?(peers: readonly DriverPeer[]): void;
+  /**
+   * The address that options give for a node, on a transport whose nodes need not announce theirs. A replica passes it on to
+   * nodes that join, and uses it to tell a replaced machine to close.
+   */
+  configuredAddressOf?(id: NodeId): string | undefined;
   /** @throws GraftError `INVALID_OPTION` if the driver cannot use `address`. */
   checkAddress?(address: string): void;
   /** Give the drivers of many nodes the same object, and the nodes share a timer. */

@@ -125,7 +125,9 @@ async function serveKv(call: CommandCall): Promise<number> {
     ...{ ...options, rpc, logger, signal },
     handler: {
       asyncError: (error) => {
-        lastError = error;
+        // A warning that follows while the replica closes must not change the exit code.
+        const isClosing = exitCodeOf(lastError) === EXIT.log && lastError?.code !== 'LOG_WRITE_FAILED';
+        if (!isClosing) lastError = error;
         isRemoved ||= error.code === 'MEMBER_REMOVED';
       },
       stateChange: ({ to }) => {

@@ -20,6 +20,14 @@ export interface RosterMember {
   readonly address: string | undefined;
 }
 
+/** A directory that was a member (rule 38, a lost disk). */
+export interface FormerMember {
+  readonly id: NodeId;
+  readonly storageId: StorageId;
+  /** Whether another directory has had its id since. */
+  readonly isReplaced: boolean;
+}
+
 /** What a configuration of format 2 has beyond its voters (rule 45, formats). */
 export interface Roster {
   /** Random, and the same in all configurations of a cluster. 0 if the cluster began in format 1 (rule 40, founding). */
@@ -29,6 +37,8 @@ export interface Roster {
   readonly members: readonly RosterMember[];
   /** The ids that were removed most recently, the oldest first (rule 39, removal). */
   readonly removed: readonly NodeId[];
+  /** The directories that have left most recently, the oldest first. Absent if there is none. */
+  readonly former?: readonly FormerMember[] | undefined;
   /** Whether an id has been added or removed since the cluster was founded. */
   readonly isChanged: boolean;
   /** Set in the last record of a replica whose cluster a recovery has replaced (rule 43, recovery). */

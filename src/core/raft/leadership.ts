@@ -56,7 +56,9 @@ export class RaftLeadership {
   // ---------------------------------------------------------------- inputs
 
   transfer(to: NodeId | undefined, at: Instant): void {
-    this.#holdTransfer(to, at);
+    if (this.#holdTransfer(to, at) === undefined || to === undefined || !this.isCaughtUp(to)) return;
+    // In an idle cluster, a successor whose disk has failed has the whole log, but could not persist its term.
+    this.#state.stepReplicator({ kind: 'propose', payloads: [new Uint8Array()], nowMs: at.nowMs }, at);
   }
 
   stepDown({ nowMs, wallMs }: Instant): void {

@@ -15,6 +15,7 @@ import { RaftLeadership } from './leadership.js';
 import { MemberChanges } from './member-changes.js';
 import type { RaftInput, RaftOutcome } from './raft-io.js';
 import { type RaftGroupOptions, RaftState, type RaftStateParts } from './raft-state.js';
+import { interceptReplaced } from './replaced-directories.js';
 import { RaftRest, type RestDeps } from './rest.js';
 import { Succession } from './succession.js';
 
@@ -241,6 +242,8 @@ export class RaftGroup {
   #onLogMessage(input: Extract<RaftInput, { readonly kind: 'logMessage' }>): void {
     const { message } = input;
     if (!this.admits(message)) this.#membership.onForeign(message, input);
+    // The groups of a host follow its catalogue, which alone decides whether the host's directory was replaced.
+    else if (this.#rest === undefined && interceptReplaced(message, this.#state)) return;
     else if (message.kind === 'seatNotice') this.#membership.onNotice(message, input);
     else {
       this.#membership.onLogMessage(message, input);

@@ -43,6 +43,8 @@ export type RaftEffect =
   | MajorityReport
   /** A recovery has replaced this cluster. The replica must stop (rule 43, recovery). */
   | { readonly kind: 'replaced' }
+  /** Another directory has taken this one's place. The replica must stop (rule 38, a lost disk). */
+  | { readonly kind: 'directoryReplaced' }
   /** For tracing: this election message waits until term and vote are durable. */
   | { readonly kind: 'held'; readonly message: Message }
   /** No successor has caught up in time for a `transfer`. This replica remains the leader. */

@@ -191,9 +191,14 @@ export class RaftState {
 
   /** Closes the log for good, so that nothing is committed, acknowledged or written after `record` (rule 43, recovery). */
   closeAsReplaced(record: LogRecord): void {
+    this.closeWith(record, { kind: 'replaced' });
+  }
+
+  /** Like {@link closeAsReplaced}, with the effect that tells the runtime why. */
+  closeWith(record: LogRecord, reason: RaftEffect): void {
     this.#isReplaced = true;
     this.closeLog();
-    this.emit([{ kind: 'write', write: Number.MAX_SAFE_INTEGER, records: [record] }, { kind: 'replaced' }]);
+    this.emit([{ kind: 'write', write: Number.MAX_SAFE_INTEGER, records: [record] }, reason]);
   }
 
   #createReplicator(log: RecoveredLog): Replicator {

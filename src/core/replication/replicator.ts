@@ -110,6 +110,11 @@ export class Replicator {
     return this.#state.commitIndex;
   }
 
+  /** The last entry that is on this replica's own disk. */
+  get durableIndex(): LogIndex {
+    return this.#state.flushed.last;
+  }
+
   get isHardStateDurable(): boolean {
     return this.#state.isHardStateDurable;
   }

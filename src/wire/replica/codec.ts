@@ -45,6 +45,7 @@ function fromWire(message: ReturnType<typeof wire.checkReplicaMessage>): Replica
     }
     case 'seatNotice':
       for (const { address } of [message, ...(message.answer?.addresses ?? [])]) checkAddress(message.kind, address);
+      for (const { address } of message.answer?.configuredAddresses ?? []) checkAddress(message.kind, address);
       return { ...message, voters: message.voters && fromWireList(message.kind, message.voters) };
     case 'readAnswer':
       return carriedBy(message) ?? message;

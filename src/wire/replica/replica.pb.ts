@@ -281,11 +281,11 @@ export function checkSeatList(what: string, m: RawSeatList) {
 
 export interface Roster {
   clusterId: number; recoveredAtMs: number; members: readonly Member[]; removed: readonly string[]; isChanged: boolean;
-  isReplaced?: boolean | undefined;
+  isReplaced?: boolean | undefined; former?: readonly FormerMember[] | undefined;
 }
 export interface RawRoster {
   clusterId: WireInteger; recoveredAtMs: WireInteger; members: RawMember[]; removed: string[]; isChanged: boolean;
-  isReplaced: boolean;
+  isReplaced: boolean; former: RawFormerMember[];
 }
 export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   if (m.clusterId) w.tag(8).integer(m.clusterId);
@@ -294,10 +294,11 @@ export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   for (const each of m.removed) w.tag(34).string(each);
   if (m.isChanged) w.tag(40).bool(m.isChanged);
   if (m.isReplaced) w.tag(48).bool(m.isReplaced);
+  if (m.former) for (const each of m.former) writeFormerMember(w.begin(186), each).ldelim();
   return w;
 }
 export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
-  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false };
+  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false, former: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.clusterId = r.integer();
@@ -306,6 +307,7 @@ export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
     else if (tag === 34) m.removed.push(r.text());
     else if (tag === 40) m.isChanged = r.bool();
     else if (tag === 48) m.isReplaced = r.bool();
+    else if (tag === 186) m.former.push(r.nested(readFormerMember, undefined));
     else r.skipField(tag);
   }
   return m;
@@ -317,6 +319,32 @@ export function checkRoster(what: string, m: RawRoster) {
     members: m.members.map((each) => checkMember(what, each)),
     removed: m.removed.map((each) => readId(what, 'Removed', each)), isChanged: m.isChanged,
     ...(m.isReplaced ? { isReplaced: m.isReplaced } : undefined),
+    ...(m.former.length > 0 ? { former: m.former.map((each) => checkFormerMember(what, each)) } : undefined),
+  };
+}
+
+export interface FormerMember { id: string; storageId: number; isReplaced: boolean }
+export interface RawFormerMember { id: string; storageId: WireInteger; isReplaced: boolean }
+export function writeFormerMember(w: WireWriter, m: FormerMember): WireWriter {
+  if (m.id) w.tag(10).string(m.id);
+  if (m.storageId) w.tag(16).integer(m.storageId);
+  if (m.isReplaced) w.tag(24).bool(m.isReplaced);
+  return w;
+}
+export function readFormerMember(r: WireReader, m?: RawFormerMember): RawFormerMember {
+  m ??= { id: '', storageId: 0, isReplaced: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.id = r.text();
+    else if (tag === 16) m.storageId = r.integer();
+    else if (tag === 24) m.isReplaced = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkFormerMember(what: string, m: RawFormerMember) {
+  return {
+    id: readId(what, 'Id', m.id), storageId: readInteger(what, 'StorageId', m.storageId), isReplaced: m.isReplaced,
   };
 }
 
@@ -822,21 +850,26 @@ export function checkHello(what: string, m: RawHello) {
 
 export interface HelloAnswer {
   incarnation: number; verdict: (typeof VERDICTS)[number]; addresses: readonly PeerAddress[];
+  configuredAddresses?: readonly PeerAddress[] | undefined;
 }
-export interface RawHelloAnswer { incarnation: WireInteger; verdict: number; addresses: RawPeerAddress[] }
+export interface RawHelloAnswer {
+  incarnation: WireInteger; verdict: number; addresses: RawPeerAddress[]; configuredAddresses: RawPeerAddress[];
+}
 export function writeHelloAnswer(w: WireWriter, m: HelloAnswer): WireWriter {
   if (m.incarnation) w.tag(8).integer(m.incarnation);
   if (m.verdict !== 'unknown') w.tag(16).int32(VERDICTS.indexOf(m.verdict));
   for (const each of m.addresses) writePeerAddress(w.begin(26), each).ldelim();
+  if (m.configuredAddresses) for (const each of m.configuredAddresses) writePeerAddress(w.begin(186), each).ldelim();
   return w;
 }
 export function readHelloAnswer(r: WireReader, m?: RawHelloAnswer): RawHelloAnswer {
-  m ??= { incarnation: 0, verdict: 0, addresses: [] };
+  m ??= { incarnation: 0, verdict: 0, addresses: [], configuredAddresses: [] };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.incarnation = r.integer();
     else if (tag === 16) m.verdict = r.int32();
     else if (tag === 26) m.addresses.push(r.nested(readPeerAddress, undefined));
+    else if (tag === 186) m.configuredAddresses.push(r.nested(readPeerAddress, undefined));
     else r.skipField(tag);
   }
   return m;
@@ -846,6 +879,7 @@ export function checkHelloAnswer(what: string, m: RawHelloAnswer) {
     incarnation: readInteger(what, 'Incarnation', m.incarnation),
     verdict: readEnum(what, 'Verdict', m.verdict, VERDICTS),
     addresses: m.addresses.map((each) => checkPeerAddress(what, each)),
+    ...(m.configuredAddresses.length > 0 ? { configuredAddresses: m.configuredAddresses.map((each) => checkPeerAddress(what, each)) } : undefined),
   };
 }
 

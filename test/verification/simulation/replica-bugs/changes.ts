@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/base/names.js';
 import { listOf, rosterOf } from '../../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../../src/core/membership/seats.js';
+import type { Roster, RosterMember, SeatList } from '../../../../src/core/membership/seats.js';
 import type { LeaderView } from '../../../../src/core/raft/leader-view.js';
 import { MemberChanges } from '../../../../src/core/raft/member-changes.js';
 
@@ -37,12 +37,20 @@ export class ChangesWithoutAQuorum extends MemberChanges {
   protected override hasAnswered(_id: NodeId): boolean {
     return true;
   }
+
+  protected override findUnwritableVoters(): undefined {
+    return undefined;
+  }
 }
 
 /** Without rule 37 (joining): a staging member votes before it has the log. */
 export class PromotesWithoutCatchingUp extends MemberChanges {
   protected override hasCaughtUp(): boolean {
     return true;
+  }
+
+  protected override mayPromote(_member: RosterMember, next: Roster, view: LeaderView): boolean {
+    return this.findSilentVoters(next, view) === undefined;
   }
 }
 
