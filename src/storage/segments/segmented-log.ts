@@ -1,11 +1,11 @@
+import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import type { SeatList } from '../../core/membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 import type { LogFileHandle } from '../files/file-system.js';
 import { logFailure } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
-import type { BatchFile } from '../wal/batch-file.js';
-import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
+import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
@@ -111,15 +111,12 @@ export class SegmentedLog implements StoredLog {
       const stored = (await readSegments(options)) ?? newLog(options, ports.createStorageId());
       const snapshots = await SnapshotFiles.open(options, directory);
       const log = new SegmentedLog(options, { directory, stored, snapshots }, ports);
-      if (options.shared !== undefined) {
-        // The last write is announced at the place that it is about to get, so that a refused log is left unchanged.
-        log.#announce(log.#encodeFirstWrite(stored.lastWrite.records));
-        options.shared.replayed(log.#nextGiven);
-      }
+      const { records, read } = stored.lastWrite;
+      // This comes before any write, so that a refused log is left unchanged.
+      if (read !== undefined) log.#announce(read);
+      options.shared?.replayed(log.#nextGiven);
       await log.#files.removeSpares();
-      // The last write may be only in the page cache, so repeat it at the start of a new segment. Overwriting it in
-      // place is unsafe: a power cut during that could destroy a write that others rely on.
-      await log.#beginSegment(stored.lastWrite.records);
+      await (read === undefined ? log.#beginSegment(records) : log.#resumeSegment(records, read.place));
       return log;
     } catch (error) {
       await directory.close();
@@ -240,10 +237,7 @@ export class SegmentedLog implements StoredLog {
       await file.close();
       throw new Error(`${segment} was removed, truncated or replaced`);
     }
-    this.#file = file;
-    this.#places.apply(records, place);
-    this.#nextWrite += 1;
-    this.#isSealed = records.length === 0;
+    this.#onDurable(file, records, place);
     this.#announce({ payload, place });
   }
 
@@ -278,14 +272,30 @@ export class SegmentedLog implements StoredLog {
     const { payload, place } = this.#encodeFirstWrite(records);
     const path = place.segment;
     const file = await this.#files.create(path, payload);
-    // At startup, a last segment with a single write is replaced by an identical one.
-    if (this.#segments.at(-1)?.firstWrite === firstWrite) this.#segments.pop();
     this.#segments.push({ path, firstWrite, bytes: file.length });
+    this.#onDurable(file, records, place);
+    return { payload, place };
+  }
+
+  /** Makes the last write durable and continues its segment. A new segment for each start would let a crash loop fill the disk. */
+  async #resumeSegment(records: readonly LogRecord[], place: WritePlace): Promise<void> {
+    const { fs, directory } = this.#options;
+    const file = await BatchFile.resume({
+      fs,
+      path: place.segment,
+      temporaryFile: join(directory, 'segment.tmp'),
+      directory: this.#directory,
+      lastAt: place.at,
+      isLastExpendable: records.length === 0,
+    });
+    this.#onDurable(file, records, place);
+  }
+
+  #onDurable(file: BatchFile, records: readonly LogRecord[], place: WritePlace): void {
     this.#file = file;
     this.#places.apply(records, place);
     this.#nextWrite += 1;
     this.#isSealed = records.length === 0;
-    return { payload, place };
   }
 
   /** Reads ranges of one segment at once. Resolves with undefined if entries were dropped in the meantime. */

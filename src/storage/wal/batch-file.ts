@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { OverwrittenFile, replaceFile } from '../files/durable-writes.js';
-import type { BasicFileHandle, LogFileSystem } from '../files/file-system.js';
+import { type BasicFileHandle, errnoOf, type LogFileSystem, readIfThere } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
 
 /**
@@ -241,6 +241,14 @@ export interface ReusedBatchFile extends Required<Pick<NewBatchFile, 'fs' | 'pat
   readonly first: BatchFileImage;
 }
 
+/** The arguments of {@link BatchFile.resume}. */
+export interface ResumedBatchFile extends Pick<NewBatchFile, 'fs' | 'path' | 'temporaryFile' | 'directory'> {
+  /** The offset of the last batch that the caller has read. */
+  readonly lastAt: number;
+  /** True if nothing relies on that batch, so that a power cut may destroy it. */
+  readonly isLastExpendable: boolean;
+}
+
 /** An open batch file, and the position of its next batch. Writes must not overlap. */
 export class BatchFile {
   readonly #file: OverwrittenFile;
@@ -284,6 +292,42 @@ export class BatchFile {
       await fs.rename(spareFile, path);
       await directory.sync();
       return new BatchFile(await OverwrittenFile.of(fs, path, handle), first, memory);
+    } catch (error) {
+      await handle.close().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /**
+   * Opens an existing file to append to it. Its last batch may be only in the page cache, so the file is replaced by a
+   * durable copy. Overwriting that batch in place is unsafe if others rely on it, because a power cut could destroy it.
+   * Rejects with the system error.
+   */
+  static async resume(options: ResumedBatchFile): Promise<BatchFile> {
+    const { fs, path, temporaryFile, directory, lastAt, isLastExpendable } = options;
+    const found = (await readIfThere(fs, path)) ?? new Uint8Array();
+    const { batches, corruption } = readBatches(found);
+    const [first, last] = [batches[0], batches.at(-1)];
+    if (first === undefined || last?.at !== lastAt || corruption !== undefined) {
+      throw new Error(`${path} has changed since it was read`);
+    }
+    const end = lastAt + blocksOf(last.payload.length) * BATCH_BLOCK_BYTES;
+    const bytes = new Uint8Array(found).fill(0, end);
+    const copy = await replaceFile(fs, { file: path, temporaryFile, directory, bytes }).catch(async (error) => {
+      if (!isLastExpendable || !['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')) throw error;
+      // The copy may have failed after its rename.
+      await directory.sync();
+      return undefined;
+    });
+    const handle = copy ?? (await fs.open(path, 'r+'));
+    try {
+      // The first batch was durable before the file got its name.
+      if (copy === undefined && lastAt > 0) await handle.overwrite(bytes.subarray(lastAt, end), lastAt);
+      const image = encodeFirstBatch(first.payload, bytes.length / BATCH_BLOCK_BYTES);
+      const file = new BatchFile(await OverwrittenFile.of(fs, path, handle), image, new ReusedMemory());
+      file.#number = batches.length;
+      file.#nextBlock = end / BATCH_BLOCK_BYTES;
+      return file;
     } catch (error) {
       await handle.close().catch(() => undefined);
       throw error;
