@@ -178,7 +178,9 @@ spec:
         accessModes: ['ReadWriteOncePod']
         resources:
           requests:
-            storage: 1Gi
+            # Five times --max-size plus 384 MiB (docs/guide/replicas.md, "Disk space"), and the file system's overhead.
+            # Kubernetes rejects a change of this in an existing StatefulSet: see docs/operations/recovery.md, "The disk is full".
+            storage: 2Gi
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

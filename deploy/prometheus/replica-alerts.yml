@@ -82,6 +82,15 @@ groups:
           summary: 'The map of {{ $labels.cluster }} is full: writes that enlarge it fail with MAP_FULL'
           description: 'Reads and deletes still work. See docs/operations/recovery.md, "The map is full".'
 
+      - alert: GraftDiskNearlyFull
+        expr: graft_replica_disk_usage_ratio > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} needs {{ $value | humanizePercentage }} of its disk space'
+          description: 'Writes are refused when a majority reaches 100%. See docs/operations/recovery.md, "The disk is full".'
+
       # A replica that closes takes its metrics along. GraftVoterMissing or GraftClusterGone fires then.
       - alert: GraftStateMachineFailed
         expr: >-

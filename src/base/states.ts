@@ -113,6 +113,11 @@ export interface ReplicaStatus {
   readonly verifiedIndex?: number | undefined;
   /** An entry at which it differs from another replica, while no majority agrees with it. Otherwise absent. */
   readonly divergedAtIndex?: number | undefined;
+  /**
+   * The disk space that it needs, as a share of what it can use. Above 1 its disk counts as full. Absent for a custom
+   * storage, on a host, and before release 0.4.
+   */
+  readonly diskUsage?: number | undefined;
 }
 
 /** Why a group on a host is not healthy. With several reasons, the earliest in this list is reported. */

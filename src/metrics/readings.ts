@@ -142,6 +142,11 @@ const VALUES: readonly MetricReading[] = [
     help: 'Index of an entry at which this replica differs from others, while no majority agrees with it; otherwise 0.',
     read: ({ replica }) => replica && (replica.divergedAtIndex ?? 0),
   },
+  {
+    name: 'graft_replica_disk_usage_ratio',
+    help: 'Disk space that this replica needs, as a share of what it can use. Above 1 its disk counts as full.',
+    read: ({ replica }) => replica?.diskUsage,
+  },
 ];
 
 /** An enum as a gauge: 1 for the current value and 0 for the others. */

@@ -4,6 +4,8 @@ import type { ClusterName } from '../base/names.js';
 import { type OptionTable, ofType, oneOf } from '../base/options.js';
 import { diagnose } from '../base/remedies.js';
 import type { SeatList } from '../core/membership/seats.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
 import { frameState, StateDigest, type StateFrame } from '../storage/segments/snapshot-format.js';
 import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/replica/codec.js';
@@ -48,9 +50,27 @@ const MAX_CONCURRENT = 2;
 export class Backups {
   readonly #deps: BackupDeps;
   #running = 0;
+  /** The replicator from before the last failed write. It knows the terms of the entries that were applied. */
+  #former: RaftGroup['replicator'];
 
   constructor(deps: BackupDeps) {
     this.#deps = deps;
+  }
+
+  /** Call it before the core learns of the failure and forgets its log. The state in memory may be the last good copy. */
+  logFailed(): void {
+    this.#former = this.#replicator;
+  }
+
+  /** Call it after each commit, to release the entries that the former replicator has cached. */
+  committed(upTo: LogIndex): void {
+    if (this.#former !== undefined && upTo >= this.#former.commitIndex) this.#former = undefined;
+  }
+
+  /** A reopened log can lack applied entries, since the others commit without this replica. */
+  get #replicator(): RaftGroup['replicator'] {
+    const { group, queue } = this.#deps;
+    return queue.applied <= (this.#former?.commitIndex ?? -1) ? this.#former : group.replicator;
   }
 
   /** See `Replica.snapshot`. */
@@ -62,7 +82,7 @@ export class Backups {
     this.#running += 1;
     try {
       if (options.stale !== true) await this.catchUp(options.signal);
-      const captured = await this.#deps.queue.betweenEntries(() => captureSnapshot(this.#deps));
+      const captured = await this.#deps.queue.betweenEntries(() => captureSnapshot(this.#deps, this.#replicator));
       if (captured === undefined) throw this.#noState();
       return await this.#encode(captured, options).finally(() => captured.chunks.close());
     } finally {
@@ -79,10 +99,10 @@ export class Backups {
   }
 
   async #encode(captured: CapturedSnapshot, { stale, signal, onProgress }: SnapshotOptions): Promise<SnapshotStream> {
-    const { clock, cluster, group } = this.#deps;
+    const { clock, cluster } = this.#deps;
     const { term, index } = captured;
-    const founding = group.replicator?.configuration.saved;
-    const unappliedEntries = stale === true ? Math.max(0, (group.replicator?.position.index ?? 0) - index) : 0;
+    const founding = this.#replicator?.configuration.saved;
+    const unappliedEntries = stale === true ? Math.max(0, (this.#replicator?.position.index ?? 0) - index) : 0;
     const state = new BackupState(captured.chunks, founding);
     const encode = (): AsyncIterable<Uint8Array> => encodeState(clock, state, PART_BYTES);
     // The file begins with the length and the checksum of the state, so all of it is encoded before the first byte is sent.

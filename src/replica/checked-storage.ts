@@ -4,10 +4,12 @@ import type { LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replica
 import type {
   LogPorts,
   LogStorage,
+  LogVolume,
   SnapshotReader,
   SnapshotStreams,
   StoredLog,
 } from '../storage/segments/log-storage.js';
+import { SegmentedLog } from '../storage/segments/segmented-log.js';
 import { describeRefused, isThenable, isUint8Array } from './state-machine.js';
 
 /**
@@ -41,12 +43,15 @@ export function checkedStorage(storage: LogStorage): LogStorage {
 
 class CheckedLog implements StoredLog {
   readonly snapshotStreams: SnapshotStreams | undefined;
+  readonly volume: LogVolume | undefined;
   readonly #log: StoredLog;
   readonly #failed: (cause: unknown) => void;
 
   constructor(log: StoredLog, failed: (cause: unknown) => void) {
     this.#log = log;
     this.#failed = failed;
+    // A user's log may have a member of this name for something else.
+    this.volume = log instanceof SegmentedLog ? log.volume : undefined;
     this.snapshotStreams = log.snapshotStreams && checkedStreams(log.snapshotStreams);
   }
 

@@ -71,8 +71,8 @@ export interface ReplicationOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How many bytes the log may grow on disk before it is compacted into a snapshot. The directory takes about twice that,
-   * plus twice the state. At least 1. Default 32 MiB.
+   * How many bytes the log may grow on disk before it is compacted into a snapshot. docs/guide/replicas.md has the
+   * formula for the disk space. At least 1. Default 32 MiB.
    */
   readonly snapshotAfterBytes?: number | undefined;
   /**

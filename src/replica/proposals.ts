@@ -10,6 +10,7 @@ import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
+import type { DiskSpace } from './disk-space.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
@@ -18,6 +19,7 @@ export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly reads: Reads;
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
+  readonly space?: Pick<DiskSpace, 'guard' | 'refusal'> | undefined;
   /** False if only the leader accepts proposals (rule 44, requests). */
   readonly forward: boolean;
 }
@@ -100,6 +102,8 @@ export class Proposals<Result> {
       return Promise.reject(busy('too many proposals of this replica are pending'));
     }
     if (signal?.aborted) return Promise.reject(signal.reason);
+    const refusal = fits ? undefined : this.#deps.space?.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
     const batch = fits ? open : this.#openBatch();
     batch.commands.push(command);
     batch.freeBytes -= bytes;
@@ -129,6 +133,11 @@ export class Proposals<Result> {
   /** Called for every applied proposal, whichever replica has made it. */
   applied({ id, outcome }: AppliedProposal<Result>): void {
     this.#requests.settle(id, outcome);
+  }
+
+  /** Appends the proposals that have waited for a compaction (rule 51, disk space). */
+  resume(): void {
+    this.#scheduleFlush({ isUrgent: true });
   }
 
   /** Called after each entry, whatever it holds. */
@@ -264,6 +273,8 @@ const MAX_ACCEPTED_IDS = 65_536;
 /** A group of this size is appended at once, since the bounds of rule 29 see it only then. */
 const MAX_GROUP_BYTES = 128 * 1_024;
 const MAX_GROUP_PROPOSALS = 1_024;
+/** The limits for a group that waits for a compaction. */
+const MAX_HELD = { bytes: 16 * 1_048_576, proposals: 16_384 } as const;
 
 /**
  * Appends proposals to the leader's log. Those that arrive together share one write, and one message to each follower. A
@@ -297,7 +308,7 @@ class ProposalAppender {
     // The command waits for the next leader (rule 25, transfer).
     if (group.isTransferring) return 'noLeader';
     if (this.#deps.comparison.awaitsVersions) return 'noLeader';
-    if (group.replicator?.isFull || this.unapplied.isFull(queue.applied)) return busy();
+    if (group.replicator?.isFull || this.unapplied.isFull(queue.applied) || this.#isOutrunningDisk) return busy();
     this.#accepted.add({ origin: batch.origin, serial: batch.serial });
     if (this.#accepted.size > MAX_ACCEPTED_IDS) this.#accepted.dropOldest();
     this.#group.push(batch);
@@ -307,8 +318,13 @@ class ProposalAppender {
     return 'sent';
   }
 
+  get #isOutrunningDisk(): boolean {
+    if (this.#groupBytes >= MAX_HELD.bytes || this.#group.length >= MAX_HELD.proposals) return true;
+    return this.#groupBytes + this.unapplied.bytes > (this.#deps.space?.guard.budget?.burstBytes ?? Infinity);
+  }
+
   flush(): void {
-    if (this.#group.length === 0) return;
+    if (this.#group.length === 0 || this.#deps.space?.guard.isPaused) return;
     const { clock, group, loop, channel, comparison } = this.#deps;
     const payloads = encodeCommandBatches(this.#group, calendarMs(clock), comparison.takeReset());
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
@@ -344,6 +360,10 @@ export class UnappliedBytes {
   /** @param total the count for all groups of a host. */
   constructor(total = { bytes: 0 }) {
     this.#total = total;
+  }
+
+  get bytes(): number {
+    return this.#total.bytes;
   }
 
   add({ index }: LogPosition, bytes: number): void {

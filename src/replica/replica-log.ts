@@ -13,6 +13,7 @@ import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type { Timers } from '../runtime/clock.js';
 import type {
   LogStorage,
+  LogVolume,
   SnapshotPlace,
   SnapshotReader,
   SnapshotStreams,
@@ -141,6 +142,10 @@ export class ReplicaLog {
 
   get diskBytes(): number {
     return this.#log?.diskBytes ?? 0;
+  }
+
+  get volume(): LogVolume | undefined {
+    return this.#log?.volume;
   }
 
   get snapshot(): SnapshotPlace | undefined {

@@ -18,6 +18,7 @@ import { type Administered, administer } from './admin.js';
 import { ApplyQueue } from './apply-queue.js';
 import { Backups } from './backups.js';
 import { ReplicaComparison } from './comparison.js';
+import { DiskSpace } from './disk-space.js';
 import { HostedDriver, type HostFront, type Hosting } from './hosting.js';
 import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
@@ -54,6 +55,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly queue: ApplyQueue;
   readonly snapshotTaker: SnapshotTaker;
   readonly backups: Backups;
+  readonly space: DiskSpace;
   readonly members: MemberRequests;
   readonly group: RaftGroup;
   /** Set in a group of a host. */
@@ -114,6 +116,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       throw shell.#failure;
     }
     shell.#phase = 'running';
+    shell.space.start();
     shell.#logIfVotersDiffer(options.voters);
     return shell;
   }
@@ -186,14 +189,22 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
     this.#comparison = new ReplicaComparison({ ...deps, onFailure, covers: hosting?.covers }, options.compareChecksums);
+    this.#snapshotSender = new SnapshotSender(deps);
+    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
+    this.space = new DiskSpace({
+      ...deps,
+      taker: this.snapshotTaker,
+      snapshotAfterBytes: options.snapshotAfterBytes,
+      onChecked: () => this.proposals.resume(),
+      handOver: (to) => void this.#handOver(to),
+    });
     this.proposals = new Proposals({
       ...deps,
+      space: this.space,
       reads: this.reads,
       comparison: this.#comparison,
       forward: options.forward,
     });
-    this.#snapshotSender = new SnapshotSender(deps);
-    this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
     this.onFailure((error) => {
@@ -230,6 +241,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
       appliedIndex,
       ...this.group.membership(this.now()),
       ...this.#comparison.status,
+      ...this.space.status,
     };
     const { voters, size } = this.elector.electorate;
     const groups = this.#front?.groups();
@@ -268,13 +280,19 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.proposals.receive(message);
         return;
       case 'readAnswer':
-        if (message.comparison === undefined) this.reads.receive(message);
+        if (message.space !== undefined) this.space.receive(message.space);
+        else if (message.comparison === undefined) this.reads.receive(message);
         else this.#onComparison(message.comparison);
         return;
       case 'readRequest':
       case 'readRound':
       case 'readRoundAnswer':
         this.reads.receive(message);
+        return;
+      case 'appendRequest':
+        // To the leader this is a lost message, which it sends again (rule 51, disk space).
+        if (this.space.guard.isPaused && message.entries.length > 0) return;
+        this.loop.post({ kind: 'logMessage', message });
         return;
       case 'snapshotPart':
         // No leader has a snapshot of a later term than its own.
@@ -311,6 +329,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   logFailed(error: GraftError): void {
     for (const { finish } of this.#hardStateWrites.splice(0)) finish(error);
+    this.backups.logFailed();
     this.loop.post({ kind: 'logFailed' });
     this.reporter.report(error);
   }
@@ -370,7 +389,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'committed':
         this.queue.commit(effect.upTo);
+        this.backups.committed(effect.upTo);
         this.snapshotTaker.takeIfDue();
+        this.space.guard.checkIfGrown();
         return;
       case 'load':
         void this.#load(effect.to, effect.from, effect.maxBytes);
@@ -397,6 +418,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.proposals.leaderChanged();
         this.reads.leaderChanged();
         this.members.leaderChanged();
+        this.#snapshotReceiver.leaderChanged();
         this.announce(effect);
         return;
       default:
@@ -490,6 +512,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#phase = 'stopped';
     this.proposals.close();
     this.#comparison.close();
+    this.space.close();
     this.reads.close();
     this.members.close();
     this.queue.close(

@@ -11,6 +11,7 @@ import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
 import type { LeadOptions } from '../runtime/work/lead-options.js';
 import type { Work } from '../runtime/work/leader-task.js';
 import { SNAPSHOT_OPTIONS, type SnapshotOptions } from './backups.js';
+import type { DiskSpace } from './disk-space.js';
 import { HostedDriver } from './hosting.js';
 import type { ReplicaMembers } from './members.js';
 import { parseReplicaOptions, type ReplicaOptions, type ReplicaSettings } from './options.js';
@@ -65,6 +66,16 @@ export class Replica<Command, Result, Machine extends BasicMachine<Command, Resu
     shell: ReplicaShell<Command, Result>,
   ): Replica<Command, Result, Machine> {
     return new Replica(settings, machine, shell);
+  }
+
+  /**
+   * Returns what a replica knows of the disk space of its cluster.
+   * @internal
+   */
+  static spaceOf<Command, Result, Machine extends BasicMachine<Command, Result>>(
+    replica: Replica<Command, Result, Machine>,
+  ): DiskSpace {
+    return replica.#shell.space;
   }
 
   private constructor(

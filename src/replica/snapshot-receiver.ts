@@ -49,6 +49,11 @@ export class SnapshotReceiver {
     this.#isBusy = false;
   }
 
+  /** A transfer of an earlier term is never resumed, so its file only takes space. */
+  leaderChanged(): void {
+    if (!this.#isBusy && this.#incoming?.term !== this.#deps.group.elector.term) this.#discard();
+  }
+
   /** The log discards an unfinished snapshot when it closes. */
   close(): void {
     this.#isClosed = true;

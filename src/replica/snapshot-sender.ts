@@ -86,6 +86,13 @@ export class SnapshotSender implements CatchingUp {
     return Math.min(...needed);
   }
 
+  /** The oldest transfer continues. The others start over with the newest snapshot. */
+  releaseReplaced(newest: LogIndex): void {
+    const replaced = [...this.#outgoing.values()].filter(({ snapshot }) => snapshot.index < newest);
+    const oldest = Math.min(...replaced.map(({ snapshot }) => snapshot.index));
+    for (const { to, snapshot } of replaced) if (snapshot.index > oldest) this.#finish(to, undefined);
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const to of [...this.#outgoing.keys()]) this.#cancel(to);

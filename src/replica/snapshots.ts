@@ -34,6 +34,8 @@ export interface SnapshotDeps {
 export interface CatchingUp {
   /** Returns the entry after which they need the log; `Infinity` if there are none. Called once for each snapshot. */
   neededAfter(newest: LogIndex): LogIndex;
+  /** Closes all but one of the snapshots before `newest`, whose removed files take space while they are being sent. */
+  releaseReplaced(newest: LogIndex): void;
 }
 
 export interface Compaction {
@@ -66,6 +68,33 @@ export class SnapshotTaker {
     this.#deps = deps;
     this.#afterBytes = afterBytes;
     this.#catchingUp = catchingUp;
+  }
+
+  get isTaking(): boolean {
+    return this.#taking !== undefined;
+  }
+
+  /** Resolves when the snapshot in progress has been written, or has failed. */
+  async settled(): Promise<void> {
+    await this.#taking?.catch(() => undefined);
+  }
+
+  /** Removes the entries that the newest snapshot covers, even if a follower needs them (rule 51, disk space). */
+  async trim(): Promise<void> {
+    const { log, loop, queue } = this.#deps;
+    const upTo = this.trimmableUpTo(log.snapshot?.index ?? 0, queue.applied);
+    if (upTo <= 0) return;
+    const before = log.diskBytes;
+    await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
+    this.#bytesBefore = Math.max(0, this.#bytesBefore - Math.max(0, before - log.diskBytes));
+  }
+
+  /**
+   * A snapshot from the leader is durable before it replaces the state and the log. Until then the apply queue may read
+   * earlier entries, and after a crash only the entry at the snapshot's index shows whether the later ones belong to it.
+   */
+  protected trimmableUpTo(snapshot: LogIndex, applied: LogIndex): LogIndex {
+    return Math.min(snapshot - 1, applied);
   }
 
   /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
@@ -104,6 +133,7 @@ export class SnapshotTaker {
     if (captured === undefined) return;
     try {
       if (captured.index > previous) {
+        if (log.volume !== undefined) this.#catchingUp.releaseReplaced(previous);
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
       } else if (keepsEntries) return;
     } finally {
@@ -129,14 +159,13 @@ export interface CapturedSnapshot extends LogPosition {
 }
 
 /** Captures the state, which must be between two entries. Undefined if there is none, or its term is unknown. */
-export function captureSnapshot({
-  group,
-  queue,
-  state,
-}: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>): CapturedSnapshot | undefined {
+export function captureSnapshot(
+  { group, queue, state }: Pick<SnapshotDeps, 'group' | 'queue' | 'state'>,
+  replicator: RaftGroup['replicator'] = group.replicator,
+): CapturedSnapshot | undefined {
   const index = queue.applied;
   // Right after a snapshot from the leader was installed, the log does not have that entry yet.
-  const term = group.replicator?.termOf(index);
+  const term = replicator?.termOf(index);
   return term === undefined || index === 0 ? undefined : { term, index, chunks: state.capture() };
 }
 

@@ -4,13 +4,14 @@ import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
 import type { LogSnapshot } from '../../src/core/replication/log.js';
 import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
-import { ReplicaLog } from '../../src/replica/replica-log.js';
+import { ReplicaLog, readContent } from '../../src/replica/replica-log.js';
 import { SnapshotReceiver } from '../../src/replica/snapshot-receiver.js';
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js';
 import { SnapshotTaker } from '../../src/replica/snapshots.js';
 import { snapshotStreamsOf, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
+import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.js';
 import { encodeStateHeader } from '../../src/wire/replica/codec.js';
 import { A, B, replicatorOf } from '../core/replication/one-replicator.js';
 import { joinChunks } from '../support/snapshot-files.js';
@@ -223,4 +224,20 @@ test('a resumed transfer does not install bytes that the leader has misread, and
 test('mutant: without the checksum in the last part, the follower installs them', async () => {
   const result = await transferAfterBadRead((part) => ({ ...part, checksum: undefined }));
   expect(result).toEqual({ areIntact: [false], reported: [] });
+});
+
+test.each([
+  ['trimming before a received snapshot has replaced the log leaves the proof that the log conflicts', false],
+  ['mutant: without the entry of the snapshot, a restart keeps the conflicting entries after it', true],
+])('%s', async (_claim, isMutant) => {
+  const owner = { cluster: parseClusterName('owners'), id: B };
+  const user = await LogUser.open(new SimulatedLogStorage({ owner, rng: seededRng(1), segmentBytes: 4_096 }));
+  const { log } = user;
+  for (let index = 1; index <= 9; index++) await user.write(entry(index, 1));
+  await log.saveSnapshot({ term: 2, index: 7, state: joinChunks([HEADER]) });
+  const taker = new SnapshotTaker({ ...depsOf(B, new SimulatedClock()), log }, 1_000, NOBODY_BEHIND);
+  if (isMutant) vi.spyOn(taker, 'trimmableUpTo').mockReturnValue(7);
+  await taker.trim();
+  expect(log.firstIndex).toBe(isMutant ? 8 : 7);
+  expect((await readContent(log, await snapshotStreamsOf(log).open())).log.isRestarted).toBe(!isMutant);
 });

@@ -131,6 +131,15 @@ export interface ReadAnswer extends RequestId {
   readonly index: LogIndex;
   /** Travels in an answer to no request, which release 03c27d7 ignores. It would report a new kind of message. */
   readonly comparison?: Comparison | undefined;
+  readonly space?: SpaceNotice | undefined;
+}
+
+/** Reports a shortage of disk space, or its end (rule 51, disk space). The values are those of `SHORTAGE`. */
+export interface SpaceNotice {
+  readonly from: NodeId;
+  readonly own: number;
+  /** The shortage of the cluster. It counts only if the sender leads. */
+  readonly quorum: number;
 }
 
 /** A replica's checksums after an entry (rule 47, checksums). */

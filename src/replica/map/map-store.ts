@@ -1,7 +1,9 @@
 import { GraftError } from '../../base/errors.js';
+import { SHORTAGE } from '../../core/replication/disk-budget.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
 import { Host } from '../../runtime/host.js';
-import type { Waiting } from '../../runtime/timeouts.js';
+import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { disksFull } from '../disk-space.js';
 import { jsonCodec, stringifyData } from '../json-codec.js';
 import { Replica } from '../replica.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
@@ -10,13 +12,14 @@ import {
   type MapCommand,
   type MapOutcome,
   type MapResult,
+  type MapWrite,
   TRANSACTIONS_VERSION,
   type TransactionCommand,
 } from './commands.js';
 import { ExpiryTimer } from './expiry.js';
 import { MapMachine } from './map-machine.js';
 import { type MapOptions, parseMapOptions } from './map-options.js';
-import { type MapUsage, mapFull } from './map-size.js';
+import { DEADLINE_BYTES, type MapUsage, mapFull } from './map-size.js';
 import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
 
 export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
@@ -28,7 +31,11 @@ interface MapStoreParts<Value> {
   readonly maxBytes: number;
   /** Whether `maxBytes` is derived from the heap. A limit that the user has given is exact. */
   readonly isDefaultLimit?: boolean;
+  /** Says whether the cluster is short of disk space. */
+  readonly space?: { readonly shortage: number };
 }
+
+type WriteCommand<Value> = KeyCommand<Value> | TransactionCommand<Value>;
 
 /** A read whose result may have keys that are due. */
 interface ExpiringQuery<Value, Found> {
@@ -53,7 +60,12 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   readonly #clock: Clock;
   readonly #baseBytes: number;
   readonly #isDefaultLimit: boolean;
+  readonly #space: { readonly shortage: number };
   #caughtUpAt: number | undefined;
+  /** Resolves when all writes that wait for this replica to catch up have been proposed. Undefined if none waits. */
+  #lastWaiting: Promise<unknown> | undefined;
+  /** The size at the first write of a lifetime since the map last had room for all deadlines. */
+  #fullBytes: number | undefined;
   /** The growth from this replica's writes in flight. Counted only while `apply` does not enforce the limit. */
   #pendingBytes = 0;
   /** Whether such a write has ended without a result, and may have grown the map unseen. */
@@ -67,7 +79,10 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const machine = new MapMachine<Value>({ historyBytes, pause: () => nextTurn(getClock()) });
     const codec = jsonCodec<MapCommand<Value>>({ stringify: stringifyData });
     const replica: MapReplica<Value> = await Replica.start({ codec, ...replication, machine });
+    const space = Replica.spaceOf(replica);
+    space.guard.sizedState = machine;
     return new MapStore({
+      space,
       replica,
       machine,
       clock: getClock(),
@@ -82,10 +97,12 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     clock,
     maxBytes,
     isDefaultLimit = false,
+    space = { shortage: SHORTAGE.none },
   }: MapStoreParts<Value> & { readonly replica: Below }) {
     this.replica = replica;
     this.machine = machine;
     this.#clock = clock;
+    this.#space = space;
     this.#baseBytes = maxBytes;
     this.#isDefaultLimit = isDefaultLimit;
     const timer = new ExpiryTimer({ clock, machine, replica });
@@ -102,6 +119,11 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     return this.#baseBytes + (this.#isDefaultLimit ? Math.min(this.machine.sharedBytes, this.#baseBytes) : 0);
   }
 
+  /** On full disks no growth fits (rule 51, disk space). */
+  get #limit(): number {
+    return this.#space.shortage === SHORTAGE.none ? this.#maxBytes : 0;
+  }
+
   get usage(): MapUsage {
     return { keys: this.machine.size, bytes: this.machine.bytes, maxBytes: this.#maxBytes };
   }
@@ -112,27 +134,90 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   }
 
   /** @throws GraftError as `Replica.propose` and `Replica.read`; `MAP_FULL`; `UPGRADE_NEEDED` for a transaction. */
-  async write(command: KeyCommand<Value> | TransactionCommand<Value>, waiting?: Waiting): Promise<MapResult> {
-    // A proposal from a replica that is far behind would count as too old (rule 26, exactly once), and readers of changes
-    // would take it for a replayed one.
-    if (this.#caughtUpAt === undefined) await this.catchUp(waiting);
-    if (this.#growthOverLimit(command) > 0) {
-      // Another replica may have deleted keys.
-      await this.catchUp(waiting);
+  write(command: WriteCommand<Value>, waiting?: Waiting): Promise<MapResult> {
+    const growth = this.#uncheckedGrowth(command);
+    const mustWait = this.#lastWaiting !== undefined || this.#mustCatchUp(command, growth);
+    return mustWait ? this.#writeInTurn(command, waiting) : this.#propose(command, growth, waiting);
+  }
+
+  /**
+   * A proposal from a replica that is far behind would count as too old (rule 26, exactly once), and readers of changes
+   * would take it for a replayed one. And before this replica refuses a write, another one may have deleted keys.
+   */
+  #mustCatchUp(command: WriteCommand<Value>, growth: number | undefined): boolean {
+    if (this.#caughtUpAt === undefined || this.#growthOverLimit(command) > 0) return true;
+    return growth !== undefined && (this.#isSizeInDoubt || !this.#fits(growth));
+  }
+
+  /** Keeps the order of calls. Otherwise a delete could overtake the write of the same key that is catching up. */
+  async #writeInTurn(command: WriteCommand<Value>, waiting: Waiting | undefined): Promise<MapResult> {
+    const earlier = this.#lastWaiting;
+    let endTurn = (): void => undefined;
+    const turn: Promise<unknown> = new Promise<void>((resolve) => {
+      endTurn = resolve;
+    }).then(async () => {
+      await earlier;
+      if (this.#lastWaiting === turn) this.#lastWaiting = undefined;
+    });
+    this.#lastWaiting = turn;
+    try {
+      // Catching up comes first, so that the waiting writes share one request to the leader.
+      if (this.#mustCatchUp(command, this.#uncheckedGrowth(command))) {
+        await this.catchUp(waiting);
+        this.#isSizeInDoubt = false;
+      }
+      if (earlier !== undefined) await untilAborted(earlier, waiting?.signal);
       const growth = this.#growthOverLimit(command);
       if (growth > 0) throw mapFull(this.usage, growth);
+      // Not awaited: the turn ends as soon as the command is proposed.
+      return this.#propose(command, this.#uncheckedGrowth(command), waiting);
+    } finally {
+      endTurn();
+    }
+  }
+
+  async #propose(
+    command: WriteCommand<Value>,
+    growth: number | undefined,
+    waiting: Waiting | undefined,
+  ): Promise<MapResult> {
+    const { shortage } = this.#space;
+    // Even a value that keeps the size takes space in the log, which may not be compacted any more.
+    if (shortage >= SHORTAGE.exhausted && writesOf(command).some(({ value }) => value !== undefined)) {
+      throw disksFull('MAP_FULL');
     }
     const isRemoval = 'key' in command && command.value === undefined;
-    const limited = isRemoval ? command : { limit: this.#maxBytes, ...command };
-    let result = await ('key' in limited && !this.machine.hasTransactions
-      ? this.#proposeIfRoom(limited, waiting)
+    const limited = isRemoval ? command : { limit: this.#limitFor(command), ...command };
+    let result = await (growth !== undefined
+      ? this.#proposeIfRoom(limited, growth, waiting)
       : this.replica.propose(limited, waiting));
     if (result.outcome === 'unsupported' && (await this.#awaitUpgrade(waiting))) {
       result = await this.replica.propose(limited, waiting);
     }
     if (result.outcome === 'unsupported') throw upgradeNeeded();
-    if (result.outcome === 'full') throw mapFull(this.usage, result.growth);
-    return result;
+    if (result.outcome !== 'full') return result;
+    throw shortage === SHORTAGE.none ? mapFull(this.usage, result.growth) : disksFull('MAP_FULL');
+  }
+
+  /**
+   * A full map has room for a deadline on each key, since expiry is a way to shrink it. The allowance travels in the limit,
+   * so that members of release 0.3 decide alike. It counts from a fixed size, or a key could grow without end by trading
+   * its deadline for a longer value.
+   */
+  #limitFor(command: WriteCommand<Value>): number {
+    const limit = this.#limit;
+    if ('key' in command || command.writes.every(({ ttlMs }) => ttlMs === undefined)) return limit;
+    const { bytes, size } = this.machine;
+    const allowance = DEADLINE_BYTES * size;
+    this.#fullBytes = bytes + allowance <= limit ? undefined : (this.#fullBytes ?? bytes);
+    if (this.#fullBytes === undefined || command.writes.some((write) => this.#enlargesValue(write))) return limit;
+    return Math.max(limit, this.#fullBytes) + allowance;
+  }
+
+  #enlargesValue({ key, value }: MapWrite<Value>): boolean {
+    if (value === undefined) return false;
+    const hasDeadline = this.machine.get(key)?.expiresAtMs !== undefined;
+    return this.machine.growthOf(key, value) + (hasDeadline ? DEADLINE_BYTES : 0) > 0;
   }
 
   /** Waits until this replica has every write that was acknowledged before the call. */
@@ -210,27 +295,30 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
    * The memory that a command would add to a map that is over its default limit. `apply` accepts any write that keeps the
    * size, so replacing records by strings of the same size would otherwise turn their allowance into real memory.
    */
-  #growthOverLimit(command: KeyCommand<Value> | TransactionCommand<Value>): number {
+  #growthOverLimit(command: WriteCommand<Value>): number {
     const { machine } = this;
     if (!this.#isDefaultLimit || machine.sharedBytes === 0 || machine.bytes <= this.#maxBytes) return 0;
-    const writes = 'key' in command ? [command] : command.writes;
-    return writes.reduce((sum, write) => sum + machine.unsharedGrowthOf(write), 0);
+    return writesOf(command).reduce((sum, write) => sum + machine.unsharedGrowthOf(write), 0);
+  }
+
+  /** The growth from a command whose limit `apply` ignores. Undefined for any other command. */
+  #uncheckedGrowth(command: WriteCommand<Value>): number | undefined {
+    if (this.machine.hasTransactions || !('key' in command)) return undefined;
+    const { key, value } = command;
+    return value === undefined ? 0 : Math.max(0, this.machine.growthOf(key, value));
+  }
+
+  #fits(growth: number): boolean {
+    return growth === 0 || this.machine.bytes + this.#pendingBytes + growth <= this.#limit;
   }
 
   /** Enforces the limit at machine version 1, where a member of release 03c27d7 would apply the write whatever its size. */
-  async #proposeIfRoom(command: KeyCommand<Value>, waiting: Waiting | undefined): Promise<MapOutcome> {
-    const { key, value } = command;
-    const growthNow = (): number => (value === undefined ? 0 : Math.max(0, this.machine.growthOf(key, value)));
-    const fits = (growth: number): boolean =>
-      growth === 0 || this.machine.bytes + this.#pendingBytes + growth <= this.#maxBytes;
-    let growth = growthNow();
-    if (!fits(growth) || this.#isSizeInDoubt) {
-      // Another replica may have deleted keys, or this one may be behind.
-      await this.catchUp(waiting);
-      this.#isSizeInDoubt = false;
-      growth = growthNow();
-      if (!fits(growth)) return { outcome: 'full', growth: this.#pendingBytes + growth };
-    }
+  async #proposeIfRoom(
+    command: WriteCommand<Value>,
+    growth: number,
+    waiting: Waiting | undefined,
+  ): Promise<MapOutcome> {
+    if (!this.#fits(growth)) return { outcome: 'full', growth: this.#pendingBytes + growth };
     this.#pendingBytes += growth;
     try {
       return await this.replica.propose(command, waiting);
@@ -255,6 +343,10 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     }
     return false;
   }
+}
+
+function writesOf<Value>(command: WriteCommand<Value>): readonly MapWrite<Value>[] {
+  return 'key' in command ? [command] : command.writes;
 }
 
 function nextTurn(clock: Clock): Promise<void> {

@@ -17,6 +17,11 @@ export interface SegmentFileSystem extends LogFileSystem {
   /** Reads a range of a file; returns fewer bytes if the file ends first. */
   readAt(path: string, range: ByteRange): Promise<Uint8Array>;
   readdir(path: string): Promise<readonly string[]>;
+  /**
+   * The bytes that this process can still write to the file system of `path`; `Infinity` if that is unknown.
+   * @internal
+   */
+  freeBytes?(path: string): Promise<number>;
 }
 
 /** An open file. The caller may reuse a write's buffer once the write has settled. */

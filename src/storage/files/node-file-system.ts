@@ -98,6 +98,13 @@ export function nodeFileSystem(
       }
     },
     readdir: (path) => nodeFs.readdir(path),
+    async freeBytes(path) {
+      const { blocks, bfree, bavail, bsize } = await nodeFs.statfs(path);
+      // A file system without a size, such as ramfs or some FUSE daemons, reports zeros.
+      if (blocks === 0) return Number.POSITIVE_INFINITY;
+      // Root can run on the reserved blocks, but not in every container. So they count only once nothing else is left.
+      return bsize * (bavail === 0 && process.geteuid?.() === 0 ? bfree : bavail);
+    },
     rename: nodeFs.rename,
     rm: nodeFs.rm,
     // Writes check that their file still has its name. On a local file system, the kernel answers from memory, faster

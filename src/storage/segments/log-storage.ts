@@ -1,6 +1,7 @@
 import type { GraftError } from '../../base/errors.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
 import type { SeatList, StorageId } from '../../core/membership/seats.js';
+import type { DiskReading } from '../../core/replication/disk-budget.js';
 import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 
 /** Describes a {@link LogSnapshot} without its state. */
@@ -91,6 +92,16 @@ export interface LogStorage {
   open(ports: LogPorts): Promise<StoredLog>;
 }
 
+/** The disk beneath a log in a directory (docs/internals/replication.md, rule 51, disk space). */
+export interface LogVolume {
+  /** While false, `dropPrefix` also removes the files that are kept for recycling. */
+  keepsSpares: boolean;
+  /** Counts the bytes that the log has written since it was opened. */
+  writtenBytes: number;
+  /** Never rejects. The free space is `Infinity` if it cannot be measured. */
+  measure(): Promise<DiskReading>;
+}
+
 /** An open log. Its properties reflect durable writes only. */
 export interface StoredLog {
   /** Drawn at random when the log was created. A log that was lost and recreated has a different one. */
@@ -104,6 +115,11 @@ export interface StoredLog {
   readonly nextIndex: LogIndex;
   /** The log's size on disk. A snapshot is due when it grows too large. */
   readonly diskBytes: number;
+  /**
+   * Only the library's own storage has it.
+   * @internal
+   */
+  readonly volume?: LogVolume | undefined;
 
   /**
    * Makes records durable as soon as possible. May be called at any time. Records that arrive during a write are

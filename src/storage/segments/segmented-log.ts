@@ -1,14 +1,15 @@
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import type { SeatList } from '../../core/membership/seats.js';
+import type { DiskReading } from '../../core/replication/disk-budget.js';
 import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 import type { LogFileHandle } from '../files/file-system.js';
-import { logFailure } from '../files/file-system.js';
+import { logFailure, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
 import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
-import type { LogPorts, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
+import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
 import {
   announce,
@@ -55,6 +56,8 @@ interface OpenedDirectory {
  */
 export class SegmentedLog implements StoredLog {
   readonly storageId: number;
+  /** @internal */
+  readonly volume: LogVolume | undefined;
   readonly #options: SegmentedLogOptions;
   readonly #directory: LogFileHandle;
   readonly #places: EntryPlaces;
@@ -64,6 +67,11 @@ export class SegmentedLog implements StoredLog {
   readonly #commits: GroupCommit<LogRecord>;
   readonly #payloadMemory = new ReusedMemory();
   #file: BatchFile | undefined;
+  #diskBytes: number;
+  /** The offset after the last write in the last segment. */
+  #endAt = 0;
+  /** Set while a segment is being created, possibly from a spare. */
+  #creating: Promise<BatchFile> | undefined;
   /** The number of the next disk write. Several calls of `write` may share one. */
   #nextWrite: number;
   /** The next index after everything passed to `write`, durable or not. */
@@ -85,6 +93,8 @@ export class SegmentedLog implements StoredLog {
     this.#directory = directory;
     this.#places = places;
     this.#segments = [...segments];
+    this.#diskBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.volume = options.fs.freeBytes && { keepsSpares: true, writtenBytes: 0, measure: () => this.#measure() };
     this.#snapshots = snapshots;
     this.#files = new SegmentFiles(options, directory);
     this.#nextWrite = lastWrite.number;
@@ -141,7 +151,7 @@ export class SegmentedLog implements StoredLog {
   }
 
   get diskBytes(): number {
-    return this.#segments.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#diskBytes;
   }
 
   get snapshot(): SnapshotPlace | undefined {
@@ -193,12 +203,16 @@ export class SegmentedLog implements StoredLog {
   async dropPrefix(upTo: LogIndex): Promise<void> {
     try {
       for (let [oldest, next] = this.#segments; oldest && next; [oldest, next] = this.#segments) {
-        if (this.#places.hasEntryAfter(upTo, oldest.path)) return;
+        if (this.#places.hasEntryAfter(upTo, oldest.path)) break;
         this.#leaving = oldest.path;
         await this.#files.retire(oldest.path);
         this.#places.forget(oldest.path);
         this.#segments.shift();
+        this.#diskBytes -= oldest.bytes;
       }
+      if (this.volume?.keepsSpares !== false) return;
+      while (this.#creating !== undefined) await this.#creating.catch(() => undefined);
+      await this.#files.removeSpares();
     } catch (error) {
       throw logFailure('LOG_WRITE_FAILED', `old entries in ${this.#options.directory} could not be removed`, error);
     }
@@ -219,6 +233,21 @@ export class SegmentedLog implements StoredLog {
     } finally {
       await this.#options.release();
     }
+  }
+
+  async #measure(): Promise<DiskReading> {
+    const { segmentBytes, keepSnapshots = 1 } = this.#options;
+    const unused = await measureUnused(this.#options).catch(() => ({ freeBytes: Infinity, spareBytes: 0 }));
+    const { index = 0, bytes: snapshotBytes = 0 } = this.snapshot ?? {};
+    const covered = this.#places.from(Math.max(index, this.firstIndex), 0)[0];
+    const recent = this.#segments.filter(({ path }) => covered !== undefined && path >= covered.place.segment);
+    const lastBytes = this.#segments.at(-1)?.bytes ?? 0;
+    // The write that has the snapshot's last entry may have later ones too.
+    const from = covered?.last === index ? endOf(covered) : (covered?.place.at ?? 0);
+    const to = recent.reduce((sum, { bytes }) => sum + bytes, 0) - lastBytes + this.#endAt;
+    const recentBytes = Math.max(0, to - from);
+    const log = { logBytes: this.#diskBytes, lastBytes, recentBytes, hasRecentSegment: recent.length > 1 };
+    return { ...unused, ...log, snapshotBytes, segmentBytes, keepsOlderSnapshots: keepSnapshots > 1 };
   }
 
   async #append(records: readonly LogRecord[]): Promise<void> {
@@ -271,7 +300,14 @@ export class SegmentedLog implements StoredLog {
     const firstWrite = this.#nextWrite;
     const { payload, place } = this.#encodeFirstWrite(records);
     const path = place.segment;
-    const file = await this.#files.create(path, payload);
+    this.#creating = this.#files.create(path, payload);
+    let file: BatchFile;
+    try {
+      file = await this.#creating;
+    } finally {
+      this.#creating = undefined;
+    }
+    this.#diskBytes += file.length;
     this.#segments.push({ path, firstWrite, bytes: file.length });
     this.#onDurable(file, records, place);
     return { payload, place };
@@ -293,6 +329,8 @@ export class SegmentedLog implements StoredLog {
 
   #onDurable(file: BatchFile, records: readonly LogRecord[], place: WritePlace): void {
     this.#file = file;
+    this.#endAt = endOf({ place });
+    if (this.volume !== undefined) this.volume.writtenBytes += this.#endAt - place.at;
     this.#places.apply(records, place);
     this.#nextWrite += 1;
     this.#isSealed = records.length === 0;
@@ -322,6 +360,20 @@ export class SegmentedLog implements StoredLog {
   }
 }
 
+/** Measures the space that no segment and no complete snapshot takes. Rejects with the system error. */
+async function measureUnused({
+  fs,
+  directory,
+  segmentBytes,
+}: SegmentDirectory): Promise<Pick<DiskReading, 'freeBytes' | 'spareBytes'>> {
+  let freeBytes = (await fs.freeBytes?.(directory)) ?? Infinity;
+  const names = await fs.readdir(directory);
+  for (const name of names.filter((each) => /^(segment|snapshot)\b.*\.tmp$/.test(each))) {
+    freeBytes += Number((await unlessMissing(fs.stat(join(directory, name), { bigint: true })))?.size ?? 0);
+  }
+  return { freeBytes, spareBytes: segmentBytes * names.filter((name) => name.endsWith('.spare')).length };
+}
+
 /** The maximum size of one read, unless a single write is larger. */
 const READ_BYTES = 4 * 1_048_576;
 
@@ -338,7 +390,7 @@ function groupRanges(ranges: readonly EntryRange[]): readonly (readonly EntryRan
 }
 
 /** Returns the offset after the last block of a range. */
-function endOf({ place }: EntryRange): number {
+function endOf({ place }: Pick<EntryRange, 'place'>): number {
   return place.at + blocksOf(place.length) * BATCH_BLOCK_BYTES;
 }
 

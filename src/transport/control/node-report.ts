@@ -159,6 +159,7 @@ const readReplica = objectWith<ReplicaStatus>({
   machineVersion: lenient(count),
   verifiedIndex: lenient(count),
   divergedAtIndex: lenient(count),
+  diskUsage: lenient(numberWhere((share) => share >= 0)),
 });
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));

@@ -1213,11 +1213,12 @@ export function checkReadRoundAnswer(what: string, m: RawReadRoundAnswer) {
 
 export interface ReadAnswer {
   origin: number; serial: number; index: number; comparison?: Comparison | undefined;
-  changeRequest?: ChangeRequest | undefined; changeAnswer?: ChangeAnswer | undefined;
+  changeRequest?: ChangeRequest | undefined; changeAnswer?: ChangeAnswer | undefined; space?: SpaceNotice | undefined;
 }
 export interface RawReadAnswer {
   origin: WireInteger; serial: WireInteger; index: WireInteger; comparison: RawComparison | undefined;
   changeRequest: RawChangeRequest | undefined; changeAnswer: RawChangeAnswer | undefined;
+  space: RawSpaceNotice | undefined;
 }
 export function writeReadAnswer(w: WireWriter, m: ReadAnswer): WireWriter {
   if (m.origin) w.tag(8).integer(m.origin);
@@ -1226,10 +1227,14 @@ export function writeReadAnswer(w: WireWriter, m: ReadAnswer): WireWriter {
   if (m.comparison) writeComparison(w.begin(34), m.comparison).ldelim();
   if (m.changeRequest) writeChangeRequest(w.begin(42), m.changeRequest).ldelim();
   if (m.changeAnswer) writeChangeAnswer(w.begin(50), m.changeAnswer).ldelim();
+  if (m.space) writeSpaceNotice(w.begin(234), m.space).ldelim();
   return w;
 }
 export function readReadAnswer(r: WireReader, m?: RawReadAnswer): RawReadAnswer {
-  m ??= { origin: 0, serial: 0, index: 0, comparison: undefined, changeRequest: undefined, changeAnswer: undefined };
+  m ??= {
+    origin: 0, serial: 0, index: 0, comparison: undefined, changeRequest: undefined, changeAnswer: undefined,
+    space: undefined,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.origin = r.integer();
@@ -1238,6 +1243,7 @@ export function readReadAnswer(r: WireReader, m?: RawReadAnswer): RawReadAnswer 
     else if (tag === 34) m.comparison = r.nested(readComparison, m.comparison);
     else if (tag === 42) m.changeRequest = r.nested(readChangeRequest, m.changeRequest);
     else if (tag === 50) m.changeAnswer = r.nested(readChangeAnswer, m.changeAnswer);
+    else if (tag === 234) m.space = r.nested(readSpaceNotice, m.space);
     else r.skipField(tag);
   }
   return m;
@@ -1249,7 +1255,31 @@ export function checkReadAnswer(what: string, m: RawReadAnswer) {
     ...(m.comparison ? { comparison: checkComparison(what, m.comparison) } : undefined),
     ...(m.changeRequest ? { changeRequest: checkChangeRequest(what, m.changeRequest) } : undefined),
     ...(m.changeAnswer ? { changeAnswer: checkChangeAnswer(what, m.changeAnswer) } : undefined),
+    ...(m.space ? { space: checkSpaceNotice(what, m.space) } : undefined),
   };
+}
+
+export interface SpaceNotice { from: string; own: number; quorum: number }
+export interface RawSpaceNotice { from: string; own: number; quorum: number }
+export function writeSpaceNotice(w: WireWriter, m: SpaceNotice): WireWriter {
+  if (m.from) w.tag(10).string(m.from);
+  if (m.own) w.tag(16).uint32(m.own);
+  if (m.quorum) w.tag(24).uint32(m.quorum);
+  return w;
+}
+export function readSpaceNotice(r: WireReader, m?: RawSpaceNotice): RawSpaceNotice {
+  m ??= { from: '', own: 0, quorum: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 10) m.from = r.text();
+    else if (tag === 16) m.own = r.uint32();
+    else if (tag === 24) m.quorum = r.uint32();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkSpaceNotice(what: string, m: RawSpaceNotice) {
+  return { from: readId(what, 'From', m.from), own: m.own, quorum: m.quorum };
 }
 
 export interface Comparison {

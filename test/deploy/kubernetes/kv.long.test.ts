@@ -9,6 +9,7 @@ import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { GraftProcess, graft } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
+import { documentedDiskBytes } from '../../support/disk-formula.js';
 import { ReservedPorts } from '../../transport/http/reserved-ports.js';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
@@ -49,7 +50,9 @@ test('the size limit fits the heap, the memory and the volume, by the rules of t
   expect(heap).toBeGreaterThanOrEqual(2.5 * map);
   expect(mebibytes(limits.memory)).toBeGreaterThanOrEqual(Math.max(4 * map, 1.5 * heap));
   expect(requests.memory).toBe(limits.memory);
-  expect(mebibytes(set.spec.volumeClaimTemplates[0].spec.resources.requests.storage)).toBeGreaterThanOrEqual(4.5 * map);
+  // A tenth of the volume is left to the file system.
+  const usable = 0.9 * mebibytes(set.spec.volumeClaimTemplates[0].spec.resources.requests.storage);
+  expect(usable * 2 ** 20).toBeGreaterThanOrEqual(documentedDiskBytes({ snapshotBytes: map * 2 ** 20 }));
 });
 
 const ready = container.readinessProbe.httpGet.path;

@@ -347,6 +347,16 @@ tests:
         eval_time: 1m
         exp_samples: [{ labels: '{cluster="full"}', value: 1 }]
 
+  - name: one disk has room, and one is nearly full
+    interval: 15s
+    input_series:
+      - { series: 'graft_replica_disk_usage_ratio{cluster="x",id="a"}', values: '0.5x8' }
+      - { series: 'graft_replica_disk_usage_ratio{cluster="x",id="b"}', values: '0.9x8' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftDiskNearlyFull",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{id="b"}', value: 1 }]
+
   - name: one replica stands still, and another one is always a moment behind
     interval: 15s
     input_series:

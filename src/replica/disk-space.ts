@@ -1,0 +1,179 @@
+import { GraftError } from '../base/errors.js';
+import type { NodeId } from '../base/names.js';
+import type { ReplicaStatus } from '../base/states.js';
+import { type DiskBudget, quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
+import type { SpaceNotice } from '../core/replication/messages.js';
+import { instantOf, type Timer } from '../runtime/clock.js';
+import type { Reporter } from '../runtime/reporter.js';
+import { DiskGuard, type DiskGuardDeps } from './disk-guard.js';
+import type { ReplicaChannel } from './replica-channel.js';
+
+export interface DiskSpaceDeps extends DiskGuardDeps {
+  readonly channel: Pick<ReplicaChannel, 'send'>;
+  readonly reporter: Pick<Reporter, 'report' | 'log'>;
+  /** Transfers leadership. */
+  readonly handOver: (to: NodeId) => void;
+}
+
+/** A shortage that is forgotten unless it is confirmed. */
+interface KnownShortage {
+  readonly shortage: number;
+  readonly atMs: number;
+}
+
+const TICK_MS = 1_000;
+const FORGET_AFTER_MS = 5_000;
+const HAND_OVER_BACKOFF_MS = 10_000;
+/** The usage at which the warning is given, and the one at which it is taken back. */
+const WARNING = { from: 0.8, until: 0.75 } as const;
+const RUNBOOK = 'docs/operations/recovery.md#the-disk-is-full';
+
+/**
+ * Decides whether the cluster has disk space for more state (docs/internals/replication.md, rule 51, disk space). A replica
+ * that is short of space tells its peers. The leader, which knows the active voters, tells them whether a quorum has room.
+ * While all have room, nothing is sent.
+ */
+export class DiskSpace {
+  readonly guard: DiskGuard;
+  readonly #deps: DiskSpaceDeps;
+  /** At most one entry for each peer. */
+  readonly #ofPeers = new Map<NodeId, KnownShortage>();
+  #ofQuorum: KnownShortage = { shortage: SHORTAGE.none, atMs: 0 };
+  #sent: Omit<SpaceNotice, 'from'> = { own: SHORTAGE.none, quorum: SHORTAGE.none };
+  #logged: 'roomy' | 'nearly full' | 'full' = 'roomy';
+  #handOverAtMs: number | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(deps: DiskSpaceDeps) {
+    this.#deps = deps;
+    this.guard = new DiskGuard({ ...deps, onChecked: () => this.#onChecked() });
+  }
+
+  /** The shortage of the cluster, as one of {@link SHORTAGE}. */
+  get shortage(): number {
+    return this.#current(this.#ofQuorum);
+  }
+
+  get status(): Pick<ReplicaStatus, 'diskUsage'> {
+    const { budget } = this.guard;
+    return budget === undefined ? {} : { diskUsage: Math.floor(100 * usageOf(budget)) / 100 };
+  }
+
+  /** Returns the error for a command of unknown effect, if there is no room for it. */
+  refusal(): GraftError | undefined {
+    return this.guard.sizedState !== undefined || this.shortage === SHORTAGE.none ? undefined : disksFull('BUSY');
+  }
+
+  start(): void {
+    if (this.#deps.log.volume !== undefined) this.#tick();
+  }
+
+  receive({ from, own, quorum }: SpaceNotice): void {
+    const { clock, group } = this.#deps;
+    const peers = this.#peers;
+    const atMs = clock.nowMs();
+    this.#ofPeers.set(from, { shortage: own, atMs });
+    for (const id of this.#ofPeers.keys()) if (!peers.includes(id)) this.#ofPeers.delete(id);
+    if (from === group.elector.leader) this.#ofQuorum = { shortage: quorum, atMs };
+    this.#update({ repeats: false });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  get #peers(): readonly NodeId[] {
+    return this.#deps.group.replicator?.configuration.peers ?? [];
+  }
+
+  #current(known: KnownShortage | undefined): number {
+    if (known === undefined || known.shortage === SHORTAGE.none) return SHORTAGE.none;
+    return this.#deps.clock.nowMs() - known.atMs < FORGET_AFTER_MS ? known.shortage : SHORTAGE.none;
+  }
+
+  /** Another program can fill or free the disk while this replica is idle. */
+  #tick(): void {
+    if (this.#isClosed) return;
+    this.#timer = this.#deps.clock.setTimer(TICK_MS, () => this.#tick());
+    this.#update({ repeats: true });
+    void this.guard.check();
+  }
+
+  #onChecked(): void {
+    if (this.#isClosed) return;
+    this.#log();
+    this.#update({ repeats: false });
+    this.#deps.onChecked();
+  }
+
+  #update({ repeats }: { readonly repeats: boolean }): void {
+    const { channel, clock, group, log } = this.#deps;
+    const own = log.isOpen ? (this.guard.budget?.shortage ?? SHORTAGE.none) : SHORTAGE.exhausted;
+    const quorum = group.elector.isLeader(instantOf(clock)) ? this.#lead(own) : this.shortage;
+    const isNews = own !== this.#sent.own || quorum !== this.#sent.quorum;
+    if (!isNews && !(repeats && Math.max(own, quorum) > SHORTAGE.none)) return;
+    this.#sent = { own, quorum };
+    const space = { from: group.elector.settings.id, own, quorum };
+    // The configuration is unknown while the log is closed.
+    const peers = log.isOpen ? this.#peers : (group.elector.electorate.voters ?? []);
+    for (const to of peers) {
+      if (to !== space.from) channel.send(to, { kind: 'readAnswer', origin: 0, serial: 0, index: 0, space });
+    }
+  }
+
+  /** Decides the shortage of the cluster, and returns it. */
+  #lead(own: number): number {
+    const { clock, group } = this.#deps;
+    const voters = (group.membership(instantOf(clock)).members ?? []).filter(({ role }) => role === 'voter');
+    const followers = voters.filter(({ id, isActive }) => id !== group.elector.settings.id && isActive !== false);
+    const shortages = followers.map(({ id }) => this.#current(this.#ofPeers.get(id)));
+    const shortage = this.combine([own, ...shortages], voters.length);
+    this.#ofQuorum = { shortage, atMs: clock.nowMs() };
+    const isOutgrown = own > SHORTAGE.none && shortage === SHORTAGE.none;
+    this.#handOverSoon(isOutgrown ? followers[shortages.indexOf(SHORTAGE.none)]?.id : undefined);
+    return shortage;
+  }
+
+  protected combine(ofActiveVoters: readonly number[], voters: number): number {
+    return quorumShortage(ofActiveVoters, voters);
+  }
+
+  /** A leader whose log fails leaves the writes in flight in doubt. It waits a tick, since equal disks fill together. */
+  #handOverSoon(to: NodeId | undefined): void {
+    const nowMs = this.#deps.clock.nowMs();
+    this.#handOverAtMs = to === undefined ? undefined : (this.#handOverAtMs ?? nowMs + TICK_MS);
+    if (to === undefined || nowMs < (this.#handOverAtMs ?? 0)) return;
+    this.#handOverAtMs = nowMs + HAND_OVER_BACKOFF_MS;
+    this.#deps.handOver(to);
+  }
+
+  #log(): void {
+    const { reporter } = this.#deps;
+    const { budget } = this.guard;
+    if (budget === undefined) return;
+    const threshold = this.#logged === 'roomy' ? WARNING.from : WARNING.until;
+    const unlessFull = usageOf(budget) > threshold ? 'nearly full' : 'roomy';
+    const state = budget.shortage > SHORTAGE.none ? 'full' : unlessFull;
+    if (state === this.#logged) return;
+    this.#logged = state;
+    const [needed, usable] = [budget.neededBytes, budget.usableBytes].map((bytes) => Math.round(bytes / 1_048_576));
+    const sizes = `log, snapshots and reserve need ${needed} MiB, and can use ${usable} MiB`;
+    if (state === 'roomy') reporter.log('info', `the disk has room again: ${sizes}`);
+    else reporter.log('warn', `the disk is ${state}: ${sizes}. Free space or enlarge it (${RUNBOOK})`);
+  }
+}
+
+function usageOf({ neededBytes, usableBytes }: DiskBudget): number {
+  return neededBytes / usableBytes;
+}
+
+/** Creates the error for a write that was refused for lack of disk space. */
+export function disksFull(code: 'BUSY' | 'MAP_FULL'): GraftError {
+  const advice = `${code === 'MAP_FULL' ? 'delete keys, ' : ''}free space or enlarge the disks, and try again (${RUNBOOK})`;
+  return new GraftError(
+    code,
+    `the write was not applied, because no majority of voters has disk space for it: ${advice}`,
+  );
+}

@@ -1,0 +1,19 @@
+import { readFileSync } from 'node:fs';
+import { DEFAULT_SEGMENT_BYTES } from '../../src/storage/segments/directory-log-storage.js';
+
+const MIB = 1_048_576;
+
+/** Evaluates the formula in the guide. Its constant is scaled with the size of a segment. */
+export function documentedDiskBytes({
+  snapshotBytes = 0,
+  snapshotAfterBytes = 32 * MIB,
+  keepSnapshots = 1,
+  segmentBytes = DEFAULT_SEGMENT_BYTES,
+}): number {
+  const guide = readFileSync(new URL('../../docs/guide/replicas.md', import.meta.url), 'utf8');
+  const found = /\(keepSnapshots \+ (\d+)\) × snapshot \+ (\d+) × snapshotAfterBytes \+ (\d+) MiB/.exec(guide);
+  if (found === null) throw new Error('docs/guide/replicas.md has no formula for the disk space');
+  const [copies, intervals, mebibytes] = found.slice(1).map(Number);
+  const constant = (mebibytes * MIB * segmentBytes) / DEFAULT_SEGMENT_BYTES;
+  return (keepSnapshots + copies) * snapshotBytes + intervals * snapshotAfterBytes + constant;
+}
