@@ -92,12 +92,30 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
   const found = await inspect(directory).catch(unreadable(path));
   const owner = await lockHolderOf(join(directory, LOCKED_NAME));
   if ('groups' in found) return showHostLog(path, found, owner);
-  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments } = found;
+  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments, skipped, disagreedAtIndex } = found;
+  const problems = {
+    ...(skipped.length > 0 && { skipped }),
+    ...(disagreedAtIndex !== undefined && { disagreedAtIndex }),
+  };
+  const problemRows = skipped.map((text): [string, string] => ['not needed', text]);
+  if (disagreedAtIndex !== undefined) problemRows.push(['disagreed', `with its cluster, at entry ${disagreedAtIndex}`]);
   const { term, votedFor: vote } = hardState;
   const snapshot = snapshots.at(-1);
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
   return {
-    content: { directory: path, ...of, storageId, counts: isSeated, term, vote, entries, snapshots, segments, owner },
+    content: {
+      directory: path,
+      ...of,
+      storageId,
+      counts: isSeated,
+      term,
+      vote,
+      entries,
+      snapshots,
+      segments,
+      owner,
+      ...problems,
+    },
     rows: [
       ['directory', path],
       ['replica', `${of.id} of cluster ${of.cluster}`],
@@ -112,8 +130,9 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
       ['snapshot', snapshot === undefined ? 'none' : `of entry ${snapshot.index}, with ${snapshot.bytes} bytes`],
       ['segments', `${segments.length}, with ${bytes} bytes`],
       ['in use', lockText(owner)],
+      ...problemRows,
     ],
-    checked: 'all segments and snapshots are intact',
+    checked: `all segments and snapshots ${skipped.length > 0 ? 'that a start needs ' : ''}are intact`,
   };
 }
 

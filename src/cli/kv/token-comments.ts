@@ -1,7 +1,7 @@
 // A token file with the single line `#abc` may hold a token that begins with `#`, as release 0.2 allowed, or the last
 // token, commented out. Only the node's history tells them apart. If it guessed wrong, the holder of the retired token
 // `abc` could send `#abc` after a restart.
-import { access } from 'node:fs/promises';
+import { access, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../../storage/files/file-system.js';
 import { makeDirectory, nodeFileSystem, syncDirectory } from '../../storage/files/node-file-system.js';
@@ -34,6 +34,8 @@ export async function writeMarker(directory: string, marker: Marker): Promise<vo
     await file.sync().finally(() => file.close());
   }
   await syncDirectory(directory);
+  // Otherwise the loss of `token-comments` would make a retired token valid again.
+  if (marker === 'token-comments') await rm(join(directory, 'token-literal'), { force: true });
 }
 
 /** Only a configuration of format 2 has a roster (rule 45, formats). */

@@ -1,12 +1,15 @@
-import { realpath } from 'node:fs/promises';
+import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
+import { diagnose, diagnosisOf } from '../../base/remedies.js';
 import type { ReplicaSeat } from '../../core/membership/seats.js';
+import { isUnfinishedRestore } from '../../core/raft/recovery.js';
 import type { HardState, LogIndex, LogRecord } from '../../core/replication/log.js';
 import { openFailure } from '../files/denied-access.js';
 import { directFileSystem } from '../files/direct-file-system.js';
 import type { SegmentFileSystem } from '../files/file-system.js';
+import { unlessMissing } from '../files/file-system.js';
 import { makeDirectory } from '../files/node-file-system.js';
 import { FileLock } from '../lock/lock.js';
 import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../wal/batch-file.js';
@@ -14,7 +17,7 @@ import { type EntryRange, entriesIn } from './entry-places.js';
 import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
 import { decodeWrite } from './records.js';
 import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.js';
-import { otherKindError, readSegments, type Segment } from './segments.js';
+import { otherKindError, outlineOf, readSegments, type Segment } from './segments.js';
 import { readSnapshotPlaces } from './snapshot-files.js';
 
 /** The nominal file that a directory's lock is named after. */
@@ -57,8 +60,13 @@ export class DirectoryLogStorage implements LogStorage {
       segmentBytes = DEFAULT_SEGMENT_BYTES,
       fs = directFileSystem(process.platform),
     } = this.#options;
+    if (ports.checkReopened !== undefined) {
+      // A new directory or a lock in it would be in the way of the volume or the directory that comes back.
+      const names = await unlessMissing(readdir(this.#directory));
+      if (names === undefined || names.length === 0) ports.checkReopened(undefined);
+    }
     return await openLocked(this.#directory, (locked) =>
-      SegmentedLog.open({ ...locked, fs, owner, segmentBytes, keepSnapshots }, ports),
+      SegmentedLog.open({ ...locked, fs, owner, segmentBytes, keepSnapshots, hasMarker: true }, ports),
     );
   }
 }
@@ -103,6 +111,10 @@ export interface LogInspection {
   /** The oldest first. Usually there is one. */
   readonly snapshots: readonly SnapshotPlace[];
   readonly segments: readonly Segment[];
+  /** What is wrong with each corrupt file that a start does not need. */
+  readonly skipped: readonly string[];
+  /** The entry at which the replica has disagreed with its cluster, if that verdict is stored. */
+  readonly disagreedAtIndex: LogIndex | undefined;
 }
 
 /** A placeholder for the position of the last write, whose records are already in memory. */
@@ -114,19 +126,30 @@ const IN_MEMORY = { at: 0, seed: 0, segment: '', length: 0 };
  *   host's; or the system's error.
  */
 export async function inspectLog(fs: SegmentFileSystem, directory: string): Promise<LogInspection> {
-  const stored = await readSegments({ fs, directory });
+  const texts: string[] = [];
+  const skipped = (error: GraftError): void => void texts.push(diagnosisOf(error).text);
+  const stored = await readSegments({ fs, directory, skipped });
   if (stored === undefined) {
     const text = `directory ${directory} has no log of a replica: there is no file like 0000000000000000.log`;
     throw new GraftError('LOG_READ_FAILED', text);
   }
   const { owner, storageId, segments, places, lastWrite } = stored;
   if (stored.isShared) throw otherKindError(directory, owner, true);
-  const snapshots = await readSnapshotPlaces({ fs, directory, owner });
+  const snapshots = await readSnapshotPlaces({ fs, directory, owner, skipped, entries: outlineOf(stored) });
   places.apply(lastWrite.records, IN_MEMORY);
   const { hardState, voters, firstIndex, nextIndex } = places;
+  const snapshot = snapshots.at(-1);
+  if (
+    firstIndex > (snapshot?.index ?? 0) + 1 &&
+    !isUnfinishedRestore({ hardState, voters, firstIndex, nextIndex, snapshot })
+  ) {
+    const text = `the log in ${directory} begins with entry ${firstIndex}, and a snapshot or a segment before that is missing`;
+    throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
+  }
+  const disagreedAtIndex = voters?.roster?.quarantine?.index;
   const isOwn = (seat: ReplicaSeat): boolean => seat.voter === owner.id && seat.storageId === storageId;
   const isSeated = voters?.isInForce === true && voters.seats.some(isOwn);
-  const content = { owner, storageId, hardState, isSeated, snapshots, segments };
+  const content = { owner, storageId, hardState, isSeated, snapshots, segments, skipped: texts, disagreedAtIndex };
   const [newest] = places.from(nextIndex - 1, 0);
   if (newest === undefined) return { ...content, entries: undefined };
   const records = newest.place === IN_MEMORY ? lastWrite.records : await readRecords(fs, newest);

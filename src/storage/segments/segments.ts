@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
-import { diagnose } from '../../base/remedies.js';
+import { diagnose, diagnosisOf } from '../../base/remedies.js';
+import type { LogOutline } from '../../core/replication/durable-log.js';
 import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.js';
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
+import { markedIndex } from '../shared/durable-marker.js';
 import {
   BATCH_BLOCK_BYTES,
   BatchFile,
@@ -19,6 +21,7 @@ import type { LogOwner } from './log-storage.js';
 import { decodeWrite, type LogWrite, type SegmentHeader } from './records.js';
 
 const NAME = /^\d{16}\.log$/;
+export const SNAPSHOT_NAME = /^\d{16}\.snapshot$/;
 
 /** A file of the log. */
 export interface Segment {
@@ -79,37 +82,94 @@ export interface LogDirectory {
   readonly owner: LogOwner;
   /** Present if this is the shared log of a host. Neither kind of log can be opened as the other. */
   readonly shared?: EntryObserver | undefined;
+  /** Called for each corrupt file that the log does not need. */
+  readonly skipped?: ((error: GraftError) => void) | undefined;
 }
 
 /** A {@link LogDirectory} whose owner need not be known. */
 export type AnyLogDirectory = Omit<LogDirectory, 'owner'> & Partial<LogDirectory>;
 
 /**
- * Reads all segments. Returns undefined if there are none.
+ * Reads all segments. Returns undefined if there are none. A corrupt segment is skipped, with all before it, if the newest
+ * snapshot covers their entries. They stay in `segments`, so the next compaction removes them.
  * @throws GraftError `LOG_CORRUPT`, `LOG_OWNED_BY_OTHER_ID`, or the system's error.
  */
 export async function readSegments(options: AnyLogDirectory): Promise<StoredSegments | undefined> {
   const { fs, directory, owner, shared } = options;
-  const names = (await fs.readdir(directory)).filter((name) => NAME.test(name)).sort();
+  const listing = [...(await fs.readdir(directory))].sort();
+  const names = listing.filter((name) => NAME.test(name));
+  const snapshotIndex = numberIn(listing.findLast((name) => SNAPSHOT_NAME.test(name)) ?? '0');
+  const segments: Segment[] = [];
+  const corrupt: GraftError[] = [];
   let log: SegmentReplay | undefined;
+  let storageId: number | undefined;
   for (const [at, name] of names.entries()) {
     const path = join(directory, name);
     const next = names[at + 1];
     const bytes = (await readIfThere(fs, path)) ?? new Uint8Array();
-    const writes = readWrites(bytes, {
-      path,
-      firstWrite: numberIn(name),
-      end: next === undefined ? undefined : numberIn(next),
-    });
-    log ??= new SegmentReplay(writes[0], path, shared);
-    if (owner !== undefined) checkKind(writes[0], options);
-    if (owner !== undefined) checkOwner(writes[0], owner, path);
-    log.read(writes, { path, firstWrite: numberIn(name), bytes: bytes.length });
+    const segment = { path, firstWrite: numberIn(name), bytes: bytes.length };
+    segments.push(segment);
+    try {
+      const writes = readWrites(bytes, { ...segment, end: next === undefined ? undefined : numberIn(next) });
+      storageId ??= writes[0].storageId;
+      log ??= new SegmentReplay(writes[0], path, shared, storageId);
+      if (owner !== undefined) checkKind(writes[0], options);
+      if (owner !== undefined) checkOwner(writes[0], owner, path);
+      log.read(writes, segment);
+    } catch (error) {
+      if (!isCorruption(error) || snapshotIndex === 0 || next === undefined) throw error;
+      corrupt.push(error);
+      log = undefined;
+    }
   }
-  return log?.end();
+  const stored = log?.end(segments);
+  // The snapshot's last entry has to remain. Only its term shows whether the later entries continue that snapshot.
+  if (stored && corrupt.length > 0 && outlineOf(stored).firstIndex > snapshotIndex) throw corrupt.at(-1);
+  if (shared === undefined && stored?.isShared !== true) checkEnd(stored, directory, listing);
+  for (const error of corrupt) options.skipped?.(error);
+  return stored;
 }
 
-function numberIn(name: string): number {
+/** False for an intact file that another release or another node has written. */
+export function isCorruption(error: unknown): error is GraftError {
+  return error instanceof GraftError && error.code === 'LOG_CORRUPT' && diagnosisOf(error).remedy === 'replaceData';
+}
+
+/** A log that has lost its end is valid by itself. Only the files beside it show that there was more. */
+function checkEnd(stored: StoredSegments | undefined, directory: string, listing: readonly string[]): void {
+  if (stored === undefined) {
+    const witness = listing.find((name) => /^\d{16}\.(snapshot|durable)$/.test(name));
+    if (witness === undefined) return;
+    const text = `directory ${directory} has ${witness}, but all log segments are missing. Nothing was changed`;
+    throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
+  }
+  const [last, marked] = [stored.lastWrite.number, markedIndex(listing)];
+  if (last >= marked) return;
+  const text =
+    `the log in ${directory} ends with write ${last}, but write ${marked} was durable: its last segment is missing, ` +
+    'or is an older copy. Nothing was changed';
+  const note =
+    'if no better copy exists, accept the loss: move the file *.durable out of the directory, and force a new cluster';
+  throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData', note });
+}
+
+/** Describes the log with its last write. Call it before that write is applied to `places`. */
+export function outlineOf({
+  storageId,
+  places,
+  lastWrite,
+}: StoredSegments): LogOutline & { readonly firstIndex: LogIndex } {
+  const { records } = lastWrite;
+  return {
+    storageId,
+    hardState: records.findLast((record) => record.kind === 'hardState') ?? places.hardState,
+    voters: records.findLast((record) => record.kind === 'voters') ?? places.voters,
+    firstIndex: records.findLast((record) => record.kind === 'restart')?.next ?? places.firstIndex,
+    nextIndex: indexAfter(records, places.nextIndex) ?? places.nextIndex,
+  };
+}
+
+export function numberIn(name: string): number {
   return Number(name.slice(0, 16));
 }
 
@@ -189,17 +249,16 @@ class SegmentReplay {
   readonly #isShared: boolean;
   readonly #observer: EntryObserver | undefined;
   readonly #places: EntryPlaces;
-  readonly #segments: Segment[] = [];
   #nextWrite: number;
   /** The last write that was read. It is not in `places` yet. */
   #last: PlacedWrite;
 
-  constructor(first: PlacedWrite, path: string, observer: EntryObserver | undefined) {
+  constructor(first: PlacedWrite, path: string, observer: EntryObserver | undefined, storageId: number) {
     const header = headerOf(first, path);
     this.#isShared = header.isShared === true;
     this.#observer = this.#isShared ? observer : undefined;
     this.#owner = header.owner;
-    this.#storageId = first.storageId;
+    this.#storageId = storageId;
     this.#places = new EntryPlaces(header);
     this.#nextWrite = header.firstWrite;
     this.#last = { ...first, records: [] };
@@ -208,7 +267,6 @@ class SegmentReplay {
   read(writes: readonly [PlacedWrite, ...PlacedWrite[]], segment: Segment): void {
     const { path, firstWrite } = segment;
     const header = headerOf(writes[0], path);
-    this.#segments.push(segment);
     if (header.firstWrite !== firstWrite) {
       const found = `write ${header.firstWrite}`;
       throw corruptSegment(path, { at: 0, expected: `write ${firstWrite}, as the name says`, found });
@@ -221,12 +279,12 @@ class SegmentReplay {
     }
   }
 
-  end(): StoredSegments {
+  end(segments: readonly Segment[]): StoredSegments {
     return {
       owner: this.#owner,
       storageId: this.#storageId,
       isShared: this.#isShared,
-      segments: this.#segments,
+      segments,
       places: this.#places,
       lastWrite: { number: this.#nextWrite - 1, records: this.#last.records, read: this.#last },
     };
@@ -256,9 +314,7 @@ function headerOf({ header, place }: PlacedWrite, path: string): SegmentHeader {
 
 /** Creates the error for a corrupt segment, with instructions for recovery. */
 export function corruptSegment(path: string, { at, expected, found }: Corruption): GraftError {
-  const text =
-    `log segment ${path} is damaged at byte ${at}: expected ${expected}, found ${found}. Nothing was changed. Entries ` +
-    'that others rely on may be missing, so this node must not go on with this log';
+  const text = `log segment ${path} is damaged at byte ${at}: expected ${expected}, found ${found}. Nothing was changed`;
   return diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
 }
 

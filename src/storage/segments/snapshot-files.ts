@@ -8,10 +8,9 @@ import { createFile, discardFile, publishFile } from '../files/durable-writes.js
 import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
 import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
-import type { LogDirectory } from './segments.js';
+import { isCorruption, type LogDirectory, SNAPSHOT_NAME as NAME, numberIn } from './segments.js';
 import { frameState, type SnapshotDefect, SnapshotFile, StateDigest, type StateFrame } from './snapshot-format.js';
 
-const NAME = /^\d{16}\.snapshot$/;
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 /** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */
 const WRITE_BYTES = 1_048_576;
@@ -25,6 +24,10 @@ export interface SnapshotDirectory extends LogDirectory {
   readonly segmentBytes?: number | undefined;
   /** Begins the name of each file, so that the groups of a host can share a directory. Default: none. */
   readonly prefix?: string | undefined;
+  /** The entries that the log had when it was opened. Without this, a corrupt newest snapshot is never skipped. */
+  readonly entries?: { readonly firstIndex: number; readonly nextIndex: number } | undefined;
+  /** Rejects if the directory no longer holds the log. */
+  readonly checkDirectory?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -46,14 +49,12 @@ export class SnapshotFiles implements SnapshotStreams {
   }
 
   /**
-   * Finds and verifies the newest snapshot, and removes surplus and unfinished ones, which a crash may have left. It never
-   * falls back to an older one, since the entries after that are gone.
+   * Finds and verifies the newest usable snapshot, and removes surplus and unfinished ones, which a crash may have left.
    * @param listing the names in the directory, if the caller has read them already.
    * @throws GraftError `LOG_CORRUPT`, or the system's error.
    */
   static async open(log: SnapshotDirectory, directory: LogFileHandle, listing?: Listing): Promise<SnapshotFiles> {
-    const name = (await namesIn(log, NAME, listing)).at(-1);
-    const newest = name === undefined ? undefined : await verify(log, join(log.directory, name));
+    const newest = await findUsable(log, await namesIn(log, NAME, listing));
     const files = new SnapshotFiles(log, directory, newest);
     await files.#removeSurplus(listing);
     for (const name of await namesIn(log, TEMPORARY_NAME, listing))
@@ -72,7 +73,7 @@ export class SnapshotFiles implements SnapshotStreams {
     const unreadable = (error: unknown): GraftError =>
       logFailure('LOG_READ_FAILED', `the snapshot in ${this.#log.directory} could not be read`, error);
     try {
-      const { file, handle } = await openFile(this.#log, this.#path(place));
+      const { file, handle } = await openFile(this.#log, this.#path(place), place.index);
       return {
         ...place,
         async *read() {
@@ -115,10 +116,19 @@ export class SnapshotFiles implements SnapshotStreams {
 
   async #commit(file: UnfinishedFile, last: LogPosition): Promise<void> {
     // A slow snapshot must not replace a newer one that has arrived from the leader in the meantime.
-    if (this.#newest !== undefined && this.#newest.index >= last.index) return;
+    if (this.#newest !== undefined && this.#newest.index > last.index) return;
+    if (this.#newest?.index === last.index && (await this.#isIntact(last))) return;
+    await this.#log.checkDirectory?.();
     this.#newest = await file.publish(this.#path(last), this.#directory);
     // If this fails, the next snapshot or start removes them.
     await this.#removeSurplus().catch(() => undefined);
+  }
+
+  #isIntact(last: LogPosition): Promise<boolean> {
+    return verify(this.#log, this.#path(last), last.index).then(
+      () => true,
+      () => false,
+    );
   }
 
   async #removeSurplus(listing?: Listing): Promise<void> {
@@ -180,7 +190,7 @@ class UnfinishedFile {
     if (rest.length > 0) await this.#write(rest);
     if (first !== undefined) await handle.overwrite(first, 0);
     // The entries and the older snapshot are removed next, so this has to be readable.
-    const place = await verify(this.#log, this.#path).catch((cause: unknown) => {
+    const place = await verify(this.#log, this.#path, this.#last.index).catch((cause: unknown) => {
       throw cause instanceof GraftError ? new Error(`${this.#path} differs from what was written`, { cause }) : cause;
     });
     await publishFile(this.#log.fs, handle, { file, temporaryFile: this.#path, directory });
@@ -225,13 +235,42 @@ class UnfinishedFile {
 }
 
 /**
- * Reads and checks all snapshots, the oldest first, and changes nothing.
+ * Reads and checks all snapshots, the oldest first, and changes nothing. Leaves out corrupt ones that a start does not need.
  * @throws GraftError `LOG_CORRUPT`, or the system's error.
  */
 export async function readSnapshotPlaces(log: SnapshotDirectory, listing?: Listing): Promise<readonly SnapshotPlace[]> {
   const places: SnapshotPlace[] = [];
-  for (const name of await namesIn(log, NAME, listing)) places.push(await verify(log, join(log.directory, name)));
-  return places;
+  const names = await namesIn(log, NAME, listing);
+  const newest = await findUsable(log, names);
+  if (newest === undefined) return [];
+  for (const name of names.filter((each) => indexIn(log, each) < newest.index)) {
+    try {
+      places.push(await verify(log, join(log.directory, name), indexIn(log, name)));
+    } catch (error) {
+      if (!(error instanceof GraftError) || log.skipped === undefined) throw error;
+      log.skipped(error);
+    }
+  }
+  return [...places, newest];
+}
+
+/** Returns the newest intact snapshot. It skips a corrupt one only if the log has all entries since the one before. */
+async function findUsable(log: SnapshotDirectory, names: readonly string[]): Promise<SnapshotPlace | undefined> {
+  const { firstIndex = Infinity, nextIndex = 0 } = log.entries ?? {};
+  for (const [at, name] of [...names.entries()].reverse()) {
+    try {
+      return await verify(log, join(log.directory, name), indexIn(log, name));
+    } catch (error) {
+      const isRedundant = firstIndex <= indexIn(log, names[at - 1]) + 1 && nextIndex > indexIn(log, name);
+      if (!isRedundant || !isCorruption(error)) throw error;
+      log.skipped?.(error);
+    }
+  }
+  return undefined;
+}
+
+function indexIn({ prefix = '' }: SnapshotDirectory, name: string | undefined): number {
+  return name === undefined ? 0 : numberIn(name.slice(prefix.length));
 }
 
 async function namesIn(log: SnapshotDirectory, pattern: RegExp, listing?: Listing): Promise<string[]> {
@@ -249,21 +288,27 @@ function versionOf(header: Uint8Array): 1 | 2 {
   }
 }
 
-async function verify(log: LogDirectory, path: string): Promise<SnapshotPlace> {
-  const { file, handle } = await openFile(log, path);
+async function verify(log: LogDirectory, path: string, index: number): Promise<SnapshotPlace> {
+  const { file, handle } = await openFile(log, path, index);
   await file.verify().finally(() => handle.close());
   const { cluster } = log.owner;
   if (file.cluster === cluster) return file.place;
   throw unusable(path, { kind: 'unknown', reason: `it belongs to cluster ${file.cluster}, not ${cluster}` });
 }
 
-async function openFile({ fs }: LogDirectory, path: string): Promise<{ file: SnapshotFile; handle: LogFileHandle }> {
+async function openFile(
+  { fs }: LogDirectory,
+  path: string,
+  index: number,
+): Promise<{ file: SnapshotFile; handle: LogFileHandle }> {
   const errorFor = (defect: SnapshotDefect): GraftError => unusable(path, defect);
   const handle = await unlessMissing(fs.open(path, 'r'));
   if (handle === undefined) throw errorFor({ kind: 'corrupt', reason: 'it has been removed' });
   try {
     const size = Number((await handle.stat({ bigint: true })).size);
-    return { file: await SnapshotFile.open({ size, readAt: (range) => handle.readAt(range), errorFor }), handle };
+    const file = await SnapshotFile.open({ size, readAt: (range) => handle.readAt(range), errorFor });
+    if (file.place.index === index) return { file, handle };
+    throw errorFor({ kind: 'corrupt', reason: `it ends at entry ${file.place.index}, not ${index}` });
   } catch (error) {
     await handle.close().catch(() => undefined);
     throw error;
