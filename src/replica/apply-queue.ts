@@ -77,8 +77,21 @@ export class ApplyQueue {
 
   /** Applies the entries up to `upTo` as soon as possible. */
   commit(upTo: LogIndex): void {
+    if (this.#closed !== undefined) return;
     this.#committed = Math.max(this.#committed, upTo);
     if (!this.#isBusy) void this.#run();
+  }
+
+  /** Like {@link commit}, but resolves when the entries are applied. @throws the reason given to {@link close}. */
+  async replay(index: LogIndex): Promise<void> {
+    if (this.#closed !== undefined) throw this.#closed.reason;
+    if (index <= this.#applied) return;
+    let waiter: ApplyWaiter | undefined;
+    await new Promise<void>((resolve, reject) => {
+      waiter = { index, resolve, reject };
+      this.#waiting.add(waiter);
+      this.commit(index);
+    }).finally(() => waiter && this.#waiting.delete(waiter));
   }
 
   /**

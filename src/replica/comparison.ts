@@ -3,9 +3,11 @@ import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import type { ReplicaStatus } from '../base/states.js';
 import type { CoverPort } from '../core/election/cover-port.js';
+import type { Quarantine } from '../core/membership/seats.js';
 import type { LogIndex } from '../core/replication/log.js';
 import type { Checksum, Comparison } from '../core/replication/messages.js';
 import type { Clock, Timer } from '../runtime/clock.js';
+import type { ApplyQueue } from './apply-queue.js';
 import { type MachineVersionDeps, MachineVersions } from './machine-versions.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
@@ -16,7 +18,7 @@ export interface ComparisonDeps extends MachineVersionDeps {
   /** Given in a group of a host. Thousands of those must not ask where no answer can decide anything (rule G8, idle groups). */
   readonly covers?: Pick<CoverPort, 'isReachable'> | undefined;
   /** This replica differs from a majority, and must close. */
-  readonly onFailure: (error: GraftError) => void;
+  readonly onFailure: (error: GraftError, verdict: Quarantine) => void;
 }
 
 /** A question to all members, and their answers so far. */
@@ -47,6 +49,7 @@ export class ReplicaComparison {
   #timer: Timer | undefined;
   #isClosed = false;
   #hasReported = false;
+  #isReplaying = false;
   #applied: LogIndex = 0;
   #verified: LogIndex = 0;
   /** The index of the last command at the entry `#applied`. */
@@ -93,6 +96,23 @@ export class ReplicaComparison {
     this.#commandIndex = state.commandIndex;
     if (this.#isEnabled) state.checksums.record(index);
     this.#schedule();
+  }
+
+  /**
+   * Whether a stored verdict can be lifted. It replays the log up to the verdict's entry, which is known to be committed, and
+   * compares the result with what the majority had. That needs no peer, so it ends before the replica joins or serves.
+   */
+  async isCleared({ index, majority }: Quarantine, queue: ApplyQueue): Promise<boolean> {
+    if (majority === undefined) return false;
+    if (!this.#isEnabled) return true;
+    if (index > (this.#deps.group.replicator?.position.index ?? 0)) return false;
+    this.#isReplaying = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    await queue.replay(index);
+    this.#isReplaying = false;
+    const [own, common] = [this.#deps.state.checksums.at(index), this.#describe([])];
+    return own !== undefined && relationOf({ ...common, ...own }, { ...common, ...majority, index }) === 'equal';
   }
 
   /** In a group of a host, call it after each input: the leader or a member may be back. */
@@ -151,7 +171,7 @@ export class ReplicaComparison {
   }
 
   #schedule(): void {
-    if (this.#timer !== undefined || this.#isClosed || !this.#isDue) return;
+    if (this.#timer !== undefined || this.#isClosed || this.#isReplaying || !this.#isDue) return;
     this.#timer = this.#deps.clock.setTimer(this.#round === undefined ? FIRST_ROUND_MS : ROUND_MS, () =>
       this.#onTimer(),
     );
@@ -220,7 +240,9 @@ export class ReplicaComparison {
     this.close();
     this.#divergedAt = own.index;
     const text = `${this.#explain(own, majority)}. They are a majority, so it closes. ${LOCAL_RESULTS_ADVICE}. Otherwise it needs the same code as they run, and their state`;
-    this.#deps.onFailure(diagnose('REPLICA_DIVERGED', { text, remedy: 'replaceData' }));
+    const [{ index, since, machineVersion, outcomes, state } = own] = majority;
+    const verdict = { index, majority: { since, machineVersion, outcomes, state } };
+    this.#deps.onFailure(diagnose('REPLICA_DIVERGED', { text, remedy: 'replaceData' }), verdict);
   }
 
   /** At the end of a round, reports a difference that has not closed this replica. */

@@ -9,6 +9,10 @@ import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from
 
 const MAX_EARLY_READS = 32;
 
+function closedError(): GraftError {
+  return new GraftError('NODE_CLOSED', 'the node closed before the read was answered');
+}
+
 /**
  * Finds the index up to which a read has to see the log (docs/internals/replication.md, rule 24, reads). A follower asks the
  * leader. The leader answers by its lease, or after a {@link ReadIndex} round.
@@ -23,6 +27,7 @@ export class Reads {
   /** Lasts for a whole term. If the round numbers started again, a late response could pass for a new one. */
   #rounds: ReadIndex<ReadRequest> | undefined;
   #couldServe = false;
+  #isClosed = false;
   /** In a group of a host: the requests of followers that have arrived before this leader could serve. */
   readonly #early: ReadRequest[] = [];
   /** The reads that will share the next request. One that is in flight is too old for them: its answer may miss a write. */
@@ -46,7 +51,7 @@ export class Reads {
 
   /** Whether a read needs no wait: this replica holds the lease, and has applied everything that is committed. */
   canReadAtOnce(): boolean {
-    const index = this.#byQuorum ? undefined : this.#leaseIndex();
+    const index = this.#byQuorum || this.#isClosed ? undefined : this.#leaseIndex();
     return index !== undefined && index <= this.#deps.queue.applied;
   }
 
@@ -56,6 +61,7 @@ export class Reads {
    */
   readIndex(signal: AbortSignal | undefined): Promise<LogIndex> {
     if (signal?.aborted) return Promise.reject(signal.reason);
+    if (this.#isClosed) return Promise.reject(closedError());
     if (this.#gathered !== undefined) return this.#gathered.callers.add(signal);
     const callers = new Callers<LogIndex>();
     const index = callers.add(signal);
@@ -96,8 +102,9 @@ export class Reads {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#gathered?.turn.cancel();
-    this.#gathered?.callers.rejectAll(new GraftError('NODE_CLOSED', 'the node closed before the read was answered'));
+    this.#gathered?.callers.rejectAll(closedError());
     this.#gathered = undefined;
     this.#requests.close();
   }

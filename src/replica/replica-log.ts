@@ -2,12 +2,13 @@ import { causeText, GraftError } from '../base/errors.js';
 import type { Term, WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { Rng } from '../base/random.js';
-import { diagnose } from '../base/remedies.js';
+import { diagnose, diagnosisOf } from '../base/remedies.js';
 import type { ConfigurationEntry } from '../core/membership/configuration.js';
 import { rosterOf } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
+import type { Quarantine, SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore } from '../core/raft/recovery.js';
 import { REPLACED } from '../core/raft/succession.js';
+import { DurableLog, type LogOutline } from '../core/replication/durable-log.js';
 import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.js';
 import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type { Timers } from '../runtime/clock.js';
@@ -20,8 +21,9 @@ import type {
   SnapshotWriter,
   StoredLog,
 } from '../storage/segments/log-storage.js';
-import { snapshotStreamsOf } from '../storage/segments/snapshot-streams.js';
+import { snapshotStreamsOf, withSnapshot } from '../storage/segments/snapshot-streams.js';
 import { votersIn } from '../wire/replica/state-chunks.js';
+import { withoutQuarantine, withQuarantine } from './quarantine.js';
 
 export interface ReplicaLogOptions {
   readonly storage: LogStorage;
@@ -36,6 +38,9 @@ export interface ReplicaLogOptions {
 export interface LogContent extends RecoveredLog {
   /** Open until the listener closes it, or the log is closed for good. */
   readonly snapshot: SnapshotReader | undefined;
+  readonly quarantine: Quarantine | undefined;
+  /** What is wrong with each corrupt file that was not needed. */
+  readonly skipped?: readonly string[];
 }
 
 /** Receives the events of a {@link ReplicaLog}. None of these methods may throw. */
@@ -47,6 +52,8 @@ export interface LogListener {
   logReopened(content: LogContent): void;
   /** The log was found corrupt when it was reopened. It stays closed. */
   logCorrupt(error: GraftError): void;
+  /** The operator has to act: the storage no longer holds this replica's log, or has not stored a verdict. */
+  logProblem(error: GraftError): void;
 }
 
 /** The payload limit for one read of entries. */
@@ -56,6 +63,7 @@ const REOPEN_BACKOFF_MS = 1_000;
 /**
  * Keeps the log of a replica open for as long as the replica runs. After a failed write it closes the log and reopens it
  * (docs/internals/replication.md, rule 18, a write that failed), until that succeeds or finds corruption (rule 30, damage).
+ * It resumes only on a log that has everything that was durable.
  */
 export class ReplicaLog {
   readonly #options: ReplicaLogOptions;
@@ -71,6 +79,15 @@ export class ReplicaLog {
   readonly #readers = new Set<SnapshotReader>();
   #reopening: Promise<void> | undefined;
   #endBackoff: () => void = () => undefined;
+  /** Undefined before the first opening. */
+  #durable: DurableLog | undefined;
+  /** Why the last attempt to reopen has refused what it found. */
+  #mismatch: string | undefined;
+  /** The newest configuration that was given to the log, without a verdict. */
+  #voters: SeatList | undefined;
+  #quarantine: Quarantine | undefined;
+  #isQuarantineDurable = false;
+  #numbers = new WriteNumbers();
 
   constructor(options: ReplicaLogOptions) {
     this.#options = options;
@@ -86,10 +103,13 @@ export class ReplicaLog {
     let opened: StoredLog | undefined;
     let failure: GraftError | undefined;
     let snapshot: SnapshotReader | undefined;
+    const skipped: string[] = [];
     const isCurrent = (): boolean => opened !== undefined && failure === undefined;
     const log = await storage.open({
       createStorageId: () => drawStorageId(rng),
-      written: (upTo) => isCurrent() && this.#listener?.logWritten(upTo),
+      written: (upTo) => isCurrent() && this.#onWritten(log, upTo),
+      checkReopened: this.#durable && ((found) => this.#checkReopened(found)),
+      skipped: (error) => skipped.push(diagnosisOf(error).text),
       failed: (error) => {
         const wasCurrent = isCurrent();
         failure = error;
@@ -97,14 +117,20 @@ export class ReplicaLog {
       },
     });
     try {
-      if (log.voters?.roster?.isReplaced === true) throw diagnose('CLUSTER_REPLACED', REPLACED);
+      this.#checkReopened(log);
+      if (withoutQuarantine(log.voters)?.roster?.isReplaced === true) throw diagnose('CLUSTER_REPLACED', REPLACED);
       checkVoters(log.voters, voters);
       snapshot = await this.#openSnapshot(log);
       const content = await readContent(log, snapshot);
       if (failure !== undefined) throw failure;
+      this.#checkReopened(log, content);
       opened = log;
       this.#log = log;
-      const listener = createListener(content);
+      this.#durable = new DurableLog(content);
+      this.#voters = content.voters;
+      this.#numbers = new WriteNumbers();
+      if (this.#quarantine !== undefined) this.#writeVoters();
+      const listener = createListener({ ...content, skipped });
       this.#listener = listener;
       return listener;
     } catch (error) {
@@ -117,7 +143,27 @@ export class ReplicaLog {
 
   /** Makes records durable. Does nothing while the log is closed after a failure: the replicator starts over then. */
   write(write: WriteNumber, records: readonly LogRecord[]): void {
-    this.#log?.write(write, records);
+    if (this.#log === undefined) return;
+    for (const record of records) if (record.kind === 'voters') this.#voters = record;
+    this.#durable?.onWrite(write, records);
+    this.#log.write(this.#numbers.ofCore(write), this.#withVerdict(records));
+  }
+
+  /** Stores a verdict, or lifts the stored one. {@link close} reports a verdict that has not become durable. */
+  setQuarantine(quarantine: Quarantine | undefined): void {
+    this.#quarantine = quarantine;
+    this.#isQuarantineDurable = false;
+    this.#writeVoters();
+  }
+
+  /** Reads the newest snapshot to its end, which makes the storage verify it. */
+  async isSnapshotIntact(): Promise<boolean> {
+    const isComplete = async (snapshot: SnapshotReader): Promise<boolean> => {
+      let bytes = 0;
+      for await (const piece of snapshot.read()) bytes += piece.length;
+      return bytes === snapshot.bytes;
+    };
+    return (await withSnapshot(this.snapshots, isComplete).catch(() => false)) === true;
   }
 
   /**
@@ -185,6 +231,76 @@ export class ReplicaLog {
     await this.#abortWriters();
     for (const reader of [...this.#readers]) await this.#closeReader(reader);
     await log?.close();
+    if (this.#quarantine !== undefined) await this.#ensureQuarantine();
+  }
+
+  /** Makes a last attempt if the verdict's write has failed, or the log was closed at the time. */
+  async #ensureQuarantine(): Promise<void> {
+    const { id, storage } = this.#options;
+    await this.#reopening;
+    if (!this.#isQuarantineDurable && storage.format === 2) await this.#storeQuarantine().catch(() => undefined);
+    if (this.#isQuarantineDurable) return;
+    const text = `replica ${id} could not store that it disagrees with its cluster: do not restart it on this log`;
+    this.#listener?.logProblem(new GraftError('LOG_WRITE_FAILED', text));
+  }
+
+  async #storeQuarantine(): Promise<void> {
+    const { storage, rng } = this.#options;
+    let end = (): void => undefined;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    const checkReopened = (found: LogOutline | undefined): void => this.#checkReopened(found);
+    const log = await storage.open({
+      createStorageId: () => drawStorageId(rng),
+      written: end,
+      failed: end,
+      checkReopened,
+    });
+    try {
+      checkReopened(log);
+      const voters = withoutQuarantine(log.voters);
+      if (voters === undefined) return;
+      log.write(1, this.#withVerdict([{ ...voters, kind: 'voters' }]));
+      await ended;
+      this.#isQuarantineDurable = log.voters?.roster?.isReplaced === true;
+    } finally {
+      await log.close();
+    }
+  }
+
+  #writeVoters(): void {
+    if (this.#voters === undefined) return;
+    this.#log?.write(this.#numbers.insert(), this.#withVerdict([{ ...this.#voters, kind: 'voters' }]));
+  }
+
+  /** The core runs until the replica has closed, and its next configuration would replace the verdict. */
+  #withVerdict(records: readonly LogRecord[]): readonly LogRecord[] {
+    const quarantine = this.#quarantine;
+    if (quarantine === undefined || this.#options.storage.format !== 2) return records;
+    return records.map((record) =>
+      record.kind === 'voters' && record.roster?.isReplaced !== true
+        ? { ...withQuarantine(record, quarantine), kind: 'voters' }
+        : record,
+    );
+  }
+
+  #onWritten(log: StoredLog, upTo: number): void {
+    if (this.#quarantine !== undefined) this.#isQuarantineDurable = log.voters?.roster?.isReplaced === true;
+    const write = this.#numbers.toCore(upTo);
+    if (write === undefined) return;
+    this.#durable?.onWritten(write);
+    this.#listener?.logWritten(write);
+  }
+
+  #checkReopened(found: LogOutline | undefined, content?: LogContent): void {
+    this.#mismatch = this.#durable?.mismatch(found, content?.log);
+    if (this.#mismatch !== undefined) throw this.#missingError(this.#mismatch);
+  }
+
+  #missingError(reason: string): GraftError {
+    const text =
+      `the log of replica ${this.#options.id} ${reason}. The replica writes nothing until its own log is back. Its memory ` +
+      'may be the last copy: unless the others have a leader, save a stale backup before you stop it';
+    return new GraftError('LOG_READ_FAILED', `${text} (docs/operations/recovery.md#a-directory-vanishes)`);
   }
 
   #trackWriter(writer: SnapshotWriter): SnapshotWriter {
@@ -262,7 +378,9 @@ export class ReplicaLog {
     await this.#runningTask;
     await this.#abortWriters();
     await log.close().catch(() => undefined);
+    let reported: string | undefined;
     while (!this.#isClosed) {
+      this.#mismatch = undefined;
       try {
         await this.open((content) => {
           listener.logReopened(content);
@@ -270,8 +388,15 @@ export class ReplicaLog {
         });
         return;
       } catch (error) {
-        if (error instanceof GraftError && error.code === 'LOG_CORRUPT') return listener.logCorrupt(error);
-        // The failure was reported when it began.
+        const failure = toGraftError(error, 'the log could not be reopened');
+        const isCorrupt = failure.code === 'LOG_CORRUPT';
+        // Closing a single voter would discard the only intact copy of the state.
+        if (isCorrupt && this.#voters?.seats.length !== 1) return listener.logCorrupt(failure);
+        const isUnusable = isCorrupt || failure.code === 'LOG_OWNED_BY_OTHER_ID';
+        const reason = isUnusable ? `cannot be reopened: ${diagnosisOf(failure).text}` : this.#mismatch;
+        // Any other failure was reported when it began.
+        if (reason !== undefined && reason !== reported) listener.logProblem(this.#missingError(reason));
+        reported = reason;
         if (!this.#isClosed) await this.#backOff();
       }
     }
@@ -285,6 +410,34 @@ export class ReplicaLog {
         resolve();
       };
     });
+  }
+}
+
+/** Translates between the core's write numbers and the storage's, which also count the writes of a verdict. */
+class WriteNumbers {
+  /** The storage's numbers of those writes: at most one that lifts a verdict, and one that stores one. */
+  readonly #inserted: number[] = [];
+  #last = 0;
+  #reported: WriteNumber = 0;
+
+  ofCore(write: WriteNumber): number {
+    this.#last = write + this.#inserted.length;
+    return this.#last;
+  }
+
+  insert(): number {
+    this.#last += 1;
+    this.#inserted.push(this.#last);
+    return this.#last;
+  }
+
+  /** Returns undefined unless a further write of the core has become durable. */
+  toCore(upTo: number): WriteNumber | undefined {
+    let write = upTo;
+    for (const inserted of this.#inserted) if (inserted <= upTo) write -= 1;
+    if (write <= this.#reported) return undefined;
+    this.#reported = write;
+    return write;
   }
 }
 
@@ -330,9 +483,10 @@ export async function readContent(stored: StoredLog, snapshot: SnapshotReader | 
     }
   }
   if (last.term !== 0) positions.push(last);
-  const { hardState, storageId, voters, nextIndex } = stored;
+  const { hardState, storageId, nextIndex } = stored;
+  const [voters, quarantine] = [withoutQuarantine(stored.voters), stored.voters?.roster?.quarantine];
   const log = openLog({ snapshot: snapshot && { term: snapshot.term, index: snapshot.index }, positions, nextIndex });
   const [snapshotIndex, snapshotVoters] = [snapshot?.index ?? 0, snapshot && (await votersIn(snapshot.read()))];
   const votersInLog = log.isRestarted ? [] : inLog;
-  return { storageId, hardState, log, snapshot, snapshotIndex, voters, snapshotVoters, votersInLog };
+  return { storageId, hardState, log, snapshot, snapshotIndex, voters, snapshotVoters, votersInLog, quarantine };
 }
