@@ -1,3 +1,4 @@
+import type { GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
@@ -35,9 +36,11 @@ export class SnapshotSender implements CatchingUp {
   readonly #deps: SnapshotDeps;
   readonly #outgoing = new Map<NodeId, OutgoingSnapshot>();
   readonly #recipients = new Map<NodeId, Recipient>();
+  readonly #onUnreadable: (error: GraftError) => void;
   #isClosed = false;
 
-  constructor(deps: SnapshotDeps) {
+  constructor(deps: SnapshotDeps, onUnreadable = (error: GraftError): void => deps.reporter.report(error)) {
+    this.#onUnreadable = onUnreadable;
     this.#deps = deps;
   }
 
@@ -145,7 +148,7 @@ export class SnapshotSender implements CatchingUp {
   }
 
   #report(cause: unknown): undefined {
-    if (!this.#isClosed) this.#deps.reporter.report(toGraftError(cause, 'the snapshot could not be read'));
+    if (!this.#isClosed) this.#onUnreadable(toGraftError(cause, 'the snapshot could not be read'));
     return undefined;
   }
 }
