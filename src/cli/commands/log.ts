@@ -92,13 +92,8 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
   const found = await inspect(directory).catch(unreadable(path));
   const owner = await lockHolderOf(join(directory, LOCKED_NAME));
   if ('groups' in found) return showHostLog(path, found, owner);
-  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments, skipped, disagreedAtIndex } = found;
-  const problems = {
-    ...(skipped.length > 0 && { skipped }),
-    ...(disagreedAtIndex !== undefined && { disagreedAtIndex }),
-  };
-  const problemRows = skipped.map((text): [string, string] => ['not needed', text]);
-  if (disagreedAtIndex !== undefined) problemRows.push(['disagreed', `with its cluster, at entry ${disagreedAtIndex}`]);
+  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments, disagreedAtIndex } = found;
+  const verdict = disagreedAtIndex === undefined ? undefined : { disagreedAtIndex };
   const { term, votedFor: vote } = hardState;
   const snapshot = snapshots.at(-1);
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0);
@@ -114,7 +109,7 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
       snapshots,
       segments,
       owner,
-      ...problems,
+      ...verdict,
     },
     rows: [
       ['directory', path],
@@ -130,9 +125,9 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
       ['snapshot', snapshot === undefined ? 'none' : `of entry ${snapshot.index}, with ${snapshot.bytes} bytes`],
       ['segments', `${segments.length}, with ${bytes} bytes`],
       ['in use', lockText(owner)],
-      ...problemRows,
+      ...(verdict ? [['disagreed', `with its cluster, at entry ${disagreedAtIndex}`] as const] : []),
     ],
-    checked: `all segments and snapshots ${skipped.length > 0 ? 'that a start needs ' : ''}are intact`,
+    checked: 'all segments and snapshots are intact',
   };
 }
 
@@ -154,12 +149,21 @@ function showHostLog(path: string, { owner: of, ...found }: HostInspection, owne
   };
 }
 
+/** Scripts use the exit code to find a failing disk, so a corrupt file counts even if a start would skip it. */
+function assertIntact(found: LogInspection): LogInspection {
+  if (found.skipped.length === 0) return found;
+  const { entries } = found;
+  const last = entries === undefined ? '' : `. Its last entry is ${entries.last}, of term ${entries.lastTerm}`;
+  const text = `${found.skipped.join('. ')}. The replica does not need that data and can start, but check its disk`;
+  throw new GraftError('LOG_CORRUPT', `${text}${last}`);
+}
+
 /** Retries while the replica is running: a file that is written or removed between two reads looks like corruption. */
 async function inspect(directory: string): Promise<LogInspection | HostInspection> {
   const fs = nodeFileSystem(process.platform);
   for (let attempt = 1; ; attempt++) {
     try {
-      return (await inspectHostLog(fs, directory)) ?? (await inspectLog(fs, directory));
+      return (await inspectHostLog(fs, directory)) ?? (await inspectLog(fs, directory).then(assertIntact));
     } catch (error) {
       const isCorrupt = error instanceof GraftError && error.code === 'LOG_CORRUPT';
       const isInUse = (await lockHolderOf(join(directory, LOCKED_NAME))) !== undefined;

@@ -98,7 +98,7 @@ export async function readSegments(options: AnyLogDirectory): Promise<StoredSegm
   const { fs, directory, owner, shared } = options;
   const listing = [...(await fs.readdir(directory))].sort();
   const names = listing.filter((name) => NAME.test(name));
-  const snapshotIndex = numberIn(listing.findLast((name) => SNAPSHOT_NAME.test(name)) ?? '0');
+  const snapshotIndex = numberInName(listing.findLast((name) => SNAPSHOT_NAME.test(name)) ?? '0');
   const segments: Segment[] = [];
   const corrupt: GraftError[] = [];
   let log: SegmentReplay | undefined;
@@ -107,10 +107,10 @@ export async function readSegments(options: AnyLogDirectory): Promise<StoredSegm
     const path = join(directory, name);
     const next = names[at + 1];
     const bytes = (await readIfThere(fs, path)) ?? new Uint8Array();
-    const segment = { path, firstWrite: numberIn(name), bytes: bytes.length };
+    const segment = { path, firstWrite: numberInName(name), bytes: bytes.length };
     segments.push(segment);
     try {
-      const writes = readWrites(bytes, { ...segment, end: next === undefined ? undefined : numberIn(next) });
+      const writes = readWrites(bytes, { ...segment, end: next === undefined ? undefined : numberInName(next) });
       storageId ??= writes[0].storageId;
       log ??= new SegmentReplay(writes[0], path, shared, storageId);
       if (owner !== undefined) checkKind(writes[0], options);
@@ -169,7 +169,7 @@ export function outlineOf({
   };
 }
 
-export function numberIn(name: string): number {
+export function numberInName(name: string): number {
   return Number(name.slice(0, 16));
 }
 

@@ -8,7 +8,7 @@ import { createFile, discardFile, publishFile } from '../files/durable-writes.js
 import { type BasicFileHandle, type LogFileHandle, logFailure, unlessMissing } from '../files/file-system.js';
 import { BATCH_BLOCK_BYTES } from '../wal/batch-file.js';
 import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
-import { isCorruption, type LogDirectory, SNAPSHOT_NAME as NAME, numberIn } from './segments.js';
+import { isCorruption, type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './segments.js';
 import { frameState, type SnapshotDefect, SnapshotFile, StateDigest, type StateFrame } from './snapshot-format.js';
 
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
@@ -270,7 +270,7 @@ async function findUsable(log: SnapshotDirectory, names: readonly string[]): Pro
 }
 
 function indexIn({ prefix = '' }: SnapshotDirectory, name: string | undefined): number {
-  return name === undefined ? 0 : numberIn(name.slice(prefix.length));
+  return name === undefined ? 0 : numberInName(name.slice(prefix.length));
 }
 
 async function namesIn(log: SnapshotDirectory, pattern: RegExp, listing?: Listing): Promise<string[]> {

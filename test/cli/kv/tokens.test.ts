@@ -57,6 +57,7 @@ test('a token that is commented out while the node is stopped stays retired; mut
   await writeFile(node.file, `#${TOKEN}\n`);
   expect(await node.run()).toMatchObject(REFUSED);
   await rm(join(node.directory, 'token-comments'));
+  await writeFile(join(node.directory, 'token-literal'), '');
   await node.start(`#${TOKEN}`);
 });
 

@@ -1,8 +1,14 @@
 // Rule 47, checksums: the verdict on a replica outlasts its process.
+
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Replica } from '../../../src/replica/index.js';
 import { Reads } from '../../../src/replica/reads.js';
 import { ReplicaLog } from '../../../src/replica/replica-log.js';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
+import { scratchDirectory } from '../../storage/scratch.js';
 import { recordWarnings } from '../../support/warnings.js';
 import { Tally } from '../../verification/replica-worlds/simulated-replicas.js';
 import { Hosts } from '../host/hosts.js';
@@ -174,4 +180,23 @@ test('a diverged group stays closed after its host restarts, until it is refille
   await hosts.settle(hosts.host('c').refill('n'));
   const group = await hosts.settle(hosts.host('c').open('n'));
   expect(await hosts.settle(group.read(({ commands }) => commands))).toBe(1);
+});
+
+test('the verdict in a stored directory is read and checked', async () => {
+  const root = await scratchDirectory();
+  const archive = fileURLToPath(new URL('../../fixtures/stored-quarantine-1/c.tar.gz', import.meta.url));
+  execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', root]);
+  const start = (code) =>
+    Replica.start({
+      ...code,
+      id: 'c',
+      cluster: { name: 'tally' },
+      join: true,
+      directory: join(root, 'c'),
+      rpc: new MockRpcDriver(new MemoryNetwork()),
+    });
+  await expect(start(wrong())).rejects.toMatchObject(DIVERGED);
+  const code = right();
+  await (await start(code)).close();
+  expect(code.machine.commands).toBe(1);
 });

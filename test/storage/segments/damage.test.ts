@@ -80,10 +80,11 @@ describe('a start is refused, names the file, the place and the way back, and ch
   });
 });
 
-test('a damaged snapshot refuses the start, and stays as it is', async () => {
+test('a damaged snapshot whose entries are compacted refuses the start, and stays as it is', async () => {
   const { directory, storage } = await killedLog();
   const user = await LogUser.open(storage);
   await user.log.saveSnapshot({ term: 3, index: 3, state: Buffer.from('state') });
+  await user.log.dropPrefix(3);
   await user.log.close();
   const path = join(directory, '0000000000000003.snapshot');
   await flip(path, 30);

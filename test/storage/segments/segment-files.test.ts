@@ -159,10 +159,13 @@ test.each<[string, (directory: Directory, user: LogUser) => Promise<unknown>]>([
 
 test('a read that finds a later segment in the file of its own reports no damage', async () => {
   const directory = new Directory();
+  let isArmed = false;
   const user: LogUser = await directory.user({
     ...directory.fs,
     // The file is open already, when it gets another name and other bytes.
     async readAt(path, { position, length }) {
+      if (!isArmed) return await directory.fs.readAt(path, { position, length });
+      isArmed = false;
       const file = await directory.fs.open(path, 'r');
       await user.log.dropPrefix(5);
       await write(user, 4);
@@ -170,6 +173,7 @@ test('a read that finds a later segment in the file of its own reports no damage
     },
   });
   await write(user, 7);
+  isArmed = true;
   expect(shown(await user.log.read({ from: 1, maxBytes: 1 }))).toEqual([]);
 });
 
