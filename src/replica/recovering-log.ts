@@ -6,10 +6,12 @@ import type { SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
 import type { LogIndex } from '../core/replication/log.js';
 import { systemClock } from '../runtime/clock.js';
+import { warn } from '../runtime/warnings.js';
 import type { LogOwner, StoredLog } from '../storage/segments/log-storage.js';
 import type { SnapshotFile } from '../storage/segments/snapshot-format.js';
 import { snapshotStreamsOf, withSnapshot } from '../storage/segments/snapshot-streams.js';
 import { parseStorage, type ReplicationOptions } from './options.js';
+import { quarantineWarning } from './quarantine.js';
 import { drawStorageId, type LogContent, readContent } from './replica-log.js';
 
 /** The log to recover, and the clock and randomness for it. */
@@ -113,7 +115,8 @@ export class RecoveringLog implements AsyncDisposable {
    * @param payloadAfter returns commands for the entry, given the index of the one before it.
    */
   async force(payloadAfter?: (index: LogIndex) => Uint8Array | undefined): Promise<Recovery> {
-    const { log: view, voters, snapshotVoters, votersInLog } = await this.readContent();
+    const { log: view, voters, snapshotVoters, votersInLog, quarantine } = await this.readContent();
+    if (quarantine !== undefined) warn(quarantineWarning(this.name, quarantine));
     const last = view.positions.at(-1) ?? view.base;
     if (last.index === 0) {
       const text = `${this.name} has no entries, so there is nothing to recover`;

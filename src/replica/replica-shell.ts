@@ -3,6 +3,7 @@ import type { WriteNumber } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
 import { isReplacedIn } from '../core/membership/former-members.js';
+import type { Quarantine } from '../core/membership/seats.js';
 import { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput, RaftEffect, RaftOutcome } from '../core/raft/raft-io.js';
 import { replacedDirectory } from '../core/raft/replaced-directories.js';
@@ -20,10 +21,12 @@ import { Backups } from './backups.js';
 import { ReplicaComparison } from './comparison.js';
 import { DiskSpace } from './disk-space.js';
 import { HostedDriver, type HostFront, type Hosting } from './hosting.js';
+import { LogRepair } from './log-repair.js';
 import { MemberRequests } from './members.js';
 import type { ReplicaSettings } from './options.js';
 import { ReplicaPeers } from './peers.js';
 import { Proposals } from './proposals.js';
+import { quarantineError } from './quarantine.js';
 import { Reads } from './reads.js';
 import { ReplicaChannel } from './replica-channel.js';
 import { type LogContent, type LogListener, ReplicaLog, toGraftError } from './replica-log.js';
@@ -69,6 +72,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
   readonly #comparison: ReplicaComparison;
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
+  readonly #repair: LogRepair;
+  /** The verdict that the log had at the start. */
+  readonly #storedVerdict: Quarantine | undefined;
   readonly #hardStateWrites: HardStateWrite[] = [];
   /** Resolves when the newest of them has finished. */
   #hardStateWritten: Promise<void> = Promise.resolve();
@@ -98,6 +104,12 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         shell.queue.betweenEntries(() => undefined),
         signal,
       );
+      const verdict = shell.#storedVerdict;
+      if (verdict !== undefined) {
+        const isCleared = await untilAborted(shell.#comparison.isCleared(verdict, shell.queue), signal);
+        if (!isCleared) throw quarantineError(settings.id, verdict);
+        log.setQuarantine(undefined);
+      }
       shell.#peers.update();
       await shell.#channel.open();
       await shell.join((op, args, aborted) => administer(shell.#administered, op, args, aborted));
@@ -188,8 +200,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#restoring = deps;
     this.queue = queue;
     this.reads = new Reads(deps, options.reads);
-    this.#comparison = new ReplicaComparison({ ...deps, onFailure, covers: hosting?.covers }, options.compareChecksums);
-    this.#snapshotSender = new SnapshotSender(deps);
+    this.#comparison = new ReplicaComparison(
+      { ...deps, onFailure: (error, verdict) => this.#quarantine(error, verdict), covers: hosting?.covers },
+      options.compareChecksums,
+    );
+    this.#snapshotSender = new SnapshotSender(deps, (error) => this.#repair.onUnreadable(error));
     this.snapshotTaker = new SnapshotTaker(deps, options.snapshotAfterBytes, this.#snapshotSender);
     this.space = new DiskSpace({
       ...deps,
@@ -207,6 +222,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     this.backups = new Backups({ ...deps, cluster: membership.name, reads: this.reads });
     this.#snapshotReceiver = new SnapshotReceiver(deps);
+    this.#repair = new LogRepair(deps, this.snapshotTaker);
+    this.#storedVerdict = content.quarantine;
     this.onFailure((error) => {
       this.#failure ??= error;
     });
@@ -339,6 +356,11 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.loop.post({ kind: 'logReopened', log: content });
   }
 
+  logProblem(error: GraftError): void {
+    // With a source of its own, it is not throttled after the failed write that precedes it.
+    this.reporter.report(error, `log problem ${error.code}`);
+  }
+
   logCorrupt(error: GraftError): void {
     this.#fail(error);
   }
@@ -401,7 +423,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         return;
       case 'forgotten':
       case 'diverged':
-        this.#fail(entriesLost(this.settings.id, effect));
+        this.#quarantine(entriesLost(this.settings.id, effect), { index: effect.index });
         return;
       case 'send':
       case 'broadcast':
@@ -453,7 +475,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
 
   async #load(to: NodeId, from: LogIndex, maxBytes: number): Promise<void> {
     const entries = await this.#log.read(from, maxBytes).catch((cause) => {
-      this.reporter.report(toGraftError(cause, `entries for ${to} could not be read`));
+      this.#repair.onUnreadable(toGraftError(cause, `entries for ${to} could not be read`), from);
       return [];
     });
     this.loop.post({ kind: 'loaded', to, entries });
@@ -467,7 +489,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.#isHandingOver = false;
   }
 
-  #restore({ snapshot }: LogContent): void {
+  #restore({ snapshot, skipped = [] }: LogContent): void {
+    for (const text of skipped) this.reporter.log('warn', `${text}. That file is not needed, but check the disk`);
     if (snapshot !== undefined) void restoreFrom(this.#restoring, snapshot);
   }
 
@@ -482,6 +505,18 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     this.reporter.report(
       new GraftError('MEMBER_REMOVED', `${text}. To bring it back, start it with rejoin, or add it first`),
     );
+  }
+
+  /** Stores the verdict, and stops serving at once: closing first waits for a leader's work and for a successor. */
+  #quarantine(error: GraftError, verdict: Quarantine): void {
+    if (this.#failure !== undefined) return;
+    this.#log.setQuarantine(verdict);
+    this.reads.close();
+    this.queue.close(new GraftError('NODE_CLOSED', `replica ${this.settings.id} is closing`, { cause: error }));
+    this.#snapshotSender.close();
+    // This may run within a step, and closing the proposals posts inputs.
+    void Promise.resolve().then(() => this.proposals.close());
+    this.#fail(error);
   }
 
   /** Closes the replica, with a leadership transfer if it leads. While it is starting, the start fails. */

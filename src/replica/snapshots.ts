@@ -128,11 +128,13 @@ export class SnapshotTaker {
 
   async #take({ keepsEntries }: Compaction): Promise<void> {
     const { clock, log, loop, queue } = this.#deps;
+    // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage).
+    const isCorrupt = queue.applied === log.snapshot?.index && !(await log.isSnapshotIntact());
     const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
     const previous = log.snapshot?.index ?? 0;
     if (captured === undefined) return;
     try {
-      if (captured.index > previous) {
+      if (captured.index > previous || isCorrupt) {
         if (log.volume !== undefined) this.#catchingUp.releaseReplaced(previous);
         await writeSnapshot(log.snapshots, captured, encodeState(clock, captured.chunks, PIECE_BYTES));
       } else if (keepsEntries) return;

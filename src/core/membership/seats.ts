@@ -43,6 +43,18 @@ export interface Roster {
   readonly isChanged: boolean;
   /** Set in the last record of a replica whose cluster a recovery has replaced (rule 43, recovery). */
   readonly isReplaced?: boolean | undefined;
+  /** Set with `isReplaced` in the records of a replica that has disagreed with its cluster (rule 47, checksums). */
+  readonly quarantine?: Quarantine | undefined;
+}
+
+/** Why a replica must not start. */
+export interface Quarantine {
+  /** The entry at which it has disagreed. */
+  readonly index: number;
+  /** The checksums of the majority at that entry. Absent if the logs have disagreed, and not the states. */
+  readonly majority?: Readonly<Record<'since' | 'machineVersion' | 'outcomes' | 'state', number>> | undefined;
+  /** True if the roster exists only to hold this verdict. */
+  readonly wasFormat1?: boolean | undefined;
 }
 
 /** A configuration of the cluster: all voters with their storage ids. */

@@ -2,6 +2,7 @@ import type { GraftError } from '../../base/errors.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
 import type { SeatList, StorageId } from '../../core/membership/seats.js';
 import type { DiskReading } from '../../core/replication/disk-budget.js';
+import type { LogOutline } from '../../core/replication/durable-log.js';
 import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../../core/replication/log.js';
 
 /** Describes a {@link LogSnapshot} without its state. */
@@ -72,6 +73,16 @@ export interface LogPorts {
    * reopens it to find out what it holds (docs/internals/replication.md, rule 18, a write that failed).
    */
   readonly failed: (error: GraftError) => void;
+  /**
+   * Given when a running replica reopens its log. Called before anything is created or written, and throws to refuse.
+   * @internal
+   */
+  readonly checkReopened?: ((found: LogOutline | undefined) => void) | undefined;
+  /**
+   * Called for each corrupt file that the log does not need.
+   * @internal
+   */
+  readonly skipped?: ((error: GraftError) => void) | undefined;
 }
 
 /**

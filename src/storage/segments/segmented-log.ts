@@ -6,6 +6,7 @@ import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../.
 import type { LogFileHandle } from '../files/file-system.js';
 import { logFailure, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
+import { DurableMarker } from '../shared/durable-marker.js';
 import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../wal/batch-file.js';
 import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
@@ -14,6 +15,8 @@ import { decodeWrite, encodeWrite } from './records.js';
 import {
   announce,
   corruptSegment,
+  isCorruption,
+  outlineOf,
   readSegments,
   type Segment,
   type SegmentDirectory,
@@ -23,6 +26,7 @@ import {
 } from './segments.js';
 import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.js';
 import { readWholeSnapshot, writeSnapshot } from './snapshot-streams.js';
+import { WrittenCheck } from './written-check.js';
 
 /** The arguments of {@link SegmentedLog.open}. */
 export interface SegmentedLogOptions extends SegmentDirectory, Pick<SnapshotDirectory, 'keepSnapshots'> {
@@ -30,6 +34,8 @@ export interface SegmentedLogOptions extends SegmentDirectory, Pick<SnapshotDire
   readonly release: () => Promise<void>;
   /** Reads a monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
+  /** True to keep a {@link DurableMarker} that is named after a write. The shared log of a host has its own. */
+  readonly hasMarker?: boolean | undefined;
 }
 
 /**
@@ -48,6 +54,7 @@ interface OpenedDirectory {
   readonly directory: LogFileHandle;
   readonly stored: StoredSegments;
   readonly snapshots: SnapshotFiles;
+  readonly written: WrittenCheck;
 }
 
 /**
@@ -64,6 +71,8 @@ export class SegmentedLog implements StoredLog {
   readonly #segments: Segment[];
   readonly #snapshots: SnapshotFiles;
   readonly #files: SegmentFiles;
+  readonly #written: WrittenCheck;
+  #marker: DurableMarker | undefined;
   readonly #commits: GroupCommit<LogRecord>;
   readonly #payloadMemory = new ReusedMemory();
   #file: BatchFile | undefined;
@@ -80,11 +89,14 @@ export class SegmentedLog implements StoredLog {
   #leaving: string | undefined;
   /** True if the last write on the disk is an empty one. */
   #isSealed = false;
+  #isClosing = false;
+  /** Set while the last segment must take no more writes. Called once the next one has begun. */
+  #onAbandoned: (() => void) | undefined;
   #nameCheckedAtMs = Number.NEGATIVE_INFINITY;
 
   private constructor(
     options: SegmentedLogOptions,
-    { directory, stored, snapshots }: OpenedDirectory,
+    { directory, stored, snapshots, written }: OpenedDirectory,
     ports: LogPorts,
   ) {
     const { storageId, places, segments, lastWrite } = stored;
@@ -97,6 +109,7 @@ export class SegmentedLog implements StoredLog {
     this.volume = options.fs.freeBytes && { keepsSpares: true, writtenBytes: 0, measure: () => this.#measure() };
     this.#snapshots = snapshots;
     this.#files = new SegmentFiles(options, directory);
+    this.#written = written;
     this.#nextWrite = lastWrite.number;
     this.#nextGiven = indexAfter(lastWrite.records, places.nextIndex) ?? places.nextIndex;
     this.#commits = new GroupCommit<LogRecord>({
@@ -118,15 +131,23 @@ export class SegmentedLog implements StoredLog {
     try {
       // The previous owner may have died before it synced the name of a segment that is read here.
       await directory.sync();
-      const stored = (await readSegments(options)) ?? newLog(options, ports.createStorageId());
-      const snapshots = await SnapshotFiles.open(options, directory);
-      const log = new SegmentedLog(options, { directory, stored, snapshots }, ports);
+      const { skipped } = ports;
+      const found = await readSegments({ ...options, skipped });
+      ports.checkReopened?.(found && outlineOf(found));
+      const stored = found ?? newLog(options, ports.createStorageId());
+      const written = new WrittenCheck(options.fs, options.nowMs());
+      const context = { entries: outlineOf(stored), skipped, checkDirectory: () => written.verify() };
+      const snapshots = await SnapshotFiles.open({ ...options, ...context }, directory);
+      const log = new SegmentedLog(options, { directory, stored, snapshots, written }, ports);
+      if (options.hasMarker) log.#marker = new DurableMarker(options, await options.fs.readdir(options.directory));
       const { records, read } = stored.lastWrite;
       // This comes before any write, so that a refused log is left unchanged.
       if (read !== undefined) log.#announce(read);
       options.shared?.replayed(log.#nextGiven);
       await log.#files.removeSpares();
       await (read === undefined ? log.#beginSegment(records) : log.#resumeSegment(records, read.place));
+      log.#marker?.advance(log.#markableWrite);
+      await log.#marker?.settled();
       return log;
     } catch (error) {
       await directory.close();
@@ -204,6 +225,7 @@ export class SegmentedLog implements StoredLog {
     try {
       for (let [oldest, next] = this.#segments; oldest && next; [oldest, next] = this.#segments) {
         if (this.#places.hasEntryAfter(upTo, oldest.path)) break;
+        await this.#written.verify();
         this.#leaving = oldest.path;
         await this.#files.retire(oldest.path);
         this.#places.forget(oldest.path);
@@ -223,9 +245,12 @@ export class SegmentedLog implements StoredLog {
    * torn by a crash.
    */
   async close(): Promise<void> {
+    this.#isClosing = true;
     await this.#commits.settled();
     // Errors are ignored: everything that matters is on the disk already.
     if (this.#file !== undefined && !this.#isSealed) await this.#append([]).catch(() => undefined);
+    if (this.#file !== undefined) this.#marker?.advance(this.#markableWrite);
+    await this.#marker?.settled();
     await this.#files.removeSpares().catch(() => undefined);
     try {
       await this.#file?.close();
@@ -250,15 +275,26 @@ export class SegmentedLog implements StoredLog {
     return { ...unused, ...log, snapshotBytes, segmentBytes, keepsOlderSnapshots: keepSnapshots > 1 };
   }
 
+  /** The newest write that no crash can undo. A start may overwrite an empty last write in place. */
+  get #markableWrite(): number {
+    return Math.max(this.#segments.at(-1)?.firstWrite ?? 0, this.#nextWrite - (this.#isSealed ? 2 : 1));
+  }
+
   async #append(records: readonly LogRecord[]): Promise<void> {
     const file = this.#file;
     // Keep the file only if the write succeeds. After a failure its content is unknown.
     this.#file = undefined;
     const payload = encodeWrite({ storageId: this.storageId, header: undefined, records }, this.#payloadMemory);
-    if (file?.hasRoomFor(payload.length) !== true) {
+    if (file?.hasRoomFor(payload.length) !== true || this.#onAbandoned !== undefined) {
       await file?.close();
-      return this.#announce(await this.#beginSegment(records));
+      await this.#written.verify();
+      this.#announce(await this.#beginSegment(records));
+      this.#onAbandoned?.();
+      this.#onAbandoned = undefined;
+      return this.#marker?.advance(this.#markableWrite);
     }
+    const verified = this.#written.verifyIfDue(this.#options.nowMs());
+    if (verified !== undefined) await verified.catch((error) => file.close().then(() => Promise.reject(error)));
     const segment = this.#segments.at(-1)?.path ?? '';
     const { at, seed } = file.next;
     const place = { at, seed, segment, length: payload.length };
@@ -272,6 +308,7 @@ export class SegmentedLog implements StoredLog {
 
   #announce({ payload, place }: EncodedWrite): void {
     const { shared } = this.#options;
+    this.#written.record(place, payload);
     if (shared !== undefined) announce(shared, { records: decodeWrite(payload).records, payload, place });
   }
 
@@ -310,6 +347,7 @@ export class SegmentedLog implements StoredLog {
     this.#diskBytes += file.length;
     this.#segments.push({ path, firstWrite, bytes: file.length });
     this.#onDurable(file, records, place);
+    this.#written.record(place, payload);
     return { payload, place };
   }
 
@@ -336,6 +374,14 @@ export class SegmentedLog implements StoredLog {
     this.#isSealed = records.length === 0;
   }
 
+  /** Begins a new segment, since compaction never removes the last one, and a corrupt one would block the next start. */
+  async #abandonSegment(): Promise<void> {
+    if (this.#onAbandoned !== undefined || this.#isClosing) return;
+    const abandoned = new Promise<void>((resolve) => (this.#onAbandoned = resolve));
+    this.#commits.force();
+    await Promise.race([abandoned, this.#commits.settled()]);
+  }
+
   /** Reads ranges of one segment at once. Resolves with undefined if entries were dropped in the meantime. */
   async #readRanges(ranges: readonly EntryRange[]): Promise<readonly LogEntry[] | undefined> {
     const [first, last] = [ranges[0], ranges.at(-1)];
@@ -355,6 +401,7 @@ export class SegmentedLog implements StoredLog {
     } catch (error) {
       // The file of a compacted segment may be gone, or have been recycled as a later segment.
       if (segment === this.#leaving || !this.#segments.some(({ path }) => path === segment)) return undefined;
+      if (isCorruption(error) && segment === this.#segments.at(-1)?.path) await this.#abandonSegment();
       throw logFailure('LOG_READ_FAILED', `log segment ${segment} could not be read`, error);
     }
   }

@@ -1,7 +1,12 @@
 import { join } from 'node:path';
 import type { LogIndex } from '../../core/replication/log.js';
 import { createFile } from '../files/durable-writes.js';
-import type { LogDirectory } from '../segments/segments.js';
+import type { SegmentFileSystem } from '../files/file-system.js';
+
+interface LogDirectory {
+  readonly fs: SegmentFileSystem;
+  readonly directory: string;
+}
 
 const NAME = /^\d{16}\.durable$/;
 
@@ -13,7 +18,8 @@ export function markedIndex(names: readonly string[]): LogIndex {
 /**
  * An empty file that is named after a durable entry in the newest segment. Without it, a log whose newest segment was
  * deleted would look like an intact older one, and its groups would forget their votes. It is renamed after the write and
- * never synced, so it costs no latency. A crash or an error can leave it behind, but never ahead.
+ * never synced, so it costs no latency. A crash or an error can leave it behind, but never ahead. The log of a single
+ * replica counts writes instead of entries, which can be truncated.
  */
 export class DurableMarker {
   readonly #log: LogDirectory;

@@ -25,6 +25,7 @@ export class GroupCommit<Item> {
   #waiting: Item[] = [];
   /** True if some records were dropped. The next write then has to contain everything. */
   #isIncomplete = false;
+  #isForced = false;
   #newest = 0;
   #written = 0;
   #state: 'idle' | 'writing' | 'failed' = 'idle';
@@ -49,6 +50,12 @@ export class GroupCommit<Item> {
     if (this.#state === 'idle') this.#running = this.#run();
   }
 
+  /** Makes one more write, even if it has no records. */
+  force(): void {
+    this.#isForced = true;
+    if (this.#state === 'idle') this.#running = this.#run();
+  }
+
   /** Retries a failed write. Nothing is written between a failure and this call. */
   retry(): void {
     if (this.#state === 'failed' && this.#deps.rewrite !== undefined) this.#running = this.#run();
@@ -61,7 +68,8 @@ export class GroupCommit<Item> {
 
   async #run(): Promise<void> {
     this.#state = 'writing';
-    while (this.#written < this.#newest) {
+    while (this.#written < this.#newest || this.#isForced) {
+      this.#isForced = false;
       const upTo = this.#newest;
       try {
         await this.#commit();
@@ -72,6 +80,7 @@ export class GroupCommit<Item> {
         this.#deps.failed(error);
         return;
       }
+      if (upTo === this.#written) continue;
       this.#written = upTo;
       this.#deps.written(upTo);
     }

@@ -281,11 +281,11 @@ export function checkSeatList(what: string, m: RawSeatList) {
 
 export interface Roster {
   clusterId: number; recoveredAtMs: number; members: readonly Member[]; removed: readonly string[]; isChanged: boolean;
-  isReplaced?: boolean | undefined; former?: readonly FormerMember[] | undefined;
+  isReplaced?: boolean | undefined; former?: readonly FormerMember[] | undefined; quarantine?: Quarantine | undefined;
 }
 export interface RawRoster {
   clusterId: WireInteger; recoveredAtMs: WireInteger; members: RawMember[]; removed: string[]; isChanged: boolean;
-  isReplaced: boolean; former: RawFormerMember[];
+  isReplaced: boolean; former: RawFormerMember[]; quarantine: RawQuarantine | undefined;
 }
 export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   if (m.clusterId) w.tag(8).integer(m.clusterId);
@@ -295,10 +295,14 @@ export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   if (m.isChanged) w.tag(40).bool(m.isChanged);
   if (m.isReplaced) w.tag(48).bool(m.isReplaced);
   if (m.former) for (const each of m.former) writeFormerMember(w.begin(186), each).ldelim();
+  if (m.quarantine) writeQuarantine(w.begin(210), m.quarantine).ldelim();
   return w;
 }
 export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
-  m ??= { clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false, former: [] };
+  m ??= {
+    clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false, former: [],
+    quarantine: undefined,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.clusterId = r.integer();
@@ -308,6 +312,7 @@ export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
     else if (tag === 40) m.isChanged = r.bool();
     else if (tag === 48) m.isReplaced = r.bool();
     else if (tag === 186) m.former.push(r.nested(readFormerMember, undefined));
+    else if (tag === 210) m.quarantine = r.nested(readQuarantine, m.quarantine);
     else r.skipField(tag);
   }
   return m;
@@ -320,6 +325,64 @@ export function checkRoster(what: string, m: RawRoster) {
     removed: m.removed.map((each) => readId(what, 'Removed', each)), isChanged: m.isChanged,
     ...(m.isReplaced ? { isReplaced: m.isReplaced } : undefined),
     ...(m.former.length > 0 ? { former: m.former.map((each) => checkFormerMember(what, each)) } : undefined),
+    ...(m.quarantine ? { quarantine: checkQuarantine(what, m.quarantine) } : undefined),
+  };
+}
+
+export interface Quarantine { index: number; majority?: MajorityChecksum | undefined; wasFormat1?: boolean | undefined }
+export interface RawQuarantine { index: WireInteger; majority: RawMajorityChecksum | undefined; wasFormat1: boolean }
+export function writeQuarantine(w: WireWriter, m: Quarantine): WireWriter {
+  if (m.index) w.tag(8).integer(m.index);
+  if (m.majority) writeMajorityChecksum(w.begin(18), m.majority).ldelim();
+  if (m.wasFormat1) w.tag(24).bool(m.wasFormat1);
+  return w;
+}
+export function readQuarantine(r: WireReader, m?: RawQuarantine): RawQuarantine {
+  m ??= { index: 0, majority: undefined, wasFormat1: false };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.index = r.integer();
+    else if (tag === 18) m.majority = r.nested(readMajorityChecksum, m.majority);
+    else if (tag === 24) m.wasFormat1 = r.bool();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkQuarantine(what: string, m: RawQuarantine) {
+  return {
+    index: readInteger(what, 'Index', m.index),
+    ...(m.majority ? { majority: checkMajorityChecksum(what, m.majority) } : undefined),
+    ...(m.wasFormat1 ? { wasFormat1: m.wasFormat1 } : undefined),
+  };
+}
+
+export interface MajorityChecksum { since: number; machineVersion: number; outcomes: number; state: number }
+export interface RawMajorityChecksum {
+  since: WireInteger; machineVersion: WireInteger; outcomes: WireInteger; state: WireInteger;
+}
+export function writeMajorityChecksum(w: WireWriter, m: MajorityChecksum): WireWriter {
+  if (m.since) w.tag(8).integer(m.since);
+  if (m.machineVersion) w.tag(16).integer(m.machineVersion);
+  if (m.outcomes) w.tag(24).integer(m.outcomes);
+  if (m.state) w.tag(32).integer(m.state);
+  return w;
+}
+export function readMajorityChecksum(r: WireReader, m?: RawMajorityChecksum): RawMajorityChecksum {
+  m ??= { since: 0, machineVersion: 0, outcomes: 0, state: 0 };
+  while (r.pos < r.len) {
+    const tag = r.tag();
+    if (tag === 8) m.since = r.integer();
+    else if (tag === 16) m.machineVersion = r.integer();
+    else if (tag === 24) m.outcomes = r.integer();
+    else if (tag === 32) m.state = r.integer();
+    else r.skipField(tag);
+  }
+  return m;
+}
+export function checkMajorityChecksum(what: string, m: RawMajorityChecksum) {
+  return {
+    since: readInteger(what, 'Since', m.since), machineVersion: readInteger(what, 'MachineVersion', m.machineVersion),
+    outcomes: readInteger(what, 'Outcomes', m.outcomes), state: readInteger(what, 'State', m.state),
   };
 }
 

@@ -91,7 +91,8 @@ export const BREAKS: Readonly<Record<string, { readonly change: Break; readonly 
   'reports a snapshot before it is durable': {
     change: (log) => ({
       saveSnapshot: async (snapshot) => {
-        void log.saveSnapshot(snapshot);
+        // The power cut can remove the unfinished file.
+        void log.saveSnapshot(snapshot).catch(() => undefined);
       },
     }),
     noticedBy: ['a power cut leaves a whole snapshot'],
