@@ -63,7 +63,7 @@ groups:
           description: 'Nobody leads once fewer than a majority of the voters are left.'
 
       - alert: GraftVotersDisagree
-        expr: max by (cluster) (graft_voters) != min by (cluster) (graft_voters)
+        expr: max by (cluster) (graft_voters) != min by (cluster) (graft_voters unless graft_replica_held == 1)
         for: 15m
         labels:
           severity: warning

@@ -3,13 +3,23 @@ groups:
   - name: graft-election-replicas
     rules:
       - alert: GraftReplicaDoesNotCount
-        expr: graft_replica_counts == 0 unless ignoring (role) graft_replica_role{role=~"learner|removed"} == 1
+        expr: >-
+          graft_replica_counts == 0 unless ignoring (role) graft_replica_role{role=~"learner|removed"} == 1
+          unless graft_replica_held == 1
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} runs, and does not count for a majority'
           description: 'It is joining or catching up, or its disk refuses writes. Restart no other replica until it counts.'
+
+      - alert: GraftReplicaHeld
+        expr: graft_replica_held == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Replica {{ $labels.id }} of {{ $labels.cluster }} was recovered beside a working cluster, and waits'
+          description: 'Decide which cluster to keep: docs/operations/recovery.md, "A recovered node is held".'
 
       # GraftVoterMissing covers the voters.
       - alert: GraftLearnerSilent
@@ -35,8 +45,8 @@ groups:
       # Replicas are not scraped at one instant. So each is compared with what was committed a minute before.
       - alert: GraftReplicaBehind
         expr: >-
-          graft_replica_applied_index
-          < on (cluster) group_left () max by (cluster) (graft_replica_commit_index offset 1m)
+          (graft_replica_applied_index unless graft_replica_held == 1)
+          < on (cluster) group_left () max by (cluster) (graft_replica_commit_index offset 1m unless graft_replica_held == 1)
         for: 2m
         labels:
           severity: warning

@@ -14,6 +14,11 @@ const SENTENCES = Object.freeze({
   recoverCluster:
     'If a majority is lost for good, stop all replicas, and run graft force-new-cluster --dir DIR, or forceNewCluster(), ' +
     'on the survivor with the newest log (docs/operations/recovery.md)',
+  /** A recovered replica is held, since another cluster of its name was working. */
+  decideRecovery:
+    'To keep the other cluster, move this directory away and join that with an empty one. To replace it and lose its newer ' +
+    'writes, stop all its members and this replica, and run graft force-new-cluster --dir DIR, or forceNewCluster(), on ' +
+    'this directory (docs/operations/recovery.md#a-recovered-node-is-held)',
   // The event loop was blocked for a good part of a lease.
   unblockNode:
     "Break long work up, set timings: 'relaxed' on all nodes if a new leader may take 3 s, or start the node in a thread " +

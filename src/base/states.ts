@@ -118,6 +118,8 @@ export interface ReplicaStatus {
    * storage, on a host, and before release 0.4.
    */
   readonly diskUsage?: number | undefined;
+  /** True if it was recovered beside a working cluster, and waits for an operator's decision. Otherwise absent. */
+  readonly isHeld?: boolean | undefined;
 }
 
 /** Why a group on a host is not healthy. With several reasons, the earliest in this list is reported. */

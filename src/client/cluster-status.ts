@@ -1,7 +1,7 @@
 import type { ClusterName, NodeId } from '../base/names.js';
 import type { ReplicaMember, ReplicaRole } from '../base/states.js';
 import type { NodeReport } from '../transport/control/node-report.js';
-import { troublesOf } from './problems.js';
+import { troublesOf, withoutHeld } from './problems.js';
 
 /** The status of a cluster's nodes. Each responds at its own instant within one round of requests. */
 export interface ClusterStatus {
@@ -10,7 +10,7 @@ export interface ClusterStatus {
   readonly atMs: number;
   /** The node that claims to lead. During a leadership transfer there can be two, and the higher term wins. */
   readonly leader: NodeId | undefined;
-  /** The highest reported term; 0 if no node responded. */
+  /** The highest reported term, except that of a held replica; 0 if no node responded. */
   readonly term: number;
   /** As given to the client, or else as the nodes report. `undefined` if only their number is known. */
   readonly voters: readonly NodeId[] | undefined;
@@ -50,7 +50,7 @@ export class Round {
     const nodes = [...this.#reports.values()];
     // A learner may be far away, and is awaited like a voter unless the leader has lost contact with it.
     const active = (leaderAmong(nodes)?.replica?.members ?? []).filter(({ isActive }) => isActive).map(({ id }) => id);
-    return nodes.length > 0 && this.#missingCount(nodes) === 0 && missingAmong(nodes, active).length === 0;
+    return withoutHeld(nodes).length > 0 && this.#missingCount(nodes) === 0 && missingAmong(nodes, active).length === 0;
   }
 
   get slowestMs(): number {
@@ -67,7 +67,7 @@ export class Round {
       cluster: this.#cluster,
       atMs,
       leader: leaderAmong(nodes)?.id,
-      term: Math.max(0, ...nodes.map(({ term }) => term)),
+      term: Math.max(0, ...withoutHeld(nodes).map(({ term }) => term)),
       voters,
       ...(members && { members }),
       nodes,
@@ -81,7 +81,9 @@ export class Round {
   #voterList(nodes: readonly NodeReport[]): readonly NodeId[] | undefined {
     const informed = bestInformed(nodes);
     if (informed?.replica?.format === 2) return informed.voters;
-    return this.#voters ?? (leaderAmong(nodes) ?? nodes.find(({ voters }) => voters !== undefined))?.voters;
+    return (
+      this.#voters ?? (leaderAmong(nodes) ?? withoutHeld(nodes).find(({ voters }) => voters !== undefined))?.voters
+    );
   }
 
   #missingCount(nodes: readonly NodeReport[]): number {
@@ -101,7 +103,7 @@ function leaderAmong(nodes: readonly NodeReport[]): NodeReport | undefined {
 /** The replica whose list of members is most likely the newest. */
 function bestInformed(nodes: readonly NodeReport[]): NodeReport | undefined {
   const length = ({ replica }: NodeReport): number => replica?.lastIndex ?? 0;
-  const listing = nodes.filter(({ replica }) => replica?.members?.length);
+  const listing = withoutHeld(nodes).filter(({ replica }) => replica?.members?.length);
   return leaderAmong(nodes) ?? listing.sort((one, other) => length(other) - length(one))[0];
 }
 

@@ -4,9 +4,12 @@ import type { NodeReport } from '../transport/control/node-report.js';
 import { lostMajority } from './lost-majority.js';
 
 /** Describes the signs of a misconfigured or broken cluster that one round of responses shows. */
-export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
+export function troublesOf(all: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
+  const nodes = withoutHeld(all);
   const lost = lostMajority(nodes, voters);
   return [
+    ...held(all),
+    ...severalClusters(nodes),
     ...lost,
     ...sharedIds(nodes),
     ...sharedTerms(nodes),
@@ -20,6 +23,35 @@ export function troublesOf(nodes: readonly NodeReport[], voters: readonly NodeId
     ...diverged(nodes),
     ...unhealthyGroups(nodes),
     ...retiring(nodes),
+  ];
+}
+
+/** A held replica has the name of the cluster, but its term, members and log are those of another (rule 43, recovery). */
+export function withoutHeld(nodes: readonly NodeReport[]): readonly NodeReport[] {
+  return nodes.filter(({ replica }) => replica?.isHeld !== true);
+}
+
+function held(nodes: readonly NodeReport[]): readonly string[] {
+  return nodes
+    .filter(({ replica }) => replica?.isHeld)
+    .map(
+      ({ id }) =>
+        `${id} is held, and does not vote: it was restored or forced beside another cluster of this name. To keep that ` +
+        `cluster, move the directory of ${id} away and let it join. To replace it, see "A recovered node is held" in ` +
+        'docs/operations/recovery.md',
+    );
+}
+
+function severalClusters(nodes: readonly NodeReport[]): readonly string[] {
+  const clusters = new Map<number, NodeId[]>();
+  for (const { id, replica } of nodes.filter(hasEntries)) {
+    const clusterId = replica?.clusterId ?? 0;
+    clusters.set(clusterId, [...(clusters.get(clusterId) ?? []), id]);
+  }
+  if (clusters.size < 2) return [];
+  const lists = [...clusters.values()].map(listed).join('; ');
+  return [
+    `${clusters.size} separate clusters have this name (${lists}): see "After a recovery" in docs/operations/recovery.md`,
   ];
 }
 
@@ -195,7 +227,7 @@ function lagsIn({ nodes, leader }: RoundResult): ReadonlyMap<string, string> {
   const leading = nodes.find(({ id, isLeader }) => isLeader && id === leader);
   if (leading === undefined) return new Map();
   return new Map(
-    nodes.flatMap((node) => {
+    withoutHeld(nodes).flatMap((node) => {
       const lag = lagOf(node, leading);
       return lag === undefined ? [] : [[`${node.id} ${node.incarnation} ${lag.position}`, lag.text] as const];
     }),

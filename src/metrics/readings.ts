@@ -70,7 +70,7 @@ const VALUES: readonly MetricReading[] = [
   {
     name: 'graft_is_voter',
     help: '1 on a voter; 0 on an observer, and on a replica without a vote.',
-    read: ({ observer, replica }) => Number(!observer && (replica?.role ?? 'voter') === 'voter'),
+    read: ({ observer, replica }) => Number(!observer && !replica?.isHeld && (replica?.role ?? 'voter') === 'voter'),
   },
   {
     name: 'graft_event_loop_delay_seconds',
@@ -116,6 +116,11 @@ const VALUES: readonly MetricReading[] = [
     name: 'graft_replica_counts',
     help: '1 if this replica is a voter; 0 if it has no vote, or cannot write to its disk.',
     read: ({ replica }) => replica && Number(replica.counts),
+  },
+  {
+    name: 'graft_replica_held',
+    help: '1 if this replica was recovered beside a working cluster, and waits for a decision; otherwise 0.',
+    read: ({ replica }) => replica && Number(replica.isHeld === true),
   },
   {
     name: 'graft_replica_last_index',

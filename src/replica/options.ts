@@ -258,7 +258,9 @@ function parseMembership(
       `${describe(id)} is one of cluster.voters. Leave it out there and give join, or demote it`,
     );
   }
-  if (rpc.format === 2 && storage.format === 2) return { founders: voters, join, rejoin, role, address: rpc.address };
+  if (rpc.format === 2 && storage.format === 2) {
+    return { founders: voters, join, rejoin, role, address: rpc.address, needsAddresses: rpc.setPeers !== undefined };
+  }
   if (!join && !rejoin) return undefined;
   const text = `${join ? 'join' : 'rejoin'} is given, and ${rpc.format === 2 ? 'storage' : 'rpc'} does not declare format: 2`;
   throw new GraftError('INVALID_OPTION', `${text}. Declare it once it passes its conformance suite`);

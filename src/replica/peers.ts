@@ -4,6 +4,7 @@ import { isReplacedIn } from '../core/membership/former-members.js';
 import type { HelloAnswer } from '../core/membership/messages.js';
 import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
+import { awaitedMembers } from '../core/raft/lineage.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import { replacementNotice } from '../core/raft/replaced-directories.js';
 import type { SeatNotice } from '../core/replication/messages.js';
@@ -98,13 +99,16 @@ export class ReplicaPeers {
   sayHello(hello: SeatNotice): void {
     const { group, rpc, channel, joinAddresses } = this.#deps;
     // A recovered cluster has one member, and has to ask those of the old one (rule 43, recovery).
-    const former = (group.isYielding && group.replicator?.configuration.founders.voters) || [];
+    const awaited = awaitedMembers(hello.voters?.roster);
+    const founders = (group.isYielding && group.replicator?.configuration.founders.voters) || [];
+    const former = [...new Set([...founders, ...awaited.flatMap(({ id, address }) => (address ? [] : id))])];
     const ids = [...this.#peers.map(({ id }) => id), ...former.filter((id) => id !== hello.voter)];
     const others = [...this.#announced].filter(([id]) => !ids.includes(id)).map(([, address]) => address);
     const isReachable = (id: NodeId): boolean => ids.includes(id) && rpc.configuredAddressOf?.(id) !== undefined;
     const unknown = this.#configured.filter(({ id }) => id !== hello.voter && !isReachable(id));
     const configured = unknown.map(({ id, address }) => rpc.configuredAddressOf?.(id) ?? address);
-    channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others, ...configured])]);
+    const invited = awaited.flatMap(({ address }) => address ?? []);
+    channel.sendHello(hello, ids, [...new Set([...joinAddresses, ...others, ...configured, ...invited])]);
   }
 
   #learn(id: NodeId, address: string): void {

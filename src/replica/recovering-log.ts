@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
 import { rosterOf } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
+import type { RosterMember, SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
 import type { LogIndex } from '../core/replication/log.js';
 import { systemClock } from '../runtime/clock.js';
@@ -27,8 +27,12 @@ export interface Recovery {
   readonly lastIndex: number;
   /** All fencing tokens of the new cluster are greater than this. */
   readonly term: number;
-  /** The members of the old cluster, as far as the log or backup knows them. Stop them, and empty their directories. */
+  /** The members of the old cluster, as far as the log or backup knows them. Stop them, and move their directories away. */
   readonly formerMembers: readonly NodeId[];
+  /** The addresses that they had announced, by id. Absent if there is none, or the new cluster has another name. */
+  readonly formerAddresses?: Readonly<Record<string, string>>;
+  /** Those of them that were learners. Absent if there is none. */
+  readonly formerLearners?: readonly NodeId[];
   /** Present if the directory is that of a `ReplicaHost`. The other fields then describe its catalogue. */
   readonly groups?: RecoveredGroups;
 }
@@ -47,6 +51,18 @@ export interface RecoveredGroups {
 
 export function idsIn(list: SeatList | undefined): readonly NodeId[] {
   return list === undefined ? [] : rosterOf(list).members.map(({ id }) => id);
+}
+
+function describeFormer(
+  members: readonly RosterMember[],
+): Pick<Recovery, 'formerMembers' | 'formerAddresses' | 'formerLearners'> {
+  const addresses = members.flatMap(({ id, address }) => (address === undefined ? [] : [[id, address] as const]));
+  const learners = members.filter(({ role }) => role === 'learner').map(({ id }) => id);
+  return {
+    formerMembers: members.map(({ id }) => id),
+    ...(addresses.length > 0 && { formerAddresses: Object.fromEntries(addresses) }),
+    ...(learners.length > 0 && { formerLearners: learners }),
+  };
 }
 
 /** A log that is open for one write. */
@@ -131,17 +147,25 @@ export class RecoveringLog implements AsyncDisposable {
     });
   }
 
-  async appendRecovery(plan: Pick<RecoveryPlan, 'last' | 'isRestarted' | 'lists' | 'payload'>): Promise<Recovery> {
+  async appendRecovery(
+    plan: Pick<RecoveryPlan, 'last' | 'isRestarted' | 'lists' | 'payload' | 'isRenamed'>,
+  ): Promise<Recovery> {
     const { clock = systemClock, rng = { next: Math.random } } = this.#options;
     const { cluster: name, id } = this.#owner;
     const { storageId, hardState } = this.stored;
     const clusterId = drawStorageId(rng);
     const own = { voter: id, storageId };
-    const { records, term, former } = recoveryRecords({ ...plan, own, hardState, clusterId, wallMs: clock.wallMs() });
+    const { records, term, formerMembers } = recoveryRecords({
+      ...plan,
+      own,
+      hardState,
+      clusterId,
+      wallMs: clock.wallMs(),
+    });
     this.stored.write(1, records);
     const failure = await this.#written;
     if (failure !== undefined) throw failure;
-    return { name, id, clusterId, lastIndex: plan.last.index, term, formerMembers: idsIn(former) };
+    return { name, id, clusterId, lastIndex: plan.last.index, term, ...describeFormer(formerMembers) };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -122,7 +122,8 @@ export async function restoreBackup(
   await log.assertEmpty(await backup.snapshot());
   // The entry comes first. A crash then leaves a log that cannot be started, instead of a snapshot of the old cluster
   // with no sign of the recovery.
-  const recovery = await log.appendRecovery({ last: place, isRestarted: true, lists: [list] });
+  const isRenamed = owner.cluster !== name;
+  const recovery = await log.appendRecovery({ last: place, isRestarted: true, lists: [list], isRenamed });
   await writeSnapshot(snapshotStreamsOf(log.stored), place, (await backup.snapshot()).read());
   return recovery;
 }

@@ -159,7 +159,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     });
     super(options, group.elector, {
       blocked: 'unblockReplica',
-      noLeader: () => ((group.replicator?.position.index ?? 0) > 0 ? 'recoverCluster' : undefined),
+      noLeader: () => ((group.replicator?.position.index ?? 0) > 0 && !group.isHeld ? 'recoverCluster' : undefined),
     });
     const { loop, reporter } = this;
     const { id, membership } = settings;
@@ -252,7 +252,8 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     const replicator = this.#phase === 'stopped' ? undefined : this.group.replicator;
     const appliedIndex = this.queue.applied;
     const replica = {
-      counts: replicator?.configuration.isVoter === true,
+      counts: replicator?.configuration.isVoter === true && !this.group.isHeld,
+      ...(this.group.isHeld && { isHeld: true }),
       lastIndex: replicator?.position.index ?? appliedIndex,
       commitIndex: replicator?.commitIndex ?? appliedIndex,
       appliedIndex,

@@ -19,6 +19,7 @@ import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import type { FlagValues } from '../flags/flags.js';
 import type { Terminal } from '../output/terminal.js';
+import { recoverySteps } from '../text/recovery-steps.js';
 
 // Backups and recovery of replicas (docs/operations/recovery.md).
 
@@ -176,7 +177,7 @@ export const restoreSnapshotCommand: Command = {
   details: [
     'Verifies FILE, and puts it into an empty directory as a cluster of one. Run it for one node only: the others join',
     'with empty directories. Fencing tokens and versions keep rising. If it is interrupted, run it again.',
-    'The new cluster replaces any older one of its name. For a drill, give another name.',
+    'Stop the old cluster first: a node that finds it working is held. For a drill, give another name.',
     INPUT_HELP,
   ],
   examples: [
@@ -227,14 +228,11 @@ export const forceNewClusterCommand: Command = {
 };
 
 function showRecovery(terminal: Terminal, directory: string, recovery: Recovery): void {
-  const { name, id, lastIndex, formerMembers, groups } = recovery;
+  const { name, id, lastIndex, groups } = recovery;
   const state = groups === undefined ? `the state up to entry ${lastIndex}` : `${groups.recovered} groups`;
-  const listed = formerMembers.length === 0 ? '' : ` (${formerMembers.join(', ')})`;
   terminal.result({ directory, ...recovery }, [
     `${directory} is a new cluster ${name} with the only member ${id}, and has ${state}. Next:`,
-    `1. Stop all members of the old cluster${listed}, unless it has another name. A majority of them could still elect a leader.`,
-    `2. Start ${id} on this directory.`,
-    '3. Start the other nodes with empty directories. They join, and vote once they have caught up.',
+    ...recoverySteps(recovery, directory),
     ...(groups === undefined ? [] : groupWarnings(groups).map((text) => terminal.paint('yellow', `! ${text}`))),
   ]);
 }

@@ -76,7 +76,7 @@ function replicaCells({ id, replica }: NodeReport, { members }: ClusterStatus, t
   const { counts, commitIndex, appliedIndex, role = '' } = replica;
   const no = role === 'learner' || role === 'removed' ? 'no' : terminal.paint('red', 'no');
   const behind = behindText(members?.find((member) => member.id === id) ?? {});
-  return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), role, behind];
+  return [counts ? 'yes' : no, String(commitIndex), String(appliedIndex), replica.isHeld ? 'held' : role, behind];
 }
 
 function behindText({ entriesBehind, snapshot }: Partial<Pick<ReplicaMember, 'entriesBehind' | 'snapshot'>>): string {

@@ -43,6 +43,19 @@ export interface Roster {
   readonly isChanged: boolean;
   /** Set in the last record of a replica whose cluster a recovery has replaced (rule 43, recovery). */
   readonly isReplaced?: boolean | undefined;
+  /** Set by a recovered replica that has seen a working cluster of its name, and must not lead (rule 43, recovery). */
+  readonly isHeld?: boolean | undefined;
+  /** What a recovered cluster was made from. Release 0.3 neither writes nor keeps it. */
+  readonly lineage?:
+    | {
+        /** The id of its oldest known ancestor. */
+        readonly originId: number;
+        /** The id of the cluster that it replaces. */
+        readonly formerId: number;
+        /** The members of that cluster. */
+        readonly members: readonly RosterMember[];
+      }
+    | undefined;
   /** Set with `isReplaced` in the records of a replica that has disagreed with its cluster (rule 47, checksums). */
   readonly quarantine?: Quarantine | undefined;
 }
@@ -56,6 +69,8 @@ export interface Quarantine {
   /** True if the roster exists only to hold this verdict. */
   readonly wasFormat1?: boolean | undefined;
 }
+
+export type Lineage = NonNullable<Roster['lineage']>;
 
 /** A configuration of the cluster: all voters with their storage ids. */
 export interface SeatList {

@@ -14,6 +14,8 @@ export interface MembershipOptions {
   readonly rejoin: boolean;
   readonly role: 'voter' | 'learner';
   readonly address: string | undefined;
+  /** Whether hellos reach only the nodes whose addresses are known, as over HTTP and gRPC. */
+  readonly needsAddresses?: boolean | undefined;
 }
 
 export type AdmissionEffect =

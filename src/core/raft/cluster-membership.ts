@@ -13,7 +13,7 @@ import type { RaftLeadership } from './leadership.js';
 import { MajorityWatch } from './majority-watch.js';
 import type { MemberChanges } from './member-changes.js';
 import type { RaftGroupOptions, RaftState } from './raft-state.js';
-import { type Succession, YIELDING_TEXT } from './succession.js';
+import { HELD, type LedBy, type Succession } from './succession.js';
 
 /** Factories for the parts of a {@link ClusterMembership}. */
 export interface MembershipParts {
@@ -159,7 +159,12 @@ export class ClusterMembership {
   onForeign(message: Message | ReplicaMessage, at: Instant): void {
     const replicator = this.#state.replicator;
     // A presence goes to all processes with one id, and so also from a new directory to the one that it replaces.
-    if (replicator === undefined || message.kind === 'presence') return;
+    if (message.kind === 'presence') return;
+    if (replicator === undefined) {
+      // A recovered replica has to notice a working cluster even while it cannot store that.
+      this.#succession.onForeign(message, this.#state.configuration.saved, this.#ledBy, at.nowMs);
+      return;
+    }
     if (message.kind === 'seatNotice' && this.#state.hasCluster)
       this.#filter.noteNeighbours(message, this.#state.configuration);
     if (this.#state.hasCluster || this.#admission === undefined) {
@@ -176,8 +181,7 @@ export class ClusterMembership {
 
   /** Handles a message of a second cluster with this name. Unless one of the two was recovered, it is only reported. */
   #onOtherCluster(message: Message | ReplicaMessage, replicator: OwnLog, { nowMs }: Instant): void {
-    const hasLeader = this.#state.elector.leader !== undefined;
-    const verdict = this.#succession.onForeign(message, replicator, hasLeader, nowMs);
+    const verdict = this.#succession.onForeign(message, replicator.configuration.saved, this.#ledBy, nowMs);
     if (verdict.kind === 'replaced') {
       this.#state.closeAsReplaced(verdict.record);
       return;
@@ -186,20 +190,36 @@ export class ClusterMembership {
     const id = message.kind === 'seatNotice' ? clusterIdOf(message.voters) : (message.clusterId ?? 0);
     const text =
       `${sender ?? 'a replica'} belongs to another cluster named ${this.#state.elector.settings.membership.name} (id ${id}, and ` +
-      `this one has ${this.#state.configuration.clusterId}): its messages are ignored. Stop it, or start it with an empty directory to join this one`;
-    this.#state.emit([
-      { kind: 'report', code: 'CLUSTER_MISMATCH', text: this.#succession.isYielding ? YIELDING_TEXT : text },
-    ]);
+      `this one has ${this.#state.configuration.clusterId}): its messages are ignored. Stop the members of the unwanted cluster, move their directories away, and let them join the other`;
+    const { isHeld } = this.#succession;
+    this.#state.emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', ...(isHeld ? HELD : { text }) }]);
+    if (sender === undefined) return;
     const isHello = message.kind === 'seatNotice' && message.hello !== undefined;
-    if (sender === undefined || (!isHello && verdict.kind !== 'notify')) return;
-    this.#state.emit([{ kind: 'sendLog', to: sender, message: { ...noticeOf(replicator.configuration), hasLeader } }]);
+    if (isHello || verdict.kind === 'notify') {
+      const hasLeader = this.#ledBy !== 'nobody' && !isHeld;
+      this.#state.emit([
+        { kind: 'sendLog', to: sender, message: { ...noticeOf(replicator.configuration), hasLeader } },
+      ]);
+    } else if (verdict.kind === 'ask' && this.#admission !== undefined) {
+      this.#state.emit([{ kind: 'sendLog', to: sender, message: this.#admission.helloOf(replicator) }]);
+    }
   }
 
-  #advanceRecovery({ nowMs }: Instant): void {
+  get #ledBy(): LedBy {
+    if (this.#state.leadsSinceMs !== undefined) return 'self';
+    return this.#state.elector.leader === undefined ? 'nobody' : 'other';
+  }
+
+  #advanceRecovery(at: Instant): void {
+    const { nowMs } = at;
     const replicator = this.#state.replicator;
+    const isHelloDue = this.#succession.tick(replicator, this.#ledBy, nowMs);
+    if (this.#succession.takeReport(nowMs)) this.#state.emit([{ kind: 'report', code: 'CLUSTER_MISMATCH', ...HELD }]);
     if (replicator === undefined) return;
-    const hello = this.#succession.tick(replicator, nowMs) ? this.#admission?.helloOf(replicator) : undefined;
+    const hello = isHelloDue ? this.#admission?.helloOf(replicator) : undefined;
     if (hello !== undefined) this.#state.emit([{ kind: 'hello', message: hello }]);
+    const voters = this.#succession.takeUnsavedHold(replicator.configuration, nowMs);
+    if (voters !== undefined) this.#state.stepReplicator({ kind: 'saveConfiguration', voters, nowMs }, at);
     const report = this.#majority.tick(replicator, this.#state.elector.leader !== undefined, nowMs);
     if (report !== undefined) this.#state.emit([report]);
   }

@@ -112,9 +112,14 @@ export class RaftGroup {
     return this.#state.configuration.clusterId;
   }
 
-  /** Whether this replica was recovered, and is still asking whether its old cluster works (rule 43, recovery). */
+  /** Whether this replica was recovered, and is held or still asking whether its old cluster works (rule 43, recovery). */
   get isYielding(): boolean {
     return this.#succession.isYielding;
+  }
+
+  /** Whether this replica was recovered beside a working cluster, and must not lead (rule 43, recovery). */
+  get isHeld(): boolean {
+    return this.#succession.isHeld;
   }
 
   /** Whether this replica can take part in changes of members (rule 45, formats). */

@@ -15,7 +15,10 @@ import type { ChangeEffect } from './member-changes.js';
 export type RaftInput = Instant &
   (
     | Exclude<Input, { readonly kind: 'message' | 'persisted' | 'persistFailed' | 'seats' | 'pauseRenewal' | 'covers' }>
-    | Exclude<ReplicatorInput, { readonly kind: 'tick' | 'saveHardState' | 'reconfigure' | 'clusterSeen' }>
+    | Exclude<
+        ReplicatorInput,
+        { readonly kind: 'tick' | 'saveHardState' | 'saveConfiguration' | 'reconfigure' | 'clusterSeen' }
+      >
     /** A request for a change of members, from this replica or another. Only a leader answers it. */
     | { readonly kind: 'changeRequest'; readonly request: ChangeRequest }
     /** A message that `RaftGroup.admits` has rejected. */

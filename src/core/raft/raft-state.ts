@@ -216,7 +216,9 @@ export class RaftState {
       address,
     });
     // Other founders would tell of an existing cluster before they agree. Members that have joined later have to be asked.
-    const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : 0;
+    // A recovered member whose address the founders lack needs time to reach them. New logs do not vote that early anyway.
+    const listensMs = membership?.needsAddresses ? timings.electionTimeoutMinMs : 0;
+    const foundAfterMs = founders.length === 1 || join ? timings.electionTimeoutMaxMs : listensMs;
     const options = { configuration, resendAfterMs: RESEND_AFTER_MS, foundAfterMs, recovered: log };
     return new Replicator({ recentBytes: this.#recentBytes, ...options }, this.#parts.replicator);
   }

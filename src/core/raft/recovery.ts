@@ -1,7 +1,8 @@
 import type { Term } from '../../base/messages.js';
 import { listOf } from '../membership/roster.js';
-import type { ReplicaSeat, SeatList } from '../membership/seats.js';
+import type { ReplicaSeat, RosterMember, SeatList } from '../membership/seats.js';
 import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord } from '../replication/log.js';
+import { lineageAfter } from './lineage.js';
 
 // A recovery appends one entry to a closed log, with which a new cluster of one begins (docs/internals/replication.md,
 // rule 43, recovery). The entry's term is the `recoveredAtMs` of the new cluster. Nobody ever leads that term, so it has no
@@ -18,6 +19,8 @@ export interface RecoveryPlan {
   readonly lists: readonly (SeatList | undefined)[];
   /** Commands that the new cluster applies before any others. */
   readonly payload?: Uint8Array | undefined;
+  /** Whether the new cluster has another name. It then replaces nothing, and must not contact the old members. */
+  readonly isRenamed?: boolean | undefined;
   /** Random. */
   readonly clusterId: number;
   readonly wallMs: number;
@@ -27,8 +30,8 @@ export interface RecoveryWrite {
   /** They must be written atomically. */
   readonly records: readonly LogRecord[];
   readonly term: Term;
-  /** The newest configuration of the old cluster. */
-  readonly former: SeatList | undefined;
+  /** The members of the old cluster. They have no addresses if the new one has another name. */
+  readonly formerMembers: readonly RosterMember[];
 }
 
 export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
@@ -37,7 +40,9 @@ export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
   // The old cluster may have gone on to terms that this log never saw, but not by more than one per millisecond.
   const term = Math.max(hardState.term + 1, last.term + 1, Math.floor(wallMs));
   const members = [{ id: own.voter, storageId: own.storageId, role: 'voter', address: undefined }] as const;
-  const roster = { clusterId, recoveredAtMs: term, members, removed: [], isChanged: true };
+  const inherited = former && lineageAfter(former);
+  const lineage = inherited && plan.isRenamed ? { ...inherited, members: [] } : inherited;
+  const roster = { clusterId, recoveredAtMs: term, members, removed: [], isChanged: true, ...(lineage && { lineage }) };
   const voters = listOf((former?.version ?? 0) + 1, roster);
   const index = last.index + 1;
   const records: LogRecord[] = [
@@ -46,7 +51,10 @@ export function recoveryRecords(plan: RecoveryPlan): RecoveryWrite {
     { kind: 'entry', index, term, payload, voters },
     { kind: 'voters', ...voters },
   ];
-  return { records, term, former };
+  const formerMembers = (inherited?.members ?? []).map((member) =>
+    plan.isRenamed ? { ...member, address: undefined } : member,
+  );
+  return { records, term, formerMembers };
 }
 
 export function isRecoveryEntry({ term, voters }: LogEntry): boolean {

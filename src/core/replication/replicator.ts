@@ -38,6 +38,8 @@ export type ReplicatorInput = { readonly nowMs: number } & (
   | { readonly kind: 'reconfigure'; readonly voters: SeatList }
   /** A cluster of this name exists. Unless it knows none of the founders, they must not found one (rule 40, founding). */
   | { readonly kind: 'clusterSeen'; readonly clusterId: number; readonly isUnrelated: boolean }
+  /** Stores the committed configuration again, with a mark that concerns only this replica (rule 43, recovery). */
+  | { readonly kind: 'saveConfiguration'; readonly voters: SeatList }
   /** The election needs its term and vote to be durable. */
   | { readonly kind: 'saveHardState' }
   /** Leadership has changed, or the deadline has come. Harmless at any other time. */
@@ -226,6 +228,9 @@ export class Replicator {
         break;
       case 'clusterSeen':
         this.#exchange.onClusterSeen(input.clusterId, input.isUnrelated);
+        break;
+      case 'saveConfiguration':
+        this.#state.saveConfiguration(input.voters);
         break;
       case 'saveHardState':
         this.#state.saveHardState();

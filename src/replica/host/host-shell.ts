@@ -253,6 +253,10 @@ export class HostShell<Group> implements LinkListener {
     this.members.advance();
     this.backups.cancelAbandoned();
     this.#strangers.check();
+    // Each recovered group is a cluster of one, and would take writes beside its working original (rule G19).
+    if (this.catalogue.shell.group.isHeld) {
+      for (const { replica } of this.groups.copies.values()) replica?.eligibility.setAvailable(false);
+    }
     const version = isCurrent ? machine.placementVersion : -1;
     if (this.#reviewed !== undefined && this.#reviewed.list === list && this.#reviewed.version === version) return;
     this.#reviewed = { list, version };

@@ -160,6 +160,7 @@ const readReplica = objectWith<ReplicaStatus>({
   verifiedIndex: lenient(count),
   divergedAtIndex: lenient(count),
   diskUsage: lenient(numberWhere((share) => share >= 0)),
+  isHeld: lenient(flag),
 });
 
 const errorCode = matching((value): value is string => typeof value === 'string' && /^[A-Z_]{1,64}$/.test(value));

@@ -104,6 +104,15 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     healthy: ofReplicas([ra, rb, rc]),
     'a replica gets no heartbeats': ofReplicas([ra, rb, replica('c', {}, LOST)]),
     'a directory is new, or cannot be written': ofReplicas([ra, rb, replica('c', { counts: false })]),
+    'a recovered node is held': ofReplicas([
+      ra,
+      rb,
+      replica(
+        'c',
+        { isHeld: true, counts: false, appliedIndex: 4 },
+        { ...LOST, voters: ['c'], size: 1, term: 2 ** 41 },
+      ),
+    ]),
     'a learner is up to date': ofReplicas(withMember('learner')),
     'a learner is down': ofReplicas(withMember('learner', { isActive: false })),
     'a new member is catching up': ofReplicas(withMember('staging')),

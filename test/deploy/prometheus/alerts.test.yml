@@ -318,6 +318,22 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{member="d"}', value: 1 }]
 
+  - name: a restored replica is held, and its longer log does not make the others look behind
+    interval: 15s
+    input_series:
+      - { series: 'graft_replica_held{cluster="x",id="a"}', values: '0x20' }
+      - { series: 'graft_replica_held{cluster="x",id="c"}', values: '0x2 1x17' }
+      - { series: 'graft_replica_applied_index{cluster="x",id="a"}', values: '9x20' }
+      - { series: 'graft_replica_commit_index{cluster="x",id="a"}', values: '9x20' }
+      - { series: 'graft_replica_commit_index{cluster="x",id="c"}', values: '50x20' }
+    promql_expr_test:
+      - expr: count by (id) (ALERTS{alertname="GraftReplicaHeld",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{id="c"}', value: 1 }]
+      - expr: ALERTS{alertname="GraftReplicaBehind"}
+        eval_time: 4m
+        exp_samples: []
+
   - name: one replica differs from the others
     interval: 15s
     input_series:

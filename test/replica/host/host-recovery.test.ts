@@ -139,3 +139,28 @@ test('a host that starts after an interruption leaves the groups of a running ol
   for (const name of names) expect(await hosts.get('b', name, 'name')).toBe(name);
   expect(hosts.errors.filter(({ code }) => code === 'CLUSTER_REPLACED')).toEqual([]);
 });
+
+test.each(['beside it', 'in isolation'])(
+  'a host that is forced while its cluster works, and starts %s, leads no group',
+  async (where) => {
+    const hosts = await Hosts.start();
+    await hosts.create(2);
+    await hosts.untilResting();
+    hosts.kill('a');
+    await recover(hosts, 'a');
+    await hosts.settle(hosts.host('b').peek('g0').set('name', 'newer'));
+    if (where === 'in isolation') hosts.network.isolate('a');
+    await hosts.start('a');
+    await hosts.clock.advance(3_000);
+    hosts.network.heal();
+    await hosts.clock.advance(2_000);
+    expect(hosts.host('a').status().leading).toBe(0);
+
+    for (const id of ['a', 'b', 'c']) hosts.kill(id);
+    await hosts.start('a');
+    await hosts.clock.advance(4_000);
+    expect(hosts.host('a').status().leading).toBe(0);
+    for (const id of ['b', 'c']) await hosts.start(id);
+    expect(await hosts.get('b', 'g0', 'name')).toBe('newer');
+  },
+);

@@ -74,9 +74,11 @@ export class Host {
     return forceNewCluster({ storage, id, name, clock: this.#world.clock, rng: this.#world.nextRng() });
   }
 
-  restore(file: Uint8Array) {
+  restore(file: Uint8Array, clockAheadMs = 0) {
     const { storage, id, name } = this;
-    return restoreSnapshot({ file, storage, id, name, clock: this.#world.clock, rng: this.#world.nextRng() });
+    const wallMs = (): number => this.#world.clock.wallMs() + clockAheadMs;
+    const clock = Object.assign(new NodeClock(this.#world.clock), { wallMs });
+    return restoreSnapshot({ file, storage, id, name, clock, rng: this.#world.nextRng() });
   }
 
   /** Resolves with the new version of the key. */

@@ -18,27 +18,30 @@ describe.each(variants([2, 1] as const))('beside a cluster of format %i', (forma
     await restored.restore(await production[0].backup());
     await production[0].put('colour', 'green');
     await restored.start({ join: true });
+    const states: string[] = [];
+    restored.replica.election.on('stateChange', ({ to }) => states.push(to));
     await world.clock.advance(5_000);
-    return { production, restored };
+    return { production, restored, states };
   }
 
-  test('a restored cluster does not begin while the old one has a leader, says why, and begins once that is gone', async () => {
-    const { production, restored } = await drill();
+  test('a restored cluster does not begin while the old one has a leader, says why, and begins when it is forced', async () => {
+    const { production, restored, states } = await drill();
+    expect(states).not.toContain('LEADER');
     expect(leadersAmong([...production, restored])).toEqual([production[0]]);
-    expect(restored.errors[0]).toMatchObject({
+    expect(restored.errors.at(-1)).toMatchObject({
       code: 'CLUSTER_MISMATCH',
-      message: expect.stringMatching(/does not begin/),
+      message: expect.stringMatching(/is held/),
     });
     expect((await production[1].get('colour'))?.value).toBe('green');
-    for (const host of production) host.kill();
+    for (const host of [...production, restored]) host.kill();
+    await restored.force();
+    await restored.start({ join: true });
     expect((await restored.get('colour'))?.value).toBe('blue');
   });
 
-  test('mutant: without the wait, a drill ends production', async () => {
+  test('mutant: without the wait, a drill leads beside production', async () => {
     withoutWait();
-    const { production, restored } = await drill();
-    expect(leadersAmong([...production, restored])).toEqual([restored]);
-    expect(production[0].codes).toContain('CLUSTER_REPLACED');
+    expect((await drill()).states).toContain('LEADER');
   });
 
   /** A new cluster is forced while two of the old members are only switched off. They are started again. */

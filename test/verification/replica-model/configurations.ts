@@ -219,6 +219,16 @@ export const REPLICA_CONFIGURATIONS: readonly ReplicaConfiguration[] = [
     recovery: { recoveries: 1, joins: 0 },
   },
   {
+    name: 'raft-recovery-restart',
+    purpose: 'one node is recovered beside a working cluster, and any machine restarts',
+    terms: 2,
+    proposals: 0,
+    crashes: 1,
+    snapshots: 0,
+    step: 'exchange',
+    recovery: { recoveries: 1, joins: 0 },
+  },
+  {
     name: 'raft-recovery-join',
     purpose: 'an empty directory joins the recovered cluster or the old one',
     terms: 2,

@@ -31,10 +31,12 @@ test.each([
   [{ recover: recoveries.dropsTheLastEntry }, /commits another entry|is elected without it/],
   [{ Group: recoveries.HasNoClusterId }, /begins, though . has told it of a leader/],
   [{ Group: recoveries.NeverYields }, /begins, though . has told it of a leader/],
-  [{ Group: recoveries.SendsNoNotice }, /goes on, though it has reached a later cluster's leader/],
+  [{ Group: recoveries.SendsNoNotice }, /goes on alone, though a working cluster's leader has reached it/],
   [{ Group: recoveries.YieldsToAnyRecovery }, /stops, though no later cluster has begun/],
+  [{ Group: recoveries.ForgetsItsHold }, /leads, though it was held/],
+  [{ Group: recoveries.ObeysASingleNode }, /was never stopped, and closes for a single node/],
 ])('mutant %#: a recovery that lacks a part of rule 43 does harm', { timeout: 60_000 }, (mutant, harm) => {
-  const { story } = checkReplicas(replicaConfigurationNamed('raft-recovery'), mutant);
+  const { story } = checkReplicas(replicaConfigurationNamed('raft-recovery-restart'), mutant);
   expect(story?.lines.at(-1)).toMatch(harm);
 });
 

@@ -1,6 +1,7 @@
 import { clusterIdOf } from '../../../src/core/membership/roster.js';
+import type { SeatList } from '../../../src/core/membership/seats.js';
 import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { RaftEffect } from '../../../src/core/raft/raft-io.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
 import type { recoveryRecords } from '../../../src/core/raft/recovery.js';
 import type { RecoveryBounds, ReplicaConfiguration } from './configurations.js';
 import {
@@ -22,11 +23,19 @@ export interface RecoveryParts {
   readonly recover: typeof recoveryRecords;
 }
 
+/** What the model has observed of a machine, independently of `Succession`. */
+interface Observed extends Machine {
+  /** Since its process has started. */
+  hasHadLeader?: boolean;
+  /** Since its last recovery. */
+  wasHeld?: boolean;
+}
+
 /** The wall time between two recoveries. Each cluster has fewer terms than this, as rule 43 assumes. */
 const RECOVERY_MS = 100;
-const FIRST_VERSION = Object.freeze({ version: 1, seats: [], isInForce: true });
 const EXPECTED_REPORTS: readonly string[] = ['CLUSTER_MISMATCH', 'MAJORITY_LOST'];
 const YIELDS = 'a recovered cluster that yields';
+const STEPS_DOWN = 'a recovered leader that is held';
 const STOPS = 'a survivor that stops';
 const GROWS = 'a second voter in a recovered cluster';
 
@@ -39,11 +48,14 @@ const GROWS = 'a second voter in a recovered cluster';
  * - it keeps every committed entry that the survivor or the backup had;
  * - no directory takes a term or an entry from another cluster;
  * - a recovered cluster does not begin while it reaches a member of one that has a leader;
- * - a survivor stops when it reaches the leader of a later cluster, and never before such a cluster has begun.
+ * - a replica that was held never leads, even after a restart, until it is recovered again;
+ * - a survivor stops when it reaches the leader of a later cluster, and never before such a cluster has begun;
+ * - but one that has known a leader since its start never stops for a single node, and if it leads, that node is held.
  */
 export class RecoveryCluster extends ExchangeCluster {
   readonly #bounds: RecoveryBounds;
   readonly #recover: typeof recoveryRecords;
+  #firstList: SeatList | undefined;
   /** The snapshots that leaders want to send during the current step. */
   #snapshots: { readonly from: number; readonly to: number }[] = [];
 
@@ -51,7 +63,14 @@ export class RecoveryCluster extends ExchangeCluster {
     super(configuration, ['voter', 'voter', 'voter'], Group);
     this.#bounds = bounds;
     this.#recover = recover;
-    for (const situation of [YIELDS, STOPS, ...(bounds.joins > 0 ? [GROWS] : [])]) this.missing.add(situation);
+    const mayStop = configuration.crashes + bounds.joins > 0 || bounds.recoveries > 1;
+    for (const situation of [YIELDS, STEPS_DOWN, ...(mayStop ? [STOPS] : []), ...(bounds.joins > 0 ? [GROWS] : [])])
+      this.missing.add(situation);
+  }
+
+  protected override firstList(list: SeatList): SeatList {
+    this.#firstList = list;
+    return list;
   }
 
   protected movesIn(before: World): readonly Move[] {
@@ -75,6 +94,21 @@ export class RecoveryCluster extends ExchangeCluster {
     const term = committed[0]?.[0];
     if (term !== undefined) moves.push({ at, words: 'is restored', run: () => this.#restore(at, term) });
     return moves;
+  }
+
+  protected override start(at: number, disk: Disk): void {
+    const before: Observed | undefined = this.world.machines[at];
+    super.start(at, disk);
+    Object.assign(this.machine(at), { wasHeld: before?.disk === disk && before.wasHeld });
+  }
+
+  protected override handle(at: number, input: PostedRaftInput): void {
+    super.handle(at, input);
+    const machine: Observed = this.machine(at);
+    const { elector, isHeld } = machine.group;
+    machine.hasHadLeader ||= elector.leader !== undefined;
+    machine.wasHeld ||= isHeld;
+    if (machine.wasHeld && elector.state === 'LEADER') this.violate(`${this.ids[at]} leads, though it was held`);
   }
 
   #emptyDisk(): Disk {
@@ -111,7 +145,7 @@ export class RecoveryCluster extends ExchangeCluster {
       last: entries.at(-1) ?? { term: 0, index: 0 },
       isRestarted: false,
       // A backup has the first configuration.
-      lists: [voters ?? FIRST_VERSION, ...entries.map((entry) => entry.voters)],
+      lists: [voters ?? this.#firstList, ...entries.map((entry) => entry.voters)],
       clusterId,
       wallMs: clusterId * RECOVERY_MS,
     });
@@ -160,12 +194,17 @@ export class RecoveryCluster extends ExchangeCluster {
 
   /** A leader sends a heartbeat, and anybody else a hello. Then the two go on until both are silent. */
   #talk(at: number, other: number): void {
-    const [own, theirs] = [this.machine(at), this.machine(other)];
+    const [own, theirs]: readonly [Observed, Observed] = [this.machine(at), this.machine(other)];
     const isLater = theirs.group.clusterId > own.group.clusterId && own.disk.voters !== undefined;
-    const mustStop = isLater && theirs.group.elector.state === 'LEADER';
+    const meetsSuccessor = isLater && theirs.group.elector.state === 'LEADER';
+    const mustStop = meetsSuccessor && (!own.hasHadLeader || hasGrown(theirs));
+    const mustHold = meetsSuccessor && !mustStop && own.group.elector.state === 'LEADER';
     this.tick(at, between(at, other));
     for (const { from, to } of this.#snapshots.splice(0)) this.#sendSnapshot(from, to, [at, other].includes(to));
     this.deliver(between(at, other));
+    if (mustHold) this.missing.delete(STEPS_DOWN);
+    if (mustHold && own.group.elector.state === 'LEADER' && !theirs.group.isHeld)
+      this.violate(`${idOf(theirs)} goes on alone, though a working cluster's leader has reached it`);
     if (mustStop && !isStopped(own))
       this.violate(`${idOf(own)} goes on, though it has reached a later cluster's leader`);
   }
@@ -193,8 +232,11 @@ export class RecoveryCluster extends ExchangeCluster {
     else if (effect.kind !== 'report' || !EXPECTED_REPORTS.includes(effect.code)) super.perform(from, effect);
   }
 
-  #onReplaced(machine: Machine): void {
+  #onReplaced(machine: Observed): void {
     this.missing.delete(STOPS);
+    const successors = this.world.machines.filter(({ group }) => group.clusterId > machine.group.clusterId);
+    if (machine.hasHadLeader && !successors.some(hasGrown))
+      this.violate(`${idOf(machine)} was never stopped, and closes for a single node`);
     if (this.world.won.some(({ clusterId }) => clusterId > machine.group.clusterId)) return;
     this.violate(`${idOf(machine)} stops, though no later cluster has begun`);
   }
@@ -219,17 +261,24 @@ export class RecoveryCluster extends ExchangeCluster {
     return result;
   }
 
-  protected override keyOf(machine: Machine, order: readonly Machine[]): string {
+  protected override keyOf(machine: Observed, order: readonly Machine[]): string {
     const { group, disk } = machine;
     if (isStopped(machine))
       return `stopped, log ${disk.entries.map(({ term }) => term).join(' ')} of ${group.clusterId}`;
     const notes = [
       group.isYielding && 'yields',
+      group.isHeld && 'is held',
+      machine.wasHeld && 'was held',
+      machine.hasHadLeader && 'has had a leader',
       group.elector.leader && 'is led',
       disk.snapshotIndex > 0 && 'has a snapshot',
     ];
     return [`cluster ${group.clusterId}`, super.keyOf(machine, order), ...notes.filter(Boolean)].join(', ');
   }
+}
+
+function hasGrown({ disk }: Machine): boolean {
+  return (disk.voters?.seats.length ?? 0) > 1;
 }
 
 function isStopped(machine: Machine | undefined): boolean {

@@ -1,9 +1,9 @@
 import type { Message } from '../../../../src/base/messages.js';
-import type { OwnLog } from '../../../../src/core/raft/candidate.js';
+import type { SeatList } from '../../../../src/core/membership/seats.js';
 import { RAFT_PARTS, RaftGroup } from '../../../../src/core/raft/raft-group.js';
 import type { RaftGroupOptions } from '../../../../src/core/raft/raft-state.js';
 import { type RecoveryPlan, type RecoveryWrite, recoveryRecords } from '../../../../src/core/raft/recovery.js';
-import { type ForeignVerdict, Succession } from '../../../../src/core/raft/succession.js';
+import { type ForeignVerdict, type LedBy, Succession } from '../../../../src/core/raft/succession.js';
 import type { ReplicaMessage } from '../../../../src/core/replication/messages.js';
 
 // Recoveries and RaftGroups that each lack one part of rule 43 (recovery).
@@ -52,7 +52,7 @@ export const SendsNoNotice = groupWith(
   class extends Succession {
     override onForeign(...parameters: Parameters<Succession['onForeign']>): ForeignVerdict {
       const verdict = super.onForeign(...parameters);
-      return verdict.kind === 'notify' ? { kind: 'none' } : verdict;
+      return verdict.kind === 'notify' || verdict.kind === 'ask' ? { kind: 'none' } : verdict;
     }
   },
 );
@@ -60,9 +60,27 @@ export const SendsNoNotice = groupWith(
 /** A later recovery replaces a cluster even before it has a leader. */
 export const YieldsToAnyRecovery = groupWith(
   class extends Succession {
-    override onForeign(message: Message | ReplicaMessage, log: OwnLog, hasLeader: boolean, nowMs: number) {
+    override onForeign(message: Message | ReplicaMessage, own: SeatList | undefined, ledBy: LedBy, nowMs: number) {
       const led = message.kind === 'seatNotice' ? { ...message, hasLeader: true } : message;
-      return super.onForeign(led, log, hasLeader, nowMs);
+      return super.onForeign(led, own, ledBy, nowMs);
+    }
+  },
+);
+
+/** A hold lasts only as long as the process. */
+export const ForgetsItsHold = groupWith(
+  class extends Succession {
+    protected override markHeld(list: SeatList): SeatList {
+      return list;
+    }
+  },
+);
+
+/** A member that was never stopped closes for a single recovered node. */
+export const ObeysASingleNode = groupWith(
+  class extends Succession {
+    protected override mayBeWorking(): boolean {
+      return false;
     }
   },
 );

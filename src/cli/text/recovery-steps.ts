@@ -1,0 +1,55 @@
+import type { NodeId } from '../../base/names.js';
+import type { Recovery } from '../../replica/index.js';
+
+/**
+ * The steps that follow `graft force-new-cluster` and `graft snapshot restore` (docs/operations/recovery.md). The other nodes
+ * get `--join` and no `--voters`, with which they cannot found a second cluster, in whatever order they start.
+ */
+export function recoverySteps(recovery: Recovery, directory: string): readonly string[] {
+  const { name, id, formerMembers, formerAddresses = {}, formerLearners = [], groups } = recovery;
+  const listed = formerMembers.length === 0 ? '' : ` (${formerMembers.join(', ')})`;
+  const stop = `1. Stop all members of the old cluster${listed}, unless it has another name. If ${id} finds it working, ${id} is held and does not lead.`;
+  const moveAway = '3. Move the directories of the other nodes away, and keep them until the cluster works.';
+  const addresses = new Map(Object.entries(formerAddresses));
+  if (groups !== undefined) {
+    const join = addresses.has(id) ? `join: ['${addresses.get(id)}']` : `join (true, or the address of ${id})`;
+    return [
+      stop,
+      `2. Start ${id} on this directory.`,
+      `${moveAway} Start them with ${join}, and without cluster.voters.`,
+    ];
+  }
+
+  const urlOf = (node: NodeId): string => shellWord(addresses.get(node) ?? `URL_OF_${node}`);
+  const command = (node: NodeId, flags: string): string => {
+    const address = addresses.size > 0 ? ` --address ${urlOf(node)}` : '';
+    return `     graft kv --cluster ${name} --id ${node}${address} ${flags}`;
+  };
+  const others = formerMembers.filter((other) => other !== id);
+  const joinAll = (target: string): readonly string[] =>
+    others.map((other) =>
+      command(other, `--dir DIR --join ${target}${formerLearners.includes(other) ? ' --learner' : ''}`),
+    );
+  // Nodes that use NATS or --peers announce no address, so the log does not tell the two apart.
+  const joins =
+    addresses.size > 0
+      ? joinAll(urlOf(id))
+      : ['   Over NATS:', ...joinAll('nats'), '   With --peers:', ...joinAll(urlOf(id))];
+  return [
+    stop,
+    // Its usual flags tell a former member where to look for the old cluster.
+    ...(formerMembers.includes(id)
+      ? [`2. Start ${id} with --cluster ${name} --dir ${shellWord(directory)} and its usual flags.`]
+      : [`2. Start ${id}:`, command(id, `--dir ${shellWord(directory)} --voters ${id}`)]),
+    ...(others.length === 0
+      ? ['3. Start any further nodes with empty directories and --join, and without --voters.']
+      : [`${moveAway} Start them without --voters or GRAFT_VOTERS:`, ...joins]),
+    '4. Run graft status until it lists all nodes and exits with 0.',
+    "Fill in the words in capitals, and keep each node's other flags, such as --serve, --server, --peers and credentials.",
+    'In a program, the options are cluster.voters and join.',
+  ];
+}
+
+function shellWord(text: string): string {
+  return /^[\w./:@=,+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
