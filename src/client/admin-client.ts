@@ -14,7 +14,7 @@ export interface AdminCall {
   readonly from?: string | undefined;
   /** Members to ask only if no other allows it, such as those that the request removes. */
   readonly avoid?: readonly string[];
-  /** Picks the member from those that allow it, which are in the default order. May throw. Default: the first. */
+  /** Picks the member from those that allow it, which are in the default order. Default: the first. */
   readonly choose?: ((members: readonly NodeReport[]) => NodeReport | undefined) | undefined;
   /** For the reply, and then for each part of its stream. */
   readonly limitMs: number;

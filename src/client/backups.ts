@@ -1,8 +1,9 @@
 import type { BackupProgress, SnapshotStream } from '../base/backups.js';
 import { GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
+import { describe, type NodeId } from '../base/names.js';
 import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.js';
 import { ABORT_SIGNAL } from '../runtime/timeouts.js';
+import { warn } from '../runtime/warnings.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { isRecord } from '../transport/json.js';
 import type { AdminClient } from './admin-client.js';
@@ -39,25 +40,29 @@ const OPTIONS: OptionTable<SnapshotRequest> = {
   signal: ABORT_SIGNAL,
 };
 
-/** A member that is still being filled has an arbitrarily old state, which would pass for a recent backup. */
 function mostComplete(members: readonly NodeReport[]): NodeReport | undefined {
   const applied = ({ replica }: NodeReport): number => replica?.appliedIndex ?? 0;
   const withState = members.filter((member) => applied(member) > 0);
-  const filled = withState.filter(({ replica }) => replica?.role !== 'joining' && replica?.role !== 'staging');
-  const [filling] = withState;
-  if (filling !== undefined && filled.length === 0) {
-    const text = `${filling.id} is still being filled, so its state may lack any number of writes`;
-    throw new GraftError('BUSY', `${text}: ask another member. If it is the last one, stop it and copy its directory`);
-  }
-  return filled.find(({ isLeader }) => isLeader) ?? filled.sort((one, other) => applied(other) - applied(one))[0];
+  return withState.find(({ isLeader }) => isLeader) ?? withState.sort((one, other) => applied(other) - applied(one))[0];
+}
+
+/** Such a state is arbitrarily old and would pass for a recent backup, but it may also be the last copy. */
+function warnOfFilling(id: NodeId, group: string | undefined): void {
+  const who = group === undefined ? id : `group ${describe(group)} on ${id}`;
+  const text = `${who} is still being filled, so its backup may lack any number of writes`;
+  warn(new GraftError('BUSY', `${text}: keep the earlier backups, and ask another member if there is one`));
 }
 
 /** See `ClusterClient.snapshot`. */
 export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequest): Promise<RemoteSnapshot> {
   checkOptions(request, { call: 'snapshot', prefix: '', names: OPTIONS });
   const { from, group, stale, onProgress, limitMs = SNAPSHOT_LIMIT_MS, signal } = request;
-  // The status of a host describes its catalogue, and not the group.
-  const choose = stale === true && group === undefined ? mostComplete : undefined;
+  let chosen: NodeReport | undefined;
+  const choose = (members: readonly NodeReport[]): NodeReport | undefined => {
+    // The status of a host describes its catalogue, and not the group.
+    if (stale === true && group === undefined) chosen = mostComplete(members);
+    return chosen;
+  };
   const { id, result, stream } = await admin.request({
     op: 'snapshot',
     args: { stale, group },
@@ -75,6 +80,9 @@ export async function downloadSnapshot(admin: AdminClient, request: SnapshotRequ
     );
   };
   const totalBytes = numberIn('bytes');
+  const role = chosen?.replica?.role;
+  if (role === 'joining' || role === 'staging' || (isRecord(result) && result['isFilling'] === true))
+    warnOfFilling(id, group);
   return {
     ...{ id, bytes: totalBytes, index: numberIn('index'), term: numberIn('term') },
     unappliedEntries: numberIn('unappliedEntries'),

@@ -48,9 +48,12 @@ export async function administer(
       await members.remove(...ids.map((each) => parseNodeId(each)));
       return {};
     case 'snapshot': {
-      const stream = await snapshot(replica, args['group'], { stale: args['stale'] === true, signal });
+      const [group, stale] = [args['group'], args['stale'] === true];
+      // The status of a host does not show this for a group.
+      const filling = stale && typeof group === 'string' && { isFilling: replica.host?.backups()?.isFilling(group) };
+      const stream = await snapshot(replica, group, { stale, signal });
       const { bytes, index, term, unappliedEntries } = stream;
-      return { result: { bytes, index, term, unappliedEntries }, stream };
+      return { result: { bytes, index, term, unappliedEntries, ...filling }, stream };
     }
     default:
       throw new GraftError('INVALID_OPTION', `replica ${settings.id} does not know the request ${describe(op)}`);
@@ -68,12 +71,7 @@ async function snapshot(replica: Administered, group: unknown, options: Snapshot
   }
   const groups = host.backups();
   if (groups === undefined) throw new GraftError('BUSY', `host ${settings.id} is starting: try again`);
-  const name = parseText('group', group);
-  if (options.stale === true && groups.isFilling(name)) {
-    const text = `group ${describe(name)} is still being filled on ${settings.id}, and may lack any number of writes`;
-    throw new GraftError('BUSY', `${text}: ask another host`);
-  }
-  return await groups.snapshot(name, options);
+  return await groups.snapshot(parseText('group', group), options);
 }
 
 function parseRole(role: unknown): 'voter' | 'learner' {

@@ -65,7 +65,8 @@ export class FileTarget implements BackupTarget {
       const previous = await inspectBackup(path).catch(() => undefined);
       const isConcurrent = !isSameFile(stats, atStart) || stats.mtimeMs !== atStart?.mtimeMs;
       if (previous?.name === next.name) {
-        if ((isStale || isConcurrent) && isNewer(previous, next)) {
+        const isKeptAnyway = !isGroup && isOtherCluster(previous, next);
+        if ((isStale || isConcurrent) && !isKeptAnyway && isNewer(previous, next)) {
           const text = `${file} has a newer backup, up to entry ${previous.place.index} instead of ${next.place.index}`;
           const why = isConcurrent ? 'another save has written it meanwhile' : 'ask another member with --from';
           throw new GraftError('UNSAFE_CHANGE', `${text}, and was kept: ${why}. To have both, give another FILE`);
@@ -103,6 +104,11 @@ function isNewer({ place: one }: BackupSummary, { place: other }: BackupSummary)
 }
 
 function isOtherHistory(previous: BackupSummary, next: BackupSummary): boolean {
+  return previous.place.index > next.place.index || isOtherCluster(previous, next);
+}
+
+/** The terms and indexes of two clusters do not tell which backup is newer. */
+function isOtherCluster(previous: BackupSummary, next: BackupSummary): boolean {
   const clusterId = previous.list?.roster?.clusterId ?? 0;
-  return previous.place.index > next.place.index || (clusterId !== 0 && clusterId !== next.list?.roster?.clusterId);
+  return clusterId !== 0 && clusterId !== next.list?.roster?.clusterId;
 }

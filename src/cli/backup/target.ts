@@ -26,7 +26,7 @@ export interface TargetOptions {
 }
 
 /** The names that a node reads, replaces or deletes in its directory. */
-const RESERVED_NAME = /^(?:\d{16}\.|group-\d+-\d+\.|token-|\.graft-)|\.(?:tmp|lock|spare)$/;
+const RESERVED_NAME = /^(?:\d{16}\.|group-\d+-\d+\.|token-|\.graft-)|^(?:segment|snapshot)\b.*\.tmp$|\.(?:lock|spare)$/;
 
 /** A lock is a dangling link, which must not be followed like that of a user. */
 export async function checkNotLock(options: TargetOptions): Promise<void> {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { link, mkdir, open, readdir, readFile, readlink, rename, stat, symlink, writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { FileTarget } from '../../../src/cli/backup/file-target.js';
 import { openStreamTarget } from '../../../src/cli/backup/stream-target.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
@@ -45,6 +45,7 @@ test('a target that cannot hold a backup is refused, and a doubtful one gets a w
     expect(await save(name), name).toMatchObject(ended(2, /in the data directory/));
   }
   expect(await save('a/mine.snapshot')).toMatchObject(ended(0, /would be lost with it/));
+  expect(await save('a/mine.tmp')).toMatchObject(ended(0, /would be lost with it/));
   expect(await save('x.gz')).toMatchObject(ended(0, /not compressed/));
 });
 
@@ -92,6 +93,12 @@ test('a backup of a cluster that was founded again keeps the last one of the old
   expect(await verifySnapshot(founded.path(`x.${last.term}-${last.index}.kept`))).toEqual(last);
 });
 
+test('a stale save is not refused because of a longer backup of another cluster, which it keeps', async () => {
+  const [lost, founded] = await Promise.all([servedMap(4), servedMap(1)]);
+  await writeFile(founded.path('x'), await lost.backup());
+  expect(await founded.save('x', ['--stale'])).toMatchObject(ended(0, /is kept as/));
+});
+
 test('a corrupt download never reaches a descriptor at its full length', async () => {
   const { path, backup } = await servedMap();
   const bytes = await backup();
@@ -137,7 +144,9 @@ test('gzip is recognized by its content, and other wrappers and defects are name
   expect(await readdir(path('.'))).toEqual(['a', 'b', 'x']);
 });
 
-test('a stale backup comes from the member that has applied most, and never from one that is being filled', async () => {
+test('a stale backup comes from the member that has applied most, and with a warning from one that is being filled', async () => {
+  const warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warned.mockRestore());
   const member = (id: string, role: string, appliedIndex: number) => ({
     id,
     allowAdmin: true,
@@ -153,6 +162,14 @@ test('a stale backup comes from the member that has applied most, and never from
   const exchange = async ({ to }) => Buffer.from(`${JSON.stringify({ id: to, result })}\n`);
   const admin = new AdminClient('flags', { exchange }, { status: async () => ({ nodes }) });
   expect((await downloadSnapshot(admin, { stale: true })).id).toBe('d');
-  await expect(downloadSnapshot(admin, { stale: true, from: 'b' })).rejects.toThrow(/b is still being filled/);
   expect((await downloadSnapshot(admin, { from: 'b' })).id).toBe('b');
+  expect(warned).not.toHaveBeenCalled();
+  nodes.length = 2;
+  expect((await downloadSnapshot(admin, { stale: true })).id).toBe('b');
+  Object.assign(result, { isFilling: true });
+  await downloadSnapshot(admin, { stale: true, group: 'tenant' });
+  expect(warned.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(/^b is still being filled/),
+    expect.stringMatching(/^group "tenant" on a is still being filled/),
+  ]);
 });

@@ -23,7 +23,7 @@ test('a group is restored from gzipped bytes, and from a pipe, which can be read
   for (const name of ['bytes', 'pipe']) expect(await (await host.open(name)).get('plan')).toBe('gold');
 });
 
-test('a client gets no stale backup of a group until its refill has finished', async () => {
+test('a stale backup of a group is marked until its refill has finished', async () => {
   const init = vi.spyOn(MockRpcDriver.prototype, 'init');
   onTestFinished(() => init.mockRestore());
   const hosts = await Hosts.start();
@@ -32,11 +32,15 @@ test('a client gets no stale backup of a group until its refill has finished', a
   const ask = () => node.admin('snapshot', { group, stale: true }, new AbortController().signal);
   await hosts.untilResting();
   const refilled = hosts.host('c').refill(group);
-  let refusal = '';
+  let isMarked = false;
   await hosts.until(() => {
-    ask().catch(({ message }) => (refusal += message));
-    return refusal.includes('is still being filled on c');
+    // It fails while the new replica has no state at all.
+    ask().then(
+      ({ result }) => (isMarked ||= result.isFilling),
+      () => undefined,
+    );
+    return isMarked;
   });
   await hosts.settle(refilled);
-  expect((await hosts.settle(ask())).result.index).toBeGreaterThan(0);
+  expect((await hosts.settle(ask())).result.isFilling).toBe(false);
 });
