@@ -5,8 +5,8 @@
 // of a file that was just created exclusively, or of an empty directory.
 //
 // A lock needs none of this: whoever may write the directory can remove its link, and anybody can connect to its socket.
-import { constants, fchown, fstatSync, type Stats } from 'node:fs';
-import { type FileHandle, lstat, open, opendir, readdir, stat, unlink } from 'node:fs/promises';
+import { constants, existsSync, fchmod, fchown, fstatSync, type Stats } from 'node:fs';
+import { access, type FileHandle, lstat, open, opendir, readdir, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { errnoOf, unlessMissing } from './file-system.js';
@@ -14,7 +14,7 @@ import { isSameFile } from './named-files.js';
 
 type Owner = Pick<Stats, 'uid' | 'gid'>;
 
-const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW, S_IWGRP, S_IWOTH } = constants;
+const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW, R_OK, W_OK, S_IWGRP, S_IWOTH } = constants;
 const STICKY = 0o1000;
 /** Root may lack the right, as on NFS or in a container, and some file systems have no owners. */
 const CANNOT_CHOWN: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'EINVAL', 'ENOTSUP', 'ENOSYS']);
@@ -116,19 +116,33 @@ interface Handover {
 async function giveAway(fd: number, { path, directory, owner }: Handover): Promise<void> {
   const parent = await open(dirname(path), O_RDONLY | O_DIRECTORY);
   try {
-    const entry = await lstat(join(pinned(parent, dirname(path)), basename(path)));
-    if (!isSameFile(await parent.stat(), directory) || !isSameFile(entry, fstatSync(fd))) {
+    const entry = join(pinned(parent, dirname(path)), basename(path));
+    const created = fstatSync(fd);
+    if (!isSameFile(await parent.stat(), directory) || !isSameFile(await lstat(entry), created)) {
       throw new Error(`${path} was replaced while it was created`);
     }
     await promisify(fchown)(fd, owner.uid, owner.gid).catch(unlessUnsupported);
+    if (!(await isUsable(fd, entry))) await promisify(fchown)(fd, created.uid, created.gid).catch(unlessUnsupported);
   } finally {
     await parent.close();
   }
 }
 
-/** A path to an open directory. On Linux, no rename can redirect it. */
+/** In a container, root may have CAP_CHOWN without CAP_FOWNER or CAP_DAC_OVERRIDE, and would lock itself out. */
+async function isUsable(fd: number, path: string): Promise<boolean> {
+  try {
+    await promisify(fchmod)(fd, fstatSync(fd).mode);
+    await access(path, R_OK | W_OK);
+    return true;
+  } catch (error) {
+    unlessUnsupported(error);
+    return false;
+  }
+}
+
+/** A path to an open directory. Where /proc is mounted, no rename can redirect it. */
 function pinned({ fd }: FileHandle, path: string): string {
-  return process.platform === 'linux' ? `/proc/self/fd/${fd}` : path;
+  return process.platform === 'linux' && existsSync('/proc/self/fd') ? `/proc/self/fd/${fd}` : path;
 }
 
 function unlessUnsupported(error: unknown): void {

@@ -13,13 +13,15 @@ async function service(isHost = false) {
   const [folder, library] = [await scratchDirectory(), await compiledSourceDir()];
   const [directory, home] = [join(folder, "the service's"), join(folder, 'home')];
   for (const path of [directory, home]) await mkdir(path).then(() => chown(path, user.uid, user.gid));
-  const run = (step: string, options = {}) =>
+  const run = (step: string, options = {}, wrapper: string[] = []) =>
     new Promise<string>((resolve) => {
-      const args = [
+      const [command, ...args] = [
+        ...wrapper,
+        process.execPath,
         join(import.meta.dirname, 'as-user.mjs'),
         JSON.stringify({ library, step, directory, isHost, ...options }),
       ];
-      execFile(process.execPath, args, (error, stdout, stderr) => resolve(error?.signal ?? (stdout.trim() || stderr)));
+      execFile(command, args, (error, stdout, stderr) => resolve(error?.signal ?? (stdout.trim() || stderr)));
     });
   const file = join(home, 'backup');
   expect(await run('serve', { user, file })).toBe('start 1');
@@ -40,6 +42,16 @@ test('it starts after root has run it, in a directory that it does not own', asy
   await chmod(directory, 0o777);
   expect(await run('serve')).toBe('start 2');
   expect(await run('serve', { user })).toBe('start 3');
+});
+
+test.each(['+chown', '+chown,+fowner'])('a service that is root with only %s can use its own files', async (kept) => {
+  const { run, home } = await service();
+  await chmod(home, 0o777);
+  const wrapper = process.getuid() === 0 ? ['setpriv', '--inh-caps=-all', `--bounding-set=-all,${kept}`] : [];
+  for (const directory of [home, join(home, 'new')]) {
+    expect(await run('serve', { directory }, wrapper)).toBe('start 1');
+    expect(await run('serve', { directory }, wrapper)).toBe('start 2');
+  }
 });
 
 test('a restore that creates the directory takes the owner of the moved one or of the parent, also when repeated', async () => {
