@@ -3,9 +3,9 @@
 // So a new map begins at a random index (docs/internals/replication.md, rule 50, change history).
 
 /**
- * The key under which a machine names its *founding version*: a machine version that only makes the first index random.
- * Older code stops at that version, and so cannot give the same commands other indexes. A cluster that has commands
- * already never gets it, and keeps its rollback.
+ * The key under which a machine names its *founding version*: a machine version that makes the first index random,
+ * and keeps wrong dates from expiring keys. Older code stops at that version, and so cannot apply the same entries
+ * differently. A cluster that has commands already never gets it, and keeps its rollback.
  */
 export const FOUNDING_VERSION: unique symbol = Symbol('founding version');
 

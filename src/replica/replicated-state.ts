@@ -92,6 +92,11 @@ export class ReplicatedState<Command, Result> {
     return this.#commandIndex > 0;
   }
 
+  /** If so, no replica runs release 413ddf5, and entries need not be applied as that release applies them. */
+  get #hasFoundingVersion(): boolean {
+    return this.#machineVersion > this.declaredVersion;
+  }
+
   /**
    * Applies the next entry. Yields between two commands whenever `mustPause` returns true.
    * @throws GraftError `COMMAND_UNREADABLE` when a command cannot be decoded. The replica has to stop then, since the
@@ -113,7 +118,7 @@ export class ReplicatedState<Command, Result> {
     if (finding !== 'new') return this.#onApplied({ id, outcome: 'unknown' });
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
-    if (!this.hasCommands && this.#machineVersion > this.declaredVersion) this.#commandIndex = randomFirstIndex(origin);
+    if (!this.hasCommands && this.#hasFoundingVersion) this.#commandIndex = randomFirstIndex(origin);
     const outcome: CommandOutcome<Result>[] = [];
     while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
     this.#onApplied({ id, outcome });
@@ -178,7 +183,8 @@ export class ReplicatedState<Command, Result> {
    */
   protected recover(term: Term): void {
     this.#commandIndex = Math.max(this.#commandIndex + 1, commandIndexAfter(term));
-    this.#timeMs = Math.max(this.#timeMs, term);
+    // The term is the date of the recovering machine. If that was ahead, keys would expire while every clock is right.
+    if (!this.#hasFoundingVersion) this.#timeMs = Math.max(this.#timeMs, term);
     if (typeof this.#machine.recovered !== 'function') return;
     try {
       const returned: unknown = this.#machine.recovered(this.#context());
