@@ -9,6 +9,9 @@
  */
 export const FOUNDING_VERSION: unique symbol = Symbol('founding version');
 
+/** The key of such a machine's method that is told how much of a jump in the log's time has not really passed. */
+export const SKIP_TIME: unique symbol = Symbol('skip time');
+
 /** Maps that count from 1 stay below this for their first 16 million commands. */
 export const MIN_RANDOM_INDEX: number = 2 ** 24;
 /** Leaves a billion commands before a version exceeds a 32-bit integer, which V8 and many databases store cheaply. */

@@ -5,7 +5,7 @@ import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/recent-proposals.js';
-import { calendarMs, instantOf, type Timer } from '../runtime/clock.js';
+import { dateAndSteps, instantOf, type Timer } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
@@ -147,6 +147,7 @@ export class Proposals<Result> {
 
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
+    this.#appender.clockStepsMs = dateAndSteps(this.#deps.clock).stepsMs;
     this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
     void Promise.resolve().then(() => this.#requests.retryAll());
   }
@@ -287,6 +288,8 @@ class ProposalAppender {
   #accepted = new ProposalQueue<RequestId>();
   /** Emptied when the leader changes. */
   readonly unapplied: UnappliedBytes;
+  /** The sum of the clock's steps at the last append or change of the leader. */
+  clockStepsMs = 0;
   #group: CommandBatch[] = [];
   #groupBytes = 0;
   /** The replicas whose proposals are in the group. */
@@ -326,7 +329,9 @@ class ProposalAppender {
   flush(): void {
     if (this.#group.length === 0 || this.#deps.space?.guard.isPaused) return;
     const { clock, group, loop, channel, comparison } = this.#deps;
-    const payloads = encodeCommandBatches(this.#group, calendarMs(clock), comparison.takeReset());
+    const { dateMs, stepsMs } = dateAndSteps(clock);
+    const stepMs = Math.max(0, stepsMs - this.clockStepsMs);
+    const payloads = encodeCommandBatches(this.#group, dateMs, comparison.takeReset(), stepMs);
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     const proposers = this.#proposers;
     this.#group = [];
@@ -340,6 +345,7 @@ class ProposalAppender {
       this.#accepted = new ProposalQueue();
       return;
     }
+    this.clockStepsMs = stepsMs;
     this.unapplied.add(position, bytes);
     for (const proposer of proposers) channel.expedite(proposer, position.index);
   }

@@ -7,7 +7,7 @@ import type { RequestId } from '../core/replication/messages.js';
 import { RecentProposals } from '../core/replication/recent-proposals.js';
 import { decodeCommandBatch, decodeStateHeader, encodeStateHeader, machineVersionIn } from '../wire/replica/codec.js';
 import { Checksums } from './checksums.js';
-import { FOUNDING_VERSION, randomFirstIndex } from './first-index.js';
+import { FOUNDING_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
 import type { CommandCodec, Entry, StateMachine } from './state-machine.js';
 import { describeRefused, isMachineVersion, isThenable } from './state-machine.js';
@@ -45,7 +45,7 @@ export class ReplicatedState<Command, Result> {
   readonly codeVersion: number;
   readonly declaresVersion: boolean;
   #machineVersion = 1;
-  readonly #machine: StateMachine<Command, Result>;
+  readonly #machine: StateMachine<Command, Result> & { [SKIP_TIME]?(skippedMs: number): void };
   readonly #codec: CommandCodec<Command>;
   readonly #onApplied: (proposal: AppliedProposal<Result>) => void;
   #recent = new RecentProposals();
@@ -112,6 +112,12 @@ export class ReplicatedState<Command, Result> {
     const batch = read({ decode: decodeCommandBatch }, payload, index);
     const { origin, serial, appliedIndex, timeMs, commands } = batch;
     if (batch.resetsChecksum === true) this.checksums.reset(index);
+    if (batch.clockStepMs !== undefined && this.#hasFoundingVersion) {
+      // This precedes the check for a duplicate, since only one entry reports the step (rule 49, expiry).
+      const skippedMs = Math.max(0, Math.min(batch.clockStepMs, timeMs - this.#timeMs));
+      this.#timeMs += skippedMs;
+      this.#machine[SKIP_TIME]?.(skippedMs);
+    }
     const id = { origin, serial };
     const finding = this.#recent.take({ origin, serial, appliedIndex }, index);
     // If the proposer has applied the earlier duplicate, it has the result already, and ignores this one.

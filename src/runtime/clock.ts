@@ -87,6 +87,12 @@ export function toCalendarMs(clock: Clock | SteplessClock, wallMs: number): numb
   return Math.floor('wallTime' in clock ? wallMs + clock.wallTime.comparison.stepsMs + ROUNDING_MS : wallMs);
 }
 
+/** Returns the date, and the sum of the steps by which the system's clock was set since the process started. */
+export function dateAndSteps(clock: Clock | SteplessClock): { readonly dateMs: number; readonly stepsMs: number } {
+  const dateMs = calendarMs(clock);
+  return { dateMs, stepsMs: 'wallTime' in clock ? Math.round(clock.wallTime.comparison.stepsMs) : 0 };
+}
+
 /** Subtracting and adding the same fraction can give slightly less than the whole number. */
 const ROUNDING_MS = 0.01;
 

@@ -13,8 +13,8 @@ export function clockWithWrongDate(base: Clock, errorMs: number) {
     setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),
     afterPendingInput: (callback) => base.afterPendingInput(callback),
   });
-  const correct = (): void => {
-    offsetMs = 0;
+  const setError = (byMs: number): void => {
+    offsetMs = byMs;
   };
-  return { clock, correct };
+  return { clock, setError, correct: () => setError(0) };
 }

@@ -23,12 +23,12 @@ export class ExpiryClock {
     this.#state = state;
   }
 
-  /** Undefined if the log's time has never stalled. */
+  /** Undefined if the log's time has never stalled or skipped. */
   get state(): ExpiryClockState | undefined {
     return this.#state;
   }
 
-  /** How far this clock is ahead of the log's time. */
+  /** How far this clock is ahead of the log's time. It can be negative after {@link skip}. */
   get aheadMs(): number {
     return this.#state?.aheadMs ?? 0;
   }
@@ -45,6 +45,12 @@ export class ExpiryClock {
   /** During a stall the next tick may come at once, and must not shorten the key's life. */
   deadlineAfter(ttlMs: number): number {
     return this.logMs + this.aheadMs + ttlMs + (this.stall.ticks > 0 ? TICK_MS : 0);
+  }
+
+  /** Moves the log's time without bringing any deadline closer, since the leader's clock was only set forward. */
+  skip(skippedMs: number): void {
+    this.logMs += skippedMs;
+    this.#state = { aheadMs: this.aheadMs - skippedMs, stall: this.stall };
   }
 
   /**

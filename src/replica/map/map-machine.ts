@@ -2,7 +2,7 @@
 //
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
-import { FOUNDING_VERSION } from '../first-index.js';
+import { FOUNDING_VERSION, SKIP_TIME } from '../first-index.js';
 import type { Entry, StateMachine } from '../state-machine.js';
 import { ChangeHistory, removalOf } from './change-history.js';
 import {
@@ -148,6 +148,10 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     } finally {
       this.history.commit(entry.index);
     }
+  }
+
+  [SKIP_TIME](skippedMs: number): void {
+    this.#clock.skip(skippedMs);
   }
 
   /** Covers keys, versions and deadlines. A version names the command that has set the value. */

@@ -173,12 +173,15 @@ export function encodeCommandBatches(
   batches: readonly CommandBatch[],
   timeMs: number,
   resetsFirst = false,
+  stepBeforeMs = 0,
 ): readonly Uint8Array[] {
   const writer = new WireWriter();
   writer.reserve(batches.reduce((sum, { commands }) => sum + bytesOf(commands) + FIELDS_BYTES, 0));
   const ends = batches.map(({ origin, serial, appliedIndex, commands }, at) => {
     const resetsChecksum = resetsFirst && at === 0;
-    return wire.writeCommandBatch(writer, { origin, serial, appliedIndex, timeMs, commands, resetsChecksum }).pos;
+    const clockStepMs = at === 0 ? stepBeforeMs : 0;
+    const batch = { origin, serial, appliedIndex, timeMs, commands, resetsChecksum, clockStepMs };
+    return wire.writeCommandBatch(writer, batch).pos;
   });
   const { buffer, byteOffset } = writer.payload();
   return ends.map((end, at) => {

@@ -571,11 +571,11 @@ export function checkRestart(what: string, m: RawRestart) {
 
 export interface CommandBatch {
   origin: number; serial: number; appliedIndex: number; timeMs: number; commands: readonly Uint8Array[];
-  resetsChecksum?: boolean | undefined;
+  resetsChecksum?: boolean | undefined; clockStepMs?: number | undefined;
 }
 export interface RawCommandBatch {
   origin: WireInteger; serial: WireInteger; appliedIndex: WireInteger; timeMs: WireInteger; commands: Uint8Array[];
-  resetsChecksum: boolean;
+  resetsChecksum: boolean; clockStepMs: WireInteger;
 }
 export function writeCommandBatch(w: WireWriter, m: CommandBatch): WireWriter {
   if (m.origin) w.tag(8).integer(m.origin);
@@ -584,10 +584,11 @@ export function writeCommandBatch(w: WireWriter, m: CommandBatch): WireWriter {
   if (m.timeMs) w.tag(32).integer(m.timeMs);
   for (const each of m.commands) w.tag(42).bytes(each);
   if (m.resetsChecksum) w.tag(64).bool(m.resetsChecksum);
+  if (m.clockStepMs) w.tag(72).integer(m.clockStepMs);
   return w;
 }
 export function readCommandBatch(r: WireReader, m?: RawCommandBatch): RawCommandBatch {
-  m ??= { origin: 0, serial: 0, appliedIndex: 0, timeMs: 0, commands: [], resetsChecksum: false };
+  m ??= { origin: 0, serial: 0, appliedIndex: 0, timeMs: 0, commands: [], resetsChecksum: false, clockStepMs: 0 };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.origin = r.integer();
@@ -596,6 +597,7 @@ export function readCommandBatch(r: WireReader, m?: RawCommandBatch): RawCommand
     else if (tag === 32) m.timeMs = r.integer();
     else if (tag === 42) m.commands.push(r.bytes());
     else if (tag === 64) m.resetsChecksum = r.bool();
+    else if (tag === 72) m.clockStepMs = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -605,6 +607,7 @@ export function checkCommandBatch(what: string, m: RawCommandBatch) {
     origin: readInteger(what, 'Origin', m.origin), serial: readInteger(what, 'Serial', m.serial),
     appliedIndex: readInteger(what, 'AppliedIndex', m.appliedIndex), timeMs: readInteger(what, 'TimeMs', m.timeMs),
     commands: m.commands, ...(m.resetsChecksum ? { resetsChecksum: m.resetsChecksum } : undefined),
+    ...(m.clockStepMs ? { clockStepMs: readInteger(what, 'ClockStepMs', m.clockStepMs) } : undefined),
   };
 }
 
