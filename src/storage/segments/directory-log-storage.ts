@@ -135,7 +135,7 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
   }
   const { owner, storageId, segments, places, lastWrite } = stored;
   if (stored.isShared) throw otherKindError(directory, owner, true);
-  const snapshots = await readSnapshotPlaces({ fs, directory, owner, skipped, entries: outlineOf(stored) });
+  const snapshots = await readSnapshotPlaces({ fs, directory, owner, storageId, skipped, entries: outlineOf(stored) });
   places.apply(lastWrite.records, IN_MEMORY);
   const { hardState, voters, firstIndex, nextIndex } = places;
   const snapshot = snapshots.at(-1);

@@ -137,9 +137,10 @@ export class SegmentedLog implements StoredLog {
       const stored = found ?? newLog(options, ports.createStorageId());
       const written = new WrittenCheck(options.fs, options.nowMs());
       const context = { entries: outlineOf(stored), skipped, checkDirectory: () => written.verify() };
-      const snapshots = await SnapshotFiles.open({ ...options, ...context }, directory);
+      const own = { ...options, storageId: stored.storageId };
+      const snapshots = await SnapshotFiles.open({ ...own, ...context }, directory);
       const log = new SegmentedLog(options, { directory, stored, snapshots, written }, ports);
-      if (options.hasMarker) log.#marker = new DurableMarker(options, await options.fs.readdir(options.directory));
+      if (options.hasMarker) log.#marker = new DurableMarker(own, await options.fs.readdir(options.directory));
       const { records, read } = stored.lastWrite;
       // This comes before any write, so that a refused log is left unchanged.
       if (read !== undefined) log.#announce(read);

@@ -6,7 +6,7 @@ import type { LogEntry, LogIndex, LogRecord } from '../../core/replication/log.j
 import type { LogFileHandle, SegmentFileSystem } from '../files/file-system.js';
 import { readIfThere, unlessMissing } from '../files/file-system.js';
 import { ReusedMemory } from '../files/reused-memory.js';
-import { markedIndex } from '../shared/durable-marker.js';
+import { MARKER_NAME, markedIndex } from '../shared/durable-marker.js';
 import {
   BATCH_BLOCK_BYTES,
   BatchFile,
@@ -138,12 +138,12 @@ export function isCorruption(error: unknown): error is GraftError {
 /** A log that has lost its end is valid by itself. Only the files beside it show that there was more. */
 function checkEnd(stored: StoredSegments | undefined, directory: string, listing: readonly string[]): void {
   if (stored === undefined) {
-    const witness = listing.find((name) => /^\d{16}\.(snapshot|durable)$/.test(name));
+    const witness = listing.find((name) => SNAPSHOT_NAME.test(name) || MARKER_NAME.test(name));
     if (witness === undefined) return;
     const text = `directory ${directory} has ${witness}, but all log segments are missing. Nothing was changed`;
     throw diagnose('LOG_CORRUPT', { text, remedy: 'replaceData' });
   }
-  const [last, marked] = [stored.lastWrite.number, markedIndex(listing)];
+  const [last, marked] = [stored.lastWrite.number, markedIndex(listing, stored.storageId)];
   if (last >= marked) return;
   const text =
     `the log in ${directory} ends with write ${last}, but write ${marked} was durable: its last segment is missing, ` +

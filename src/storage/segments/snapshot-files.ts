@@ -26,6 +26,8 @@ export interface SnapshotDirectory extends LogDirectory {
   readonly prefix?: string | undefined;
   /** The entries that the log had when it was opened. Without this, a corrupt newest snapshot is never skipped. */
   readonly entries?: { readonly firstIndex: number; readonly nextIndex: number } | undefined;
+  /** Is written into each file, and a file with another one is refused. Cluster names do not tell staging from production. */
+  readonly storageId?: number | undefined;
   /** Rejects if the directory no longer holds the log. */
   readonly checkDirectory?: (() => Promise<void>) | undefined;
 }
@@ -217,7 +219,8 @@ class UnfinishedFile {
   }
 
   #frame(): StateFrame {
-    return frameState({ ...this.#last, cluster: this.#log.owner.cluster, version: this.#version }, this.#digest);
+    const { owner, storageId } = this.#log;
+    return frameState({ ...this.#last, cluster: owner.cluster, storageId, version: this.#version }, this.#digest);
   }
 
   async #open(): Promise<BasicFileHandle> {
@@ -288,25 +291,39 @@ function versionOf(header: Uint8Array): 1 | 2 {
   }
 }
 
-async function verify(log: LogDirectory, path: string, index: number): Promise<SnapshotPlace> {
+async function verify(log: SnapshotDirectory, path: string, index: number): Promise<SnapshotPlace> {
   const { file, handle } = await openFile(log, path, index);
   await file.verify().finally(() => handle.close());
-  const { cluster } = log.owner;
-  if (file.cluster === cluster) return file.place;
-  throw unusable(path, { kind: 'unknown', reason: `it belongs to cluster ${file.cluster}, not ${cluster}` });
+  return file.place;
+}
+
+/** Returns why a file is not one of this log. Those of releases 0.2 and 0.3 have no storage id. */
+function foreignReason({ owner, storageId }: SnapshotDirectory, file: SnapshotFile): string | undefined {
+  if (file.cluster !== owner.cluster) return `it belongs to cluster ${file.cluster}, not ${owner.cluster}`;
+  if (storageId === undefined || file.storageId === undefined || file.storageId === storageId) return undefined;
+  return (
+    `it belongs to another log, with storage id ${file.storageId} instead of ${storageId}. Move it out of the directory. ` +
+    'To use its state, restore it as a backup (docs/operations/recovery.md#restoring-a-backup)'
+  );
 }
 
 async function openFile(
-  { fs }: LogDirectory,
+  log: SnapshotDirectory,
   path: string,
   index: number,
 ): Promise<{ file: SnapshotFile; handle: LogFileHandle }> {
   const errorFor = (defect: SnapshotDefect): GraftError => unusable(path, defect);
-  const handle = await unlessMissing(fs.open(path, 'r'));
+  const handle = await unlessMissing(log.fs.open(path, 'r'));
   if (handle === undefined) throw errorFor({ kind: 'corrupt', reason: 'it has been removed' });
   try {
     const size = Number((await handle.stat({ bigint: true })).size);
     const file = await SnapshotFile.open({ size, readAt: (range) => handle.readAt(range), errorFor });
+    const reason = foreignReason(log, file);
+    if (reason !== undefined) {
+      // A flipped bit in the head would look the same.
+      await file.verify();
+      throw errorFor({ kind: 'unknown', reason });
+    }
     if (file.place.index === index) return { file, handle };
     throw errorFor({ kind: 'corrupt', reason: `it ends at entry ${file.place.index}, not ${index}` });
   } catch (error) {

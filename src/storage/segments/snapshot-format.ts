@@ -25,6 +25,8 @@ const VERSION = 2;
 const STATE_TAG = 42;
 /** The tag of a field that readers skip as unknown. */
 const PADDING_TAG = 50;
+/** The tag of the storage id. Earlier releases skip it too. */
+const STORAGE_ID_TAG = 56;
 /** The tag and the length of the state take this much together with the padding, whatever the length is. */
 const STATE_PREFIX_BYTES = 10;
 const READ_BYTES = 1_048_576;
@@ -33,6 +35,8 @@ const READ_BYTES = 1_048_576;
 export interface SnapshotLabel extends LogPosition {
   readonly cluster: string;
   readonly version: 1 | 2;
+  /** The log that the file belongs to. A backup belongs to none. */
+  readonly storageId?: number | undefined;
 }
 
 /** The length and the CRC-32 of the pieces of a state so far. */
@@ -54,13 +58,14 @@ export interface StateFrame {
 
 /** The length of the head does not depend on the state or the version. */
 export function frameState(
-  { cluster, version, term, index }: SnapshotLabel,
+  { cluster, version, term, index, storageId }: SnapshotLabel,
   state: Pick<StateDigest, 'bytes' | 'checksum'>,
 ): StateFrame {
   const prefix = new WireWriter().tag(STATE_TAG).integer(state.bytes).payload();
   const padding = new Uint8Array(STATE_PREFIX_BYTES - prefix.length);
   const file = { version, cluster, lastTerm: term, lastIndex: index, state: new Uint8Array() };
   const writer = writeSnapshotFile(new WireWriter(), file);
+  if (storageId !== undefined) writer.tag(STORAGE_ID_TAG).integer(storageId);
   writer.tag(PADDING_TAG).bytes(padding);
   const fields = Buffer.concat([writer.payload(), prefix]);
   const length = fields.length + state.bytes;
@@ -120,13 +125,16 @@ export interface SnapshotSource {
 /** A file whose length is right. Its checksum is verified while it is read, so trust nothing in it before that. */
 export class SnapshotFile {
   readonly cluster: string;
+  readonly storageId: number | undefined;
   readonly place: SnapshotPlace;
   readonly #source: SnapshotSource;
   readonly #batch: OnlyBatch;
 
   private constructor(source: SnapshotSource, batch: OnlyBatch, start: Uint8Array) {
-    const { cluster, ...place } = decodeFields(start.subarray(HEADER_BYTES, HEADER_BYTES + batch.length), batch.length);
+    const fields = start.subarray(HEADER_BYTES, HEADER_BYTES + batch.length);
+    const { cluster, storageId, ...place } = decodeFields(fields, batch.length);
     this.cluster = cluster;
+    this.storageId = storageId;
     this.place = place;
     this.#source = source;
     this.#batch = batch;
@@ -160,24 +168,26 @@ export class SnapshotFile {
 }
 
 /** Decodes the fields before the state, from the start of a payload of `length` bytes. */
-function decodeFields(start: Uint8Array, length: number): SnapshotPlace & { readonly cluster: string } {
+function decodeFields(start: Uint8Array, length: number): SnapshotPlace & Omit<SnapshotLabel, 'version'> {
   const reader = new WireReader(start);
   let fieldsEnd = 0;
   let bytes = 0;
+  let storageId: number | undefined;
   while (reader.pos < length) {
     const tag = reader.tag();
     if (tag === STATE_TAG) {
       bytes = Number(reader.integer());
       break;
     }
-    reader.skipField(tag);
+    if (tag === STORAGE_ID_TAG) storageId = Number(reader.integer());
+    else reader.skipField(tag);
     fieldsEnd = reader.pos;
   }
   const raw = readSnapshotFile(new WireReader(start.subarray(0, fieldsEnd)));
   if (raw.version < 1 || raw.version > VERSION) refuse('snapshot', 'Version', raw.version, `at most ${VERSION}`);
   if (reader.pos + bytes !== length) refuse('snapshot', 'the length of State', bytes, `${length - reader.pos}`);
   const { cluster, lastTerm, lastIndex } = checkSnapshotFile('snapshot', raw);
-  return { cluster, term: lastTerm, index: lastIndex, bytes };
+  return { cluster, storageId, term: lastTerm, index: lastIndex, bytes };
 }
 
 async function verifyPayload(source: SnapshotSource, batch: OnlyBatch): Promise<void> {

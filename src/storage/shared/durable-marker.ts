@@ -6,13 +6,19 @@ import type { SegmentFileSystem } from '../files/file-system.js';
 interface LogDirectory {
   readonly fs: SegmentFileSystem;
   readonly directory: string;
+  /** Part of the name for a single replica. Release 0.3 ignores that marker, and may begin another log beside it. */
+  readonly storageId?: number | undefined;
 }
 
-const NAME = /^\d{16}\.durable$/;
+export const MARKER_NAME = /^(\d{16})(?:\.(\d+))?\.durable$/;
 
 /** Returns the entry that the log in a directory with these files must reach; 0 if none is known. */
-export function markedIndex(names: readonly string[]): LogIndex {
-  return Math.max(0, ...names.filter((name) => NAME.test(name)).map((name) => Number(name.slice(0, 16))));
+export function markedIndex(names: readonly string[], storageId?: number): LogIndex {
+  const indexes = names.map((name) => {
+    const [, index = 0, id] = MARKER_NAME.exec(name) ?? [];
+    return id === undefined || Number(id) === storageId ? Number(index) : 0;
+  });
+  return indexes.reduce((highest, index) => Math.max(highest, index), 0);
 }
 
 /**
@@ -30,7 +36,7 @@ export class DurableMarker {
   /** @param names the files in the directory. */
   constructor(log: LogDirectory, names: readonly string[]) {
     this.#log = log;
-    this.#paths = names.filter((name) => NAME.test(name)).map((name) => join(log.directory, name));
+    this.#paths = names.filter((name) => MARKER_NAME.test(name)).map((name) => join(log.directory, name));
   }
 
   advance(index: LogIndex): void {
@@ -42,8 +48,9 @@ export class DurableMarker {
   }
 
   async #move(index: LogIndex): Promise<void> {
-    const { fs, directory } = this.#log;
-    const path = join(directory, `${String(index).padStart(16, '0')}.durable`);
+    const { fs, directory, storageId } = this.#log;
+    const suffix = storageId === undefined ? 'durable' : `${storageId}.durable`;
+    const path = join(directory, `${String(index).padStart(16, '0')}.${suffix}`);
     const [old, ...others] = this.#paths;
     // If the file has been removed, the next call creates one.
     this.#paths = [];
