@@ -12,6 +12,7 @@ import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
+import { type SegmentDirectory, SegmentFiles } from './segment-files.js';
 import {
   announce,
   corruptSegment,
@@ -19,8 +20,6 @@ import {
   outlineOf,
   readSegments,
   type Segment,
-  type SegmentDirectory,
-  SegmentFiles,
   type StoredSegments,
   segmentPath,
 } from './segments.js';

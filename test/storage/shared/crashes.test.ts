@@ -1,6 +1,6 @@
 // Rules G9 and G10: whatever happens to the disk, no group is lost or revived, and the mark never falls.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { SegmentFiles } from '../../../src/storage/segments/segments.js';
+import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';
 import { CopySnapshots } from '../../../src/storage/shared/copy-snapshots.js';
 import { OpenLog } from '../../../src/storage/shared/open-log.js';
 import type { Change } from '../../../src/storage/shared/records.js';
