@@ -19,8 +19,8 @@ const SMALL = 64 * SEGMENT;
 const LARGE = 2 ** 40;
 const VALUE = 'x'.repeat(7_900);
 
-function storageOn({ fs }: SmallDisk, id: string, keepSnapshots = 1) {
-  const options = { fs, directory: '/', owner: { cluster: 'map', id }, segmentBytes: SEGMENT, keepSnapshots };
+function storageOn({ fs }: SmallDisk, id: string, keepSnapshots = 1, segmentBytes = SEGMENT) {
+  const options = { fs, directory: '/', owner: { cluster: 'map', id }, segmentBytes, keepSnapshots };
   const open = (ports) => SegmentedLog.open({ ...options, release: async () => undefined, nowMs: () => 0 }, ports);
   return { format: 2, open, kill: () => undefined };
 }
@@ -142,7 +142,8 @@ describe('one small disk of three', () => {
   });
 
   test('makes its leader hand over before the log fails', async () => {
-    const { cluster, disks, members } = await onDisks([LARGE, LARGE, LARGE]);
+    const { cluster, disks, members, write } = await onDisks([LARGE, LARGE, LARGE]);
+    await write(members[0], 2);
     disks[0].capacity = 2.9 * SEGMENT;
     await cluster.run(4_000);
     expect([cluster.leader.id, members[0].codes]).toEqual(['b', []]);
@@ -167,6 +168,34 @@ test('a disk that another program fills keeps its log for deletes, and takes wri
 test('a small state runs without an error on a disk of four segments', async () => {
   const { members, write } = await onDisks([4 * SEGMENT]);
   expect([await write(members[0], 200, 1), members[0].codes]).toEqual(['done', []]);
+});
+
+test.each([1.5, 2.5])('a tiny state keeps running on a disk of %f segments', async (segments) => {
+  const segmentBytes = 32 * SEGMENT;
+  const [cluster, disk] = [new Cluster(), new SmallDisk(segments * segmentBytes)];
+  const [a] = await cluster.found('a', () => ({ storage: storageOn(disk, 'a', 1, segmentBytes) }));
+  for (let at = 0; at < 800; at++) await cluster.write(`${at % 10}`);
+  await cluster.write('after a crash', await cluster.restart(a));
+  expect(a.codes).toEqual([]);
+});
+
+test('a write that waits for a compaction is applied once across two transfers, and ends with close()', async () => {
+  const { cluster, members } = await onDisks([LARGE, LARGE, LARGE]);
+  const [a, b] = members;
+  const paused = vi.spyOn(Replica.spaceOf(a.map.replica).guard, 'isPaused', 'get').mockReturnValue(true);
+  const held = a.map.set('key', 'held');
+  await cluster.elect(b);
+  await cluster.settled(b.map.set('key', 'later'));
+  paused.mockReturnValue(false);
+  await cluster.settled(held);
+  await cluster.elect(a);
+  await cluster.run(2_000);
+  expect(await cluster.settled(a.map.get('key'))).toBe('later');
+  paused.mockReturnValue(true);
+  const last = codeOf(a.map.set('key', 'last'));
+  await cluster.run(100);
+  await cluster.settled(a.map.close());
+  expect(await last).toBe('OUTCOME_UNKNOWN');
 });
 
 test("a user's state machine gets BUSY on a full disk, stays readable, and resumes with more space", async () => {

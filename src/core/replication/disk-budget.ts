@@ -46,6 +46,8 @@ export interface DiskBudget {
 
 /** The reserve scales with the disk, so that a small state still runs on a small disk. */
 const RESERVE = { share: 1 / 8, minSegments: 2, maxSegments: 16 } as const;
+/** A tiny state is compacted in a moment, and needs less than `minSegments`. */
+const TINY_RESERVE = { segments: 1 / 8, snapshots: 4 } as const;
 /** The bound of rule 29 on unapplied entries. */
 const MAX_BURST_SEGMENTS = 8;
 
@@ -53,16 +55,21 @@ const MAX_BURST_SEGMENTS = 8;
 export function budgetOf(reading: DiskReading, { canCompact }: { readonly canCompact: boolean }): DiskBudget {
   const { freeBytes, spareBytes, logBytes, recentBytes, snapshotBytes, segmentBytes, keepsOlderSnapshots } = reading;
   const usableBytes = freeBytes + spareBytes + logBytes + snapshotBytes;
-  const share = Math.max(RESERVE.share * usableBytes, RESERVE.minSegments * segmentBytes);
+  const minBytes = RESERVE.minSegments * segmentBytes;
+  const tinyBytes = TINY_RESERVE.segments * segmentBytes + TINY_RESERVE.snapshots * snapshotBytes;
+  const share = Math.max(RESERVE.share * usableBytes, Math.min(minBytes, tinyBytes));
   const reserveBytes = Math.min(share, RESERVE.maxSegments * segmentBytes);
   // Where older snapshots stay, the one that finds the disk full must leave room for another, which records the deletes.
   const copies = keepsOlderSnapshots ? 2 : 1;
   const roomNow = freeBytes - copies * (snapshotBytes + recentBytes);
-  const room = canCompact ? usableBytes - reading.lastBytes - (1 + copies) * snapshotBytes : roomNow + spareBytes;
+  // A short segment may be followed by one of the usual length.
+  const lastBytes = Math.max(reading.lastBytes, segmentBytes);
+  const room = canCompact ? usableBytes - lastBytes - (1 + copies) * snapshotBytes : roomNow + spareBytes;
   const shortageIfFull = room < reserveBytes / 2 ? SHORTAGE.exhausted : SHORTAGE.full;
   const growth = (1 + copies) * recentBytes;
   const aboveReserve = room - growth - reserveBytes;
-  const burstBytes = Math.min(Math.max(reserveBytes / 32, aboveReserve / 8), MAX_BURST_SEGMENTS * segmentBytes);
+  const minBurstBytes = Math.max(reserveBytes, minBytes) / 32;
+  const burstBytes = Math.min(Math.max(minBurstBytes, aboveReserve / 8), MAX_BURST_SEGMENTS * segmentBytes);
   return {
     // Two bursts can be appended before a measurement stops them, and each takes space in the log and in the snapshot.
     isTight: roomNow < reserveBytes + Math.max(reserveBytes, 4 * burstBytes),

@@ -9,6 +9,8 @@ const SPARE_NAME = /^\d{16}\.spare$/;
 const MAX_SPARES = 16;
 /** Bounds how often one file is recycled, because all its seeds have to be remembered. */
 const MAX_USES = 64;
+/** The length of a segment on a nearly full disk, as a share of the usual one. */
+const SHORT_SHARE = 1 / 16;
 
 /** The directory of a log, and the length of its segments. */
 export interface SegmentDirectory extends LogDirectory {
@@ -56,10 +58,21 @@ export class SegmentFiles {
     if (roomBytes < 0) return await BatchFile.create({ ...common, temporaryFile, payload, roomBytes: 0 });
     const first = encodeFirstBatch(payload, segmentBytes / BATCH_BLOCK_BYTES);
     const spare = await this.#takeSpare(first.seed);
+    // The last free space is needed for a snapshot, and for the copy that a start makes.
+    if (spare === undefined && (await this.lacksRoomFor(2 * segmentBytes))) {
+      return await BatchFile.create({ ...common, temporaryFile, payload, roomBytes: SHORT_SHARE * roomBytes });
+    }
     const seeds = [...(spare?.seeds ?? []), first.seed];
     if (seeds.length < MAX_USES) this.#seeds.set(path, seeds);
     if (spare !== undefined) return await BatchFile.reuse({ ...common, spareFile: spare.path, first });
     return await BatchFile.create({ ...common, temporaryFile, payload, roomBytes });
+  }
+
+  /** False if that is unknown, and for the shared log of a host, which is not compacted to fit its disk. */
+  async lacksRoomFor(bytes: number): Promise<boolean> {
+    const { fs, directory, shared } = this.#log;
+    if (shared !== undefined || fs.freeBytes === undefined) return false;
+    return (await fs.freeBytes(directory).catch(() => Infinity)) < bytes;
   }
 
   /**

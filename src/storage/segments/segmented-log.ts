@@ -354,13 +354,21 @@ export class SegmentedLog implements StoredLog {
   /** Makes the last write durable and continues its segment. A new segment for each start would let a crash loop fill the disk. */
   async #resumeSegment(records: readonly LogRecord[], place: WritePlace): Promise<void> {
     const { fs, directory } = this.#options;
+    // The first write of a segment was durable before the file got its name, and is never overwritten.
+    const isLastExpendable = records.length === 0 || place.at === 0;
+    const bytes = this.#segments.at(-1)?.bytes ?? 0;
+    if (!isLastExpendable && (await this.#files.lacksRoomFor(bytes))) {
+      // The write is repeated in a short segment, which the next start can copy.
+      await this.#beginSegment(records);
+      return;
+    }
     const file = await BatchFile.resume({
       fs,
       path: place.segment,
       temporaryFile: join(directory, 'segment.tmp'),
       directory: this.#directory,
       lastAt: place.at,
-      isLastExpendable: records.length === 0,
+      isLastExpendable,
     });
     this.#onDurable(file, records, place);
   }

@@ -245,7 +245,7 @@ export interface ReusedBatchFile extends Required<Pick<NewBatchFile, 'fs' | 'pat
 export interface ResumedBatchFile extends Pick<NewBatchFile, 'fs' | 'path' | 'temporaryFile' | 'directory'> {
   /** The offset of the last batch that the caller has read. */
   readonly lastAt: number;
-  /** True if nothing relies on that batch, so that a power cut may destroy it. */
+  /** True if nothing relies on that batch, so that a power cut may destroy it, or if it is the first, which stays as it is. */
   readonly isLastExpendable: boolean;
 }
 

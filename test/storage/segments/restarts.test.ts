@@ -1,5 +1,6 @@
 // A start continues the last segment (docs/internals/storage.md, segments).
 import { afterEach, expect, test, vi } from 'vitest';
+import { SegmentFiles } from '../../../src/storage/segments/segment-files.js';
 import { BatchFile } from '../../../src/storage/wal/batch-file.js';
 import { openSimulatedLog, SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
@@ -36,19 +37,34 @@ test.each([
 });
 
 test('a log that was closed opens and takes writes on a disk without a free byte', async () => {
-  const disk = new SmallDisk(segmentBytes);
+  const disk = new SmallDisk();
   for (let index = 1; index <= 3; index++) {
     const user = await open(disk);
+    disk.capacity = disk.usedBytes;
     await user.write(entry(index, 1));
     await user.log.close();
   }
   expect(await (await open(disk)).entries()).toHaveLength(3);
 });
 
+test('a killed log starts again and again on a disk without room for a segment', async () => {
+  const disk = new SmallDisk();
+  const limit = 1.5 * segmentBytes;
+  for (let index = 1; index <= 12; index++) {
+    const user = await open(disk);
+    await user.write(entry(index, 1));
+    // Like a kill, this closes the files without a final empty write.
+    await failWrite(user, disk);
+    disk.capacity = limit;
+  }
+  expect(await (await open(disk)).entries()).toHaveLength(12);
+});
+
 /** Starts a killed log on a full disk, where the power fails and destroys any block that is being overwritten. */
 async function entriesAfterPowerCut(): Promise<number> {
-  const disk = new SmallDisk(segmentBytes);
+  const disk = new SmallDisk();
   await (await open(disk)).write(entry(1, 1));
+  disk.capacity = disk.usedBytes;
   const openFile = disk.fs.open;
   const spy = vi.spyOn(disk.fs, 'open').mockImplementation(async (path, flags) => {
     const file = await openFile(path, flags);
@@ -68,12 +84,15 @@ test('a start never overwrites an acknowledged write in place, not even on a ful
 
 test('mutant: if it does, a power cut loses that write', async () => {
   const { resume } = BatchFile;
+  vi.spyOn(SegmentFiles.prototype, 'lacksRoomFor').mockResolvedValue(false);
   vi.spyOn(BatchFile, 'resume').mockImplementation((options) => resume({ ...options, isLastExpendable: true }));
   expect(await entriesAfterPowerCut()).toBe(0);
 });
 
 test.each([0, 1, 2, 3, 4, 5, 6])('a power cut before step %i of a start loses nothing', async (stopAt) => {
-  for (let seed = 1; seed <= 8; seed++) {
+  const lacksRoom = vi.spyOn(SegmentFiles.prototype, 'lacksRoomFor');
+  for (let seed = 1; seed <= 16; seed++) {
+    lacksRoom.mockResolvedValue(false);
     let [stepsLeft, onCut] = [Infinity, () => undefined];
     const passage = async (_step: unknown, land: () => void) =>
       stepsLeft-- === 0 ? onCut(storage.cutPower()) : land();
@@ -81,6 +100,7 @@ test.each([0, 1, 2, 3, 4, 5, 6])('a power cut before step %i of a start loses no
     const user = await LogUser.open(storage);
     for (const index of [1, 2]) await user.write(entry(index, 1));
     storage.kill();
+    lacksRoom.mockResolvedValue(seed > 8);
     await new Promise((resolve) => {
       [stepsLeft, onCut] = [stopAt, resolve];
       void LogUser.open(storage);
