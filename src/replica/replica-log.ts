@@ -182,6 +182,11 @@ export class ReplicaLog {
     return this.#log !== undefined;
   }
 
+  /** {@inheritDoc DurableLog.isTruncating} */
+  get isTruncating(): boolean {
+    return this.#durable?.isTruncating === true;
+  }
+
   get durableTerm(): Term {
     return this.#log?.hardState.term ?? 0;
   }

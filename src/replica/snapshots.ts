@@ -1,6 +1,7 @@
-import type { GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.js';
 import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import { removableUpTo } from '../core/replication/compaction.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { Clock } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
@@ -62,6 +63,8 @@ export class SnapshotTaker {
   #taking: Promise<void> | undefined;
   /** The size of the log after the last snapshot. */
   #bytesBefore = 0;
+  /** The last snapshot that was read back for a trimming. A tight disk is trimmed every second. */
+  #verified: LogIndex = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: SnapshotDeps, afterBytes: number, catchingUp: CatchingUp) {
@@ -81,20 +84,36 @@ export class SnapshotTaker {
 
   /** Removes the entries that the newest snapshot covers, even if a follower needs them (rule 51, disk space). */
   async trim(): Promise<void> {
-    const { log, loop, queue } = this.#deps;
-    const upTo = this.trimmableUpTo(log.snapshot?.index ?? 0, queue.applied);
-    if (upTo <= 0) return;
+    const { log } = this.#deps;
+    const index = log.snapshot?.index ?? 0;
+    if (index !== this.#verified && index > 0 && !(await log.isSnapshotIntact()))
+      return await this.#replaceCorrupt(index);
+    this.#verified = index;
     const before = log.diskBytes;
-    await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
+    // With the snapshot's last entry, a start can skip corrupt segments before it.
+    await this.#drop(index - 1, index);
     this.#bytesBefore = Math.max(0, this.#bytesBefore - Math.max(0, before - log.diskBytes));
   }
 
-  /**
-   * A snapshot from the leader is durable before it replaces the state and the log. Until then the apply queue may read
-   * earlier entries, and after a crash only the entry at the snapshot's index shows whether the later ones belong to it.
-   */
-  protected trimmableUpTo(snapshot: LogIndex, applied: LogIndex): LogIndex {
-    return Math.min(snapshot - 1, applied);
+  /** The entries may be the only intact copy on this disk, so they stay until the next trimming. */
+  async #replaceCorrupt(index: LogIndex): Promise<void> {
+    const { log, reporter } = this.#deps;
+    // This removes only the spares, whose space the snapshot may need.
+    await log.dropPrefix(0);
+    await this.take();
+    const text = `the snapshot of entry ${index} could not be read back, so this replica replaces it from memory`;
+    reporter.report(new GraftError('LOG_CORRUPT', `${text}: keep it running, and check its disk`));
+  }
+
+  async #drop(wanted: LogIndex, snapshot: LogIndex): Promise<void> {
+    const { group, log, loop, queue } = this.#deps;
+    const upTo = removableUpTo(wanted, {
+      snapshot,
+      applied: queue.applied,
+      commitIndex: group.replicator?.commitIndex ?? 0,
+      isTruncating: log.isTruncating,
+    });
+    if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
   }
 
   /** Takes a snapshot if the log has grown by `afterBytes`, and by more than the size of a snapshot. */
@@ -127,7 +146,7 @@ export class SnapshotTaker {
   }
 
   async #take({ keepsEntries }: Compaction): Promise<void> {
-    const { clock, log, loop, queue } = this.#deps;
+    const { clock, log, queue } = this.#deps;
     // With nothing applied since, a snapshot is written only to replace a corrupt one (rule 30, damage).
     const isCorrupt = queue.applied === log.snapshot?.index && !(await log.isSnapshotIntact());
     const captured = await queue.betweenEntries(() => captureSnapshot(this.#deps));
@@ -141,8 +160,8 @@ export class SnapshotTaker {
     } finally {
       captured.chunks.close();
     }
-    const upTo = Math.min(keepsEntries ? previous : captured.index, this.#retainedAfter(captured.index));
-    if (upTo > 0) await log.dropPrefix(upTo, () => loop.post({ kind: 'compact', upTo }));
+    const wanted = Math.min(keepsEntries ? previous : captured.index, this.#retainedAfter(captured.index));
+    await this.#drop(wanted, Math.max(previous, captured.index));
     this.#bytesBefore = log.diskBytes;
   }
 

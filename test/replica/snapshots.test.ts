@@ -227,17 +227,20 @@ test('mutant: without the checksum in the last part, the follower installs them'
 });
 
 test.each([
-  ['trimming before a received snapshot has replaced the log leaves the proof that the log conflicts', false],
-  ['mutant: without the entry of the snapshot, a restart keeps the conflicting entries after it', true],
-])('%s', async (_claim, isMutant) => {
+  ['trimming before a received snapshot has replaced the log leaves the proof that the log conflicts', 'trim'],
+  ['so does a compaction that keeps no entries', 'take'],
+  ['mutant: without the entry of the snapshot, a restart keeps the conflicting entries after it', 'mutant'],
+])('%s', async (_claim, action) => {
+  const isMutant = action === 'mutant';
   const owner = { cluster: parseClusterName('owners'), id: B };
   const user = await LogUser.open(new SimulatedLogStorage({ owner, rng: seededRng(1), segmentBytes: 4_096 }));
   const { log } = user;
   for (let index = 1; index <= 9; index++) await user.write(entry(index, 1));
   await log.saveSnapshot({ term: 2, index: 7, state: joinChunks([HEADER]) });
-  const taker = new SnapshotTaker({ ...depsOf(B, new SimulatedClock()), log }, 1_000, NOBODY_BEHIND);
-  if (isMutant) vi.spyOn(taker, 'trimmableUpTo').mockReturnValue(7);
-  await taker.trim();
+  Object.assign(log, { isSnapshotIntact: async () => true });
+  const state = { capture: () => ({ close: nothing }) };
+  const taker = new SnapshotTaker({ ...depsOf(B, new SimulatedClock()), log, state }, 1_000, NOBODY_BEHIND);
+  await (isMutant ? log.dropPrefix(7) : taker[action]({ keepsEntries: false }));
   expect(log.firstIndex).toBe(isMutant ? 8 : 7);
   expect((await readContent(log, await snapshotStreamsOf(log).open())).log.isRestarted).toBe(!isMutant);
 });

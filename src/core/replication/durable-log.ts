@@ -33,6 +33,11 @@ export class DurableLog {
     this.#last = log.isRestarted ? NO_ENTRY : (log.positions.at(-1) ?? log.base);
   }
 
+  /** Whether a write that removes entries is not durable yet. */
+  get isTruncating(): boolean {
+    return this.#pending.some(({ records }) => records.some((record) => lastKeptBy(record) !== Infinity));
+  }
+
   onWrite(write: WriteNumber, records: readonly LogRecord[]): void {
     this.#pending.push({ write, records });
   }
