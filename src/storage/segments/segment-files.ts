@@ -10,7 +10,7 @@ const MAX_SPARES = 16;
 /** Bounds how often one file is recycled, because all its seeds have to be remembered. */
 const MAX_USES = 64;
 /** The length of a segment on a nearly full disk, as a share of the usual one. */
-const SHORT_SHARE = 1 / 16;
+export const SHORT_SHARE = 1 / 16;
 
 /** The directory of a log, and the length of its segments. */
 export interface SegmentDirectory extends LogDirectory {

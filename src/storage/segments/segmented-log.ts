@@ -12,7 +12,7 @@ import { GroupCommit } from '../wal/group-commit.js';
 import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
 import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
 import { decodeWrite, encodeWrite } from './records.js';
-import { type SegmentDirectory, SegmentFiles } from './segment-files.js';
+import { type SegmentDirectory, SegmentFiles, SHORT_SHARE } from './segment-files.js';
 import {
   announce,
   corruptSegment,
@@ -384,6 +384,8 @@ export class SegmentedLog implements StoredLog {
 
   /** Begins a new segment, since compaction never removes the last one, and a corrupt one would block the next start. */
   async #abandonSegment(): Promise<void> {
+    // A failed write would close the replica, which has the only intact state on this machine in memory.
+    if (await this.#files.lacksRoomFor(2 * SHORT_SHARE * this.#options.segmentBytes)) return;
     if (this.#onAbandoned !== undefined || this.#isClosing) return;
     const abandoned = new Promise<void>((resolve) => (this.#onAbandoned = resolve));
     this.#commits.force();

@@ -2,8 +2,10 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { LogRepair } from '../../../src/replica/log-repair.js';
+import { openSimulatedLog } from '../../../src/testing/disk/simulated-log-storage.js';
 import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { flip, killedLog } from '../../storage/segments/killed-log.js';
+import { flip, killedLog, owner } from '../../storage/segments/killed-log.js';
+import { SmallDisk } from '../../storage/small-disk.js';
 import { type SimulatedReplica, SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.js';
 import { filesIn } from './directories.js';
 
@@ -84,4 +86,16 @@ test('a last segment that turns out to be corrupt can be compacted away without 
   const { log } = await LogUser.open(storage);
   expect([log.snapshot.index, log.nextIndex]).toEqual([10, 11]);
   await log.close();
+});
+
+test('on a full disk the log stays open instead, since it could not be reopened', async () => {
+  const disk = new SmallDisk();
+  const { fs } = disk;
+  const user = await LogUser.open({ open: (ports) => openSimulatedLog({ fs, owner, segmentBytes: 65_536 }, ports) });
+  for (const index of [1, 2]) await user.write(entry(index, 1));
+  await (await fs.open('/0000000000000000.log', 'r+')).overwrite(Buffer.from('rot'), 4_096);
+  disk.capacity = disk.usedBytes;
+  await expect(user.entries(1)).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
+  expect(disk.refusedWrites).toBe(0);
+  await user.write(entry(3, 1));
 });
