@@ -23,7 +23,7 @@ import type {
 } from '../storage/segments/log-storage.js';
 import { snapshotStreamsOf, withSnapshot } from '../storage/segments/snapshot-streams.js';
 import { votersIn } from '../wire/replica/state-chunks.js';
-import { withoutQuarantine, withQuarantine } from './quarantine.js';
+import { quarantined, storeQuarantine, WriteNumbers, withoutQuarantine } from './quarantine.js';
 
 export interface ReplicaLogOptions {
   readonly storage: LogStorage;
@@ -236,40 +236,21 @@ export class ReplicaLog {
     await this.#abortWriters();
     for (const reader of [...this.#readers]) await this.#closeReader(reader);
     await log?.close();
-    if (this.#quarantine !== undefined) await this.#ensureQuarantine();
+    if (this.#quarantine !== undefined) await this.#ensureQuarantine(this.#quarantine);
   }
 
   /** Makes a last attempt if the verdict's write has failed, or the log was closed at the time. */
-  async #ensureQuarantine(): Promise<void> {
-    const { id, storage } = this.#options;
+  async #ensureQuarantine(quarantine: Quarantine): Promise<void> {
+    const { id, storage, rng } = this.#options;
     await this.#reopening;
-    if (!this.#isQuarantineDurable && storage.format === 2) await this.#storeQuarantine().catch(() => undefined);
+    const ports = {
+      createStorageId: () => drawStorageId(rng),
+      checkReopened: (found: LogOutline | undefined) => this.#checkReopened(found),
+    };
+    this.#isQuarantineDurable ||= await storeQuarantine(storage, ports, quarantine).catch(() => false);
     if (this.#isQuarantineDurable) return;
     const text = `replica ${id} could not store that it disagrees with its cluster: do not restart it on this log`;
     this.#listener?.logProblem(new GraftError('LOG_WRITE_FAILED', text));
-  }
-
-  async #storeQuarantine(): Promise<void> {
-    const { storage, rng } = this.#options;
-    let end = (): void => undefined;
-    const ended = new Promise<void>((resolve) => (end = resolve));
-    const checkReopened = (found: LogOutline | undefined): void => this.#checkReopened(found);
-    const log = await storage.open({
-      createStorageId: () => drawStorageId(rng),
-      written: end,
-      failed: end,
-      checkReopened,
-    });
-    try {
-      checkReopened(log);
-      const voters = withoutQuarantine(log.voters);
-      if (voters === undefined) return;
-      log.write(1, this.#withVerdict([{ ...voters, kind: 'voters' }]));
-      await ended;
-      this.#isQuarantineDurable = log.voters?.roster?.isReplaced === true;
-    } finally {
-      await log.close();
-    }
   }
 
   #writeVoters(): void {
@@ -281,11 +262,7 @@ export class ReplicaLog {
   #withVerdict(records: readonly LogRecord[]): readonly LogRecord[] {
     const quarantine = this.#quarantine;
     if (quarantine === undefined || this.#options.storage.format !== 2) return records;
-    return records.map((record) =>
-      record.kind === 'voters' && record.roster?.isReplaced !== true
-        ? { ...withQuarantine(record, quarantine), kind: 'voters' }
-        : record,
-    );
+    return quarantined(records, quarantine);
   }
 
   #onWritten(log: StoredLog, upTo: number): void {
@@ -415,34 +392,6 @@ export class ReplicaLog {
         resolve();
       };
     });
-  }
-}
-
-/** Translates between the core's write numbers and the storage's, which also count the writes of a verdict. */
-class WriteNumbers {
-  /** The storage's numbers of those writes: at most one that lifts a verdict, and one that stores one. */
-  readonly #inserted: number[] = [];
-  #last = 0;
-  #reported: WriteNumber = 0;
-
-  ofCore(write: WriteNumber): number {
-    this.#last = write + this.#inserted.length;
-    return this.#last;
-  }
-
-  insert(): number {
-    this.#last += 1;
-    this.#inserted.push(this.#last);
-    return this.#last;
-  }
-
-  /** Returns undefined unless a further write of the core has become durable. */
-  toCore(upTo: number): WriteNumber | undefined {
-    let write = upTo;
-    for (const inserted of this.#inserted) if (inserted <= upTo) write -= 1;
-    if (write <= this.#reported) return undefined;
-    this.#reported = write;
-    return write;
   }
 }
 
