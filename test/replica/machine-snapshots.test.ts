@@ -51,7 +51,7 @@ test.each([
 
 test('the iterator is closed when the log has that snapshot already', async () => {
   const { iterations, take } = replicaOf();
-  await take({ snapshot: { index: 7 } });
+  await take({ isSnapshotIntact: async () => true, snapshot: { index: 7 } });
   expect(iterations).toEqual({ begun: 1, closed: 1 });
 });
 
