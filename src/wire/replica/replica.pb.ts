@@ -306,43 +306,43 @@ export function checkLineage(what: string, m: RawLineage) {
 }
 
 export interface Roster {
-  clusterId: number; recoveredAtMs: number; lineage?: Lineage | undefined; isHeld?: boolean | undefined;
-  members: readonly Member[]; removed: readonly string[]; isChanged: boolean; isReplaced?: boolean | undefined;
+  clusterId: number; recoveredAtMs: number; members: readonly Member[]; removed: readonly string[]; isChanged: boolean;
+  isReplaced?: boolean | undefined; lineage?: Lineage | undefined; isHeld?: boolean | undefined;
   former?: readonly FormerMember[] | undefined; quarantine?: Quarantine | undefined;
 }
 export interface RawRoster {
-  clusterId: WireInteger; recoveredAtMs: WireInteger; lineage: RawLineage | undefined; isHeld: boolean;
-  members: RawMember[]; removed: string[]; isChanged: boolean; isReplaced: boolean; former: RawFormerMember[];
+  clusterId: WireInteger; recoveredAtMs: WireInteger; members: RawMember[]; removed: string[]; isChanged: boolean;
+  isReplaced: boolean; lineage: RawLineage | undefined; isHeld: boolean; former: RawFormerMember[];
   quarantine: RawQuarantine | undefined;
 }
 export function writeRoster(w: WireWriter, m: Roster): WireWriter {
   if (m.clusterId) w.tag(8).integer(m.clusterId);
   if (m.recoveredAtMs) w.tag(16).integer(m.recoveredAtMs);
-  if (m.lineage) writeLineage(w.begin(162), m.lineage).ldelim();
-  if (m.isHeld) w.tag(168).bool(m.isHeld);
   for (const each of m.members) writeMember(w.begin(26), each).ldelim();
   for (const each of m.removed) w.tag(34).string(each);
   if (m.isChanged) w.tag(40).bool(m.isChanged);
   if (m.isReplaced) w.tag(48).bool(m.isReplaced);
+  if (m.lineage) writeLineage(w.begin(162), m.lineage).ldelim();
+  if (m.isHeld) w.tag(168).bool(m.isHeld);
   if (m.former) for (const each of m.former) writeFormerMember(w.begin(186), each).ldelim();
   if (m.quarantine) writeQuarantine(w.begin(210), m.quarantine).ldelim();
   return w;
 }
 export function readRoster(r: WireReader, m?: RawRoster): RawRoster {
   m ??= {
-    clusterId: 0, recoveredAtMs: 0, lineage: undefined, isHeld: false, members: [], removed: [], isChanged: false,
-    isReplaced: false, former: [], quarantine: undefined,
+    clusterId: 0, recoveredAtMs: 0, members: [], removed: [], isChanged: false, isReplaced: false, lineage: undefined,
+    isHeld: false, former: [], quarantine: undefined,
   };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.clusterId = r.integer();
     else if (tag === 16) m.recoveredAtMs = r.integer();
-    else if (tag === 162) m.lineage = r.nested(readLineage, m.lineage);
-    else if (tag === 168) m.isHeld = r.bool();
     else if (tag === 26) m.members.push(r.nested(readMember, undefined));
     else if (tag === 34) m.removed.push(r.text());
     else if (tag === 40) m.isChanged = r.bool();
     else if (tag === 48) m.isReplaced = r.bool();
+    else if (tag === 162) m.lineage = r.nested(readLineage, m.lineage);
+    else if (tag === 168) m.isHeld = r.bool();
     else if (tag === 186) m.former.push(r.nested(readFormerMember, undefined));
     else if (tag === 210) m.quarantine = r.nested(readQuarantine, m.quarantine);
     else r.skipField(tag);
@@ -353,10 +353,11 @@ export function checkRoster(what: string, m: RawRoster) {
   return {
     clusterId: readInteger(what, 'ClusterId', m.clusterId),
     recoveredAtMs: readInteger(what, 'RecoveredAtMs', m.recoveredAtMs),
-    ...(m.lineage ? { lineage: checkLineage(what, m.lineage) } : undefined),
-    ...(m.isHeld ? { isHeld: m.isHeld } : undefined), members: m.members.map((each) => checkMember(what, each)),
+    members: m.members.map((each) => checkMember(what, each)),
     removed: m.removed.map((each) => readId(what, 'Removed', each)), isChanged: m.isChanged,
     ...(m.isReplaced ? { isReplaced: m.isReplaced } : undefined),
+    ...(m.lineage ? { lineage: checkLineage(what, m.lineage) } : undefined),
+    ...(m.isHeld ? { isHeld: m.isHeld } : undefined),
     ...(m.former.length > 0 ? { former: m.former.map((each) => checkFormerMember(what, each)) } : undefined),
     ...(m.quarantine ? { quarantine: checkQuarantine(what, m.quarantine) } : undefined),
   };
