@@ -5,12 +5,13 @@ import type { PostedRaftInput } from '../core/raft/raft-io.js';
 import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { CommandBatch, Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { ProposalQueue } from '../core/replication/recent-proposals.js';
-import { dateAndSteps, instantOf, type Timer } from '../runtime/clock.js';
+import { instantOf, type Timer } from '../runtime/clock.js';
 import type { StepLoop } from '../runtime/step-loop.js';
 import { bytesOf, COMMAND_FRAME_BYTES, encodeCommandBatches } from '../wire/replica/codec.js';
 import { Callers } from './callers.js';
 import type { ReplicaComparison } from './comparison.js';
 import type { DiskSpace } from './disk-space.js';
+import { LeaderDate, type LogTime } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 import type { Reads } from './reads.js';
 import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
@@ -18,6 +19,7 @@ import type { AppliedProposal, ProposalOutcome } from './replicated-state.js';
 export interface ProposalDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;
   readonly reads: Reads;
+  readonly state: LogTime;
   readonly comparison: Pick<ReplicaComparison, 'awaitsVersions' | 'takeReset'>;
   readonly space?: Pick<DiskSpace, 'guard' | 'refusal'> | undefined;
   /** False if only the leader accepts proposals (rule 44, requests). */
@@ -147,7 +149,7 @@ export class Proposals<Result> {
 
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
-    this.#appender.clockStepsMs = dateAndSteps(this.#deps.clock).stepsMs;
+    this.#appender.date.leaderChanged();
     this.#appender.unapplied.release(Number.POSITIVE_INFINITY);
     void Promise.resolve().then(() => this.#requests.retryAll());
   }
@@ -288,8 +290,7 @@ class ProposalAppender {
   #accepted = new ProposalQueue<RequestId>();
   /** Emptied when the leader changes. */
   readonly unapplied: UnappliedBytes;
-  /** The sum of the clock's steps at the last append or change of the leader. */
-  clockStepsMs = 0;
+  readonly date: LeaderDate;
   #group: CommandBatch[] = [];
   #groupBytes = 0;
   /** The replicas whose proposals are in the group. */
@@ -297,6 +298,7 @@ class ProposalAppender {
 
   constructor(deps: ProposalDeps) {
     this.#deps = deps;
+    this.date = new LeaderDate(deps.clock, deps.state);
     this.unapplied = new UnappliedBytes(deps.limits?.unapplied);
   }
 
@@ -328,10 +330,9 @@ class ProposalAppender {
 
   flush(): void {
     if (this.#group.length === 0 || this.#deps.space?.guard.isPaused) return;
-    const { clock, group, loop, channel, comparison } = this.#deps;
-    const { dateMs, stepsMs } = dateAndSteps(clock);
-    const stepMs = Math.max(0, stepsMs - this.clockStepsMs);
-    const payloads = encodeCommandBatches(this.#group, dateMs, comparison.takeReset(), stepMs);
+    const { group, loop, channel, comparison } = this.#deps;
+    const stamp = this.date.next();
+    const payloads = encodeCommandBatches(this.#group, stamp.dateMs, comparison.takeReset(), stamp.stepMs);
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     const proposers = this.#proposers;
     this.#group = [];
@@ -345,7 +346,7 @@ class ProposalAppender {
       this.#accepted = new ProposalQueue();
       return;
     }
-    this.clockStepsMs = stepsMs;
+    this.date.appended(stamp);
     this.unapplied.add(position, bytes);
     for (const proposer of proposers) channel.expedite(proposer, position.index);
   }

@@ -84,6 +84,11 @@ export class ReplicatedState<Command, Result> {
     return this.#machine.defersVersion === true;
   }
 
+  /** The time of the last command. */
+  get timeMs(): number {
+    return this.#timeMs;
+  }
+
   get commandIndex(): number {
     return this.#commandIndex;
   }
@@ -93,7 +98,7 @@ export class ReplicatedState<Command, Result> {
   }
 
   /** If so, no replica runs release 413ddf5, and entries need not be applied as that release applies them. */
-  get #hasFoundingVersion(): boolean {
+  get hasFoundingVersion(): boolean {
     return this.#machineVersion > this.declaredVersion;
   }
 
@@ -112,7 +117,7 @@ export class ReplicatedState<Command, Result> {
     const batch = read({ decode: decodeCommandBatch }, payload, index);
     const { origin, serial, appliedIndex, timeMs, commands } = batch;
     if (batch.resetsChecksum === true) this.checksums.reset(index);
-    if (batch.clockStepMs !== undefined && this.#hasFoundingVersion) {
+    if (batch.clockStepMs !== undefined && this.hasFoundingVersion) {
       // This precedes the check for a duplicate, since only one entry reports the step (rule 49, expiry).
       const skippedMs = Math.max(0, Math.min(batch.clockStepMs, timeMs - this.#timeMs));
       this.#timeMs += skippedMs;
@@ -124,7 +129,7 @@ export class ReplicatedState<Command, Result> {
     if (finding !== 'new') return this.#onApplied({ id, outcome: 'unknown' });
     // A new leader's clock may be behind that of the former one (rule 27, applying).
     this.#timeMs = Math.max(this.#timeMs, timeMs);
-    if (!this.hasCommands && this.#hasFoundingVersion) this.#commandIndex = randomFirstIndex(origin);
+    if (!this.hasCommands && this.hasFoundingVersion) this.#commandIndex = randomFirstIndex(origin);
     const outcome: CommandOutcome<Result>[] = [];
     while (!this.#runUntil(mustPause, { commands, outcome, index })) yield;
     this.#onApplied({ id, outcome });
@@ -190,7 +195,7 @@ export class ReplicatedState<Command, Result> {
   protected recover(term: Term): void {
     this.#commandIndex = Math.max(this.#commandIndex + 1, commandIndexAfter(term));
     // The term is the date of the recovering machine. If that was ahead, keys would expire while every clock is right.
-    if (!this.#hasFoundingVersion) this.#timeMs = Math.max(this.#timeMs, term);
+    if (!this.hasFoundingVersion) this.#timeMs = Math.max(this.#timeMs, term);
     if (typeof this.#machine.recovered !== 'function') return;
     try {
       const returned: unknown = this.#machine.recovered(this.#context());

@@ -57,6 +57,31 @@ test('a map that release 413ddf5 can open ignores the size of a step, as that re
   expect(await lockAcross([-2 * HOUR_MS, 0])).toEqual([undefined, undefined]);
 });
 
+test('such a map keeps its keys if the date is ahead for a moment', async () => {
+  vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(2);
+  expect(await lockAcross([0, 2 * HOUR_MS, 0])).toEqual(LIVES_FOR_TTL);
+});
+
+test.each([
+  ['at once, if the log shows that the date was behind', 'b', 0],
+  ['after a minute otherwise', 'a', 60_000],
+])('such a map believes a correction %s', async (_when, wrong, afterMs) => {
+  vi.spyOn(MachineVersions.prototype, 'commonVersion').mockReturnValue(2);
+  const cluster = new Cluster();
+  const { clock, correct } = clockWithWrongDate(cluster.clock, -2 * HOUR_MS);
+  const members = await cluster.found('abc', (id) => (id === wrong ? { clock } : {}));
+  await cluster.elect(members.find(({ id }) => id === wrong));
+  await cluster.run(5_000);
+  correct();
+  await cluster.write('noticed');
+  await cluster.run(afterMs);
+  const beforeMs = Math.floor(cluster.clock.wallMs());
+  await cluster.settled(cluster.leader.map.set('lock', 'held', { ttlMs: 1_000 }));
+  expect((await cluster.settled(cluster.leader.map.getEntry('lock'))).expiresAtMs).toBeGreaterThanOrEqual(
+    beforeMs + 1_000,
+  );
+});
+
 test('a stored entry with a step stays readable', () => {
   const stored = Buffer.from('08011002180320042a017848e807', 'hex');
   expect(decodeCommandBatch(stored)).toMatchObject({ origin: 1, timeMs: 4, clockStepMs: 1_000 });
