@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { GraftError } from '../base/errors.js';
 import type { ClusterName, NodeId } from '../base/names.js';
+import { diagnose } from '../base/remedies.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { RosterMember, SeatList } from '../core/membership/seats.js';
 import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
+import { HELD, REPLACED } from '../core/raft/succession.js';
 import type { LogIndex } from '../core/replication/log.js';
 import { systemClock } from '../runtime/clock.js';
 import { warn } from '../runtime/warnings.js';
@@ -118,6 +120,21 @@ export class RecoveringLog implements AsyncDisposable {
     }
     const text = `${this.name} already has a log, which may hold newer writes than the backup`;
     throw new GraftError('DIRECTORY_NOT_EMPTY', `${text}: move it away, or recover it with graft force-new-cluster`);
+  }
+
+  /**
+   * Returns the recovery in this log, with a warning, if its replica has been held or replaced since. A restore that runs at
+   * every boot must not lift that, so only {@link force} does.
+   */
+  findOverruledRecovery(lastIndex: LogIndex): Recovery | undefined {
+    const roster = this.stored.voters?.roster;
+    if (!roster?.isHeld && !roster?.isReplaced) return undefined;
+    const { text, remedy } = roster.isReplaced ? REPLACED : HELD;
+    const code = roster.isReplaced ? 'CLUSTER_REPLACED' : 'CLUSTER_MISMATCH';
+    warn(diagnose(code, { text: `${this.name} was restored before, and ${text}`, remedy }));
+    const { cluster: name, id } = this.#owner;
+    const { clusterId, recoveredAtMs: term, lineage } = roster;
+    return { name, id, clusterId, lastIndex, term, ...describeFormer(lineage?.members ?? []) };
   }
 
   /** Its snapshot is closed. */

@@ -94,7 +94,7 @@ export function describeBackup({ name, bytes, place, list }: BackupSummary): Ver
 
 /**
  * Verifies a backup and puts it into an empty directory, as a new cluster whose only member is `id`. Start that replica as
- * usual, and let the others join it with empty directories. After a crash, call it again.
+ * usual, and let the others join it with empty directories. After a crash, call it again. That never ends a hold.
  * @throws GraftError as {@link verifySnapshot}; `DIRECTORY_NOT_EMPTY`; `LOG_*`; `INVALID_*`.
  */
 export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<Recovery> {
@@ -123,7 +123,9 @@ export async function restoreBackup(
   // The entry comes first. A crash then leaves a log that cannot be started, instead of a snapshot of the old cluster
   // with no sign of the recovery.
   const isRenamed = owner.cluster !== name;
-  const recovery = await log.appendRecovery({ last: place, isRestarted: true, lists: [list], isRenamed });
+  const recovery =
+    log.findOverruledRecovery(place.index) ??
+    (await log.appendRecovery({ last: place, isRestarted: true, lists: [list], isRenamed }));
   await writeSnapshot(snapshotStreamsOf(log.stored), place, (await backup.snapshot()).read());
   return recovery;
 }

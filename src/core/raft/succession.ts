@@ -48,7 +48,7 @@ export const REPLACED: Diagnosis = Object.freeze({
  * Decides which of two clusters with one name goes on, after a recovery (docs/internals/replication.md, rule 43, recovery).
  *
  * - **A recovered replica asks before it begins.** If it finds a working cluster or a later recovery, it is *held*: it stores
- *   that, and never leads. Only another recovery ends a hold.
+ *   that, and never leads. Only a forced recovery ends a hold.
  * - **Silence proves nothing**, since the network may be down. So until the new cluster is established, it is also held if it
  *   finds the old one working later on, and old members that have not been stopped do not close for it.
  * - **Otherwise the old cluster yields.** Members of the new one send it a notice, and its replicas stop.

@@ -15,6 +15,7 @@ interface Repair {
   readonly world: RecoveryWorld;
   readonly healthy: readonly Host[];
   readonly repaired: Host;
+  readonly backup: Uint8Array;
 }
 
 /** One of three nodes is recovered with `blue`, and not started yet. The other two have acknowledged `green` since. */
@@ -27,7 +28,7 @@ async function repair(how: 'restore' | 'force' = 'restore', format: 1 | 2 = 2): 
   const repaired = how === 'force' ? broken : world.host(broken.id);
   await (how === 'force' ? repaired.force() : repaired.restore(backup));
   await leader.put('colour', 'green');
-  return { world, healthy: [leader, follower], repaired };
+  return { world, healthy: [leader, follower], repaired, backup };
 }
 
 /** Restarts all machines, the repaired one first. Nothing but its directory can then keep it from taking over. */
@@ -255,5 +256,34 @@ describe.each([
     world.network.heal();
     await world.clock.advance(2_000);
     expect([...production, ...others].filter((host) => isClosed(host) || isHeld(host)).map(({ id }) => id)).toEqual([]);
+  });
+});
+
+describe('a restore that is repeated at every boot', () => {
+  test('keeps a hold, and warns about it', async () => {
+    const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const scene = await repair();
+    const { world, repaired, backup } = scene;
+    await repaired.start();
+    await world.clock.advance(500);
+    const clusterId = repaired.status.replica?.clusterId;
+    repaired.kill();
+    const recovery = await repaired.restore(backup);
+    await expectSurvivesPowerCut(scene);
+    expect(recovery).toMatchObject({ clusterId, formerMembers: VOTERS });
+    expect(warning).toHaveBeenCalledWith(expect.stringMatching(/is held.*force-new-cluster/), expect.anything());
+  });
+
+  test('does not revive a node that a later recovery has replaced', async () => {
+    vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { world, healthy, repaired, backup } = await repair();
+    for (const host of healthy) host.kill();
+    await healthy[0].force();
+    await (await healthy[0].start()).get('colour');
+    await repaired.start();
+    await world.until(() => isClosed(repaired));
+    await world.settled(repaired.replica.close());
+    await repaired.restore(backup);
+    await expect(repaired.start()).rejects.toMatchObject({ code: 'CLUSTER_REPLACED' });
   });
 });
