@@ -197,9 +197,10 @@ export class ClusterMembership {
     const isHello = message.kind === 'seatNotice' && message.hello !== undefined;
     if (isHello || verdict.kind === 'notify') {
       const hasLeader = this.#ledBy !== 'nobody' && !isHeld;
-      this.#state.emit([
-        { kind: 'sendLog', to: sender, message: { ...noticeOf(replicator.configuration), hasLeader } },
-      ]);
+      const notice = { ...noticeOf(replicator.configuration), hasLeader };
+      this.#state.emit([{ kind: 'sendLog', to: sender, message: notice }]);
+      const address = isHello && replicator.configuration.peers.includes(sender) ? message.address : undefined;
+      if (address !== undefined) this.#state.emit([{ kind: 'sendToAddress', address, message: notice }]);
     } else if (verdict.kind === 'ask' && this.#admission !== undefined) {
       this.#state.emit([{ kind: 'sendLog', to: sender, message: this.#admission.helloOf(replicator) }]);
     }

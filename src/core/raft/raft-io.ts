@@ -4,7 +4,7 @@ import type { Effect, Persist } from '../election/effects.js';
 import type { Input } from '../election/inputs.js';
 import type { ChangeRequest } from '../membership/messages.js';
 import type { RecoveredLog } from '../replication/log-view.js';
-import type { ReplicaMessage } from '../replication/messages.js';
+import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
 import type { ReplicatorEffect } from '../replication/replication-state.js';
 import type { ReplicatorInput } from '../replication/replicator.js';
 import type { AdmissionEffect } from './admission.js';
@@ -44,6 +44,8 @@ export type RaftEffect =
   | AdmissionEffect
   | ChangeEffect
   | MajorityReport
+  /** Send this to a replica of another cluster. A message to its id may reach a member with the same id instead. */
+  | { readonly kind: 'sendToAddress'; readonly address: string; readonly message: SeatNotice }
   /** A recovery has replaced this cluster. The replica must stop (rule 43, recovery). */
   | { readonly kind: 'replaced' }
   /** Another directory has taken this one's place. The replica must stop (rule 38, a lost disk). */

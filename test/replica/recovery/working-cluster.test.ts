@@ -1,4 +1,5 @@
 // Rule 43, recovery: a restore or a forced cluster on one node does not end a cluster that works.
+import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Succession } from '../../../src/core/raft/succession.js';
 import { variants } from '../../support/rounds.js';
@@ -286,4 +287,22 @@ describe('a restore that is repeated at every boot', () => {
     await repaired.restore(backup);
     await expect(repaired.start()).rejects.toMatchObject({ code: 'CLUSTER_REPLACED' });
   });
+});
+
+test('two recovered voters beside five are both held, and the hold does not pass into a backup', async () => {
+  const { world, healthy, repaired } = await repair();
+  const votes = ({ status }: Host): boolean => status.replica?.role === 'voter';
+  const added = [await world.host('d').start({ join: true }), await world.host('e').start({ join: true })];
+  await world.until(() => added.every(votes));
+  world.network.partition([repaired.id, 'f']);
+  const pair = [await repaired.start({ join: true }), await world.host('f').start({ join: true })];
+  await world.until(() => pair.every(votes));
+  await repaired.put('colour', 'red');
+  world.network.heal();
+  await world.until(() => pair.every(isHeld));
+  for (const host of [...healthy, ...added]) expect((await host.get('colour'))?.value).toBe('green');
+
+  const drill = world.host('a', 'drill');
+  await drill.restore(await world.settled(repaired.replica.snapshot({ stale: true }).then(buffer)));
+  expect((await (await drill.start()).get('colour'))?.value).toBe('red');
 });
