@@ -92,7 +92,7 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
   const found = await inspect(directory).catch(unreadable(path));
   const owner = await lockHolderOf(join(directory, LOCKED_NAME));
   if ('groups' in found) return showHostLog(path, found, owner);
-  const { owner: of, storageId, hardState, isSeated, entries, snapshots, segments, disagreedAtIndex } = found;
+  const { owner: of, storageId, hardState, isSeated, isHeld, entries, snapshots, segments, disagreedAtIndex } = found;
   const verdict = disagreedAtIndex === undefined ? undefined : { disagreedAtIndex };
   const { term, votedFor: vote } = hardState;
   const snapshot = snapshots.at(-1);
@@ -102,7 +102,8 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
       directory: path,
       ...of,
       storageId,
-      counts: isSeated,
+      counts: isSeated && !isHeld,
+      ...(isHeld && { isHeld }),
       term,
       vote,
       entries,
@@ -115,7 +116,7 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
       ['directory', path],
       ['replica', `${of.id} of cluster ${of.cluster}`],
       ['storage id', String(storageId)],
-      ['counts', isSeated ? 'yes' : 'not yet: the replica is a learner, which receives the log but does not vote'],
+      ['counts', countsText(found)],
       ['term', String(term)],
       ['vote', vote ?? 'none in this term'],
       [
@@ -129,6 +130,12 @@ async function readLogDirectory(path: string, directory: string): Promise<ShownL
     ],
     checked: 'all segments and snapshots are intact',
   };
+}
+
+function countsText({ isSeated, isHeld }: LogInspection): string {
+  if (isHeld)
+    return 'no: it is held after a recovery, and lacks the newer writes of the other cluster, whatever its term';
+  return isSeated ? 'yes' : 'not yet: the replica is a learner, which receives the log but does not vote';
 }
 
 function showHostLog(path: string, { owner: of, ...found }: HostInspection, owner: LockHolder | undefined): ShownLog {

@@ -1,9 +1,11 @@
 /** `graft log DIRECTORY`: the log of a replica, whole, damaged and in use. */
+import { execFileSync } from 'node:child_process';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
+import { FIXTURES } from '../../compatibility/stored-data-fixtures.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { BLOCK, flip, killedLog, owner } from '../../storage/segments/killed-log.js';
 import { graftHere } from '../graft-here.js';
@@ -115,3 +117,11 @@ async function contentOf(directory: string): Promise<readonly (readonly [name: s
   const names = await readdir(directory);
   return await Promise.all(names.map(async (name) => [name, await readFile(join(directory, name), 'base64')] as const));
 }
+
+test('says that a directory is held, since its high term makes it look like the best survivor', async () => {
+  const folder = await scratchDirectory();
+  execFileSync('tar', ['-xzf', join(FIXTURES, 'stored-held/map.tar.gz'), '-C', folder]);
+  const args = ['log', join(folder, 'c')];
+  expect((await graftHere(args)).stdout).toMatch(/^counts +no: it is held.*whatever its term/m);
+  expect(JSON.parse((await graftHere([...args, '--json'])).stdout)).toMatchObject({ counts: false, isHeld: true });
+});
