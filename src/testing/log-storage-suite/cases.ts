@@ -1,7 +1,11 @@
 import assert from 'node:assert';
+import { isDeepStrictEqual } from 'node:util';
+import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { listOf } from '../../core/membership/roster.js';
+import type { SeatList } from '../../core/membership/seats.js';
 import type { LogIndex, LogRecord } from '../../core/replication/log.js';
+import { warn } from '../../runtime/warnings.js';
 import type { SuiteRunner } from '../driver-suite/suite.js';
 import { seededRng } from '../random.js';
 import { entry, hardState, LogUser, type StorageCase, type StorageUnderTest, shown } from './bench.js';
@@ -17,6 +21,37 @@ function entries(from: LogIndex, to: LogIndex, term: number): readonly LogRecord
 async function reopened(user: LogUser, { storage }: StorageUnderTest): Promise<LogUser> {
   await user.log.close();
   return await LogUser.open(storage);
+}
+
+/** Returns the optional fields of a roster that do not survive a restart, or that make the storage fail. */
+async function lostRosterFields(subject: StorageUnderTest): Promise<readonly string[]> {
+  const members = [{ id: voter, storageId: 4, role: 'voter', address: 'http://b:7400' }] as const;
+  const required = { clusterId: 3, recoveredAtMs: 2 ** 41, members, removed: [], isChanged: true };
+  const replicated = {
+    former: [{ id: voter, storageId: 2 ** 47, isReplaced: true }],
+    lineage: { originId: 2 ** 47, formerId: 2, members },
+  };
+  const quarantine = { index: 1, majority: { since: 1, machineVersion: 2, outcomes: 3, state: 4 }, wasFormat1: true };
+  const all = { ...replicated, isHeld: true, isReplaced: true, quarantine };
+  const lostIn = (list: SeatList | undefined, fields: object): readonly string[] =>
+    Object.entries(fields)
+      .filter(([name, value]) => !isDeepStrictEqual(Reflect.get(list?.roster ?? {}, name), value))
+      .map(([name]) => name);
+  let user = await LogUser.open(subject.storage);
+  try {
+    const voters = listOf(2, { ...required, ...replicated });
+    await user.write(
+      { kind: 'entry', index: 1, term: 1, payload: new Uint8Array(), voters },
+      { kind: 'voters', ...listOf(2, { ...required, ...all }) },
+    );
+    user = await reopened(user, subject);
+    const [first] = await user.entries();
+    return [...new Set([...lostIn(first?.voters, replicated), ...lostIn(user.log.voters, all)])];
+  } catch {
+    return Object.keys(all);
+  } finally {
+    await user.log.close();
+  }
 }
 
 export const STORAGE_CASES: readonly StorageCase[] = [
@@ -143,6 +178,19 @@ export const STORAGE_CASES: readonly StorageCase[] = [
       user = await reopened(user, subject);
       assert.deepEqual(user.log.voters, voters);
       await user.log.close();
+    },
+  },
+  {
+    title: 'a storage that declares format 2 gets a warning unless it keeps the optional fields of a roster',
+    async run(subject) {
+      if (subject.storage.format === undefined) return;
+      const lost = await lostRosterFields(subject);
+      if (lost.length === 0) return;
+      // A storage that was written for release 0.3 may store only the fields that it knew, and has to keep passing.
+      const text =
+        `the LogStorage does not keep ${lost.join(', ')} in the roster of a configuration, so after a restart a held, ` +
+        'replaced or diverged replica can take part again: store the whole roster, for example as JSON';
+      warn(new GraftError('INVALID_OPTION', text));
     },
   },
   {

@@ -1,6 +1,6 @@
 /** The contract of a replicated log's storage. Our storages keep it, and storages that break it are noticed. */
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
@@ -52,3 +52,21 @@ test.each(Object.entries(BREAKS))('a storage that %s fails the cases for it', as
   }
   expect(failed).toEqual(expect.arrayContaining(noticedBy.map((title) => expect.stringContaining(title))));
 });
+
+test.each([[[]], [['isHeld']], [['former', 'lineage', 'isHeld', 'isReplaced', 'quarantine']]])(
+  'a storage that drops the roster fields %j passes, and a warning names any',
+  async (fields) => {
+    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    for (const { run } of STORAGE_CASES.filter(({ title }) => title.includes('format 2'))) {
+      const { storage } = simulated();
+      const open = async (ports) => {
+        const log = await storage.open(ports);
+        for (const field of fields) delete log.voters?.roster?.[field];
+        return log;
+      };
+      await run({ storage: { format: 2, open } });
+    }
+    const named = warning.mock.calls.flatMap(([text]) => /does not keep (.*) in the roster/.exec(text)[1].split(', '));
+    expect(named).toEqual(fields);
+  },
+);
