@@ -15,13 +15,13 @@ export interface PeerObserver {
 
 /** The receiver of some requests. Its address may change. */
 export interface Destination {
-  /** `undefined` for an address in `join`. */
+  /** `undefined` for an address that gets only hellos: one in `join`, or that of a current or former member. */
   readonly id: NodeId | undefined;
   readonly base: URL;
 }
 
 export function destinationText({ id, base }: Destination): string {
-  return id === undefined ? `the join address ${base.href}` : `peer ${id} at ${base.href}`;
+  return id === undefined ? `the address ${base.href}` : `peer ${id} at ${base.href}`;
 }
 
 /** Tracks one peer by the results of its requests, and reports each problem once. */

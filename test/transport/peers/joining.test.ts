@@ -36,7 +36,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
       return b.senders.includes('a');
     });
     expect(a.senders).toEqual(['b']);
-    expect(c.node.errors[0]?.message).toMatch(new RegExp(`^the join address .* status ${statuses.wrongSecret}`));
+    expect(c.node.errors[0]?.message).toMatch(new RegExp(`^the address .* status ${statuses.wrongSecret}`));
   });
 
   test('a node without peers can answer one that has it in peers, and its own peers take precedence', async () => {
