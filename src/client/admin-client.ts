@@ -6,6 +6,7 @@ import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } 
 import type { Inquirer } from '../transport/control/inquirer.js';
 import { type NodeReport, sanitizeRemoteText } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
+import { withoutHeld } from './problems.js';
 
 export interface AdminCall {
   readonly op: string;
@@ -69,9 +70,14 @@ export class AdminClient {
     const answered = nodes.filter(({ id }) => wanted === undefined || id === wanted);
     const who = wanted === undefined ? `cluster ${this.#cluster}` : `node ${wanted}`;
     if (answered.length === 0) throw new GraftError('DRIVER_FAILED', `${who} does not answer`);
+    const eligible = wanted === undefined ? withoutHeld(answered) : answered;
+    if (eligible.length === 0) {
+      const text = `${answered[0]?.id} is held, so it lacks the newer writes of ${who}, and no other member has answered`;
+      throw new GraftError('NO_LEADER', `${text}: ask another member, or name it with from to back up its own state`);
+    }
     const rank = ({ id, isLeader, leader }: NodeReport): number =>
       (avoid.includes(id) ? 1 : 0) + (isLeader ? 0 : leader === undefined ? 4 : 0.5);
-    const allowing = answered.filter(({ allowAdmin }) => allowAdmin).sort((one, other) => rank(one) - rank(other));
+    const allowing = eligible.filter(({ allowAdmin }) => allowAdmin).sort((one, other) => rank(one) - rank(other));
     const best = choose?.(allowing) ?? allowing[0];
     if (best === undefined) throw adminOff(who);
     return best.id;

@@ -391,6 +391,9 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
         this.#channel.send(to, message.kind === 'seatNotice' ? this.#peers.withAddresses(message) : message);
         return;
       }
+      case 'sendToAddress':
+        this.#channel.sendHello(effect.message, [], [effect.address]);
+        return;
       case 'hello':
         this.#peers.sayHello(effect.message);
         return;

@@ -1,5 +1,6 @@
 // Rule 43, recovery: what `graft status` says when nodes of two clusters with one name respond.
 import { expect, test } from 'vitest';
+import { AdminClient } from '../../src/client/admin-client.js';
 import { Round } from '../../src/client/cluster-status.js';
 import { STALL_MS, StallWatch } from '../../src/client/problems.js';
 
@@ -57,4 +58,18 @@ test('two clusters that both work are named, and an empty directory belongs to n
   expect(roundOf(...WORKING, other, empty).end(0).troubles).toEqual([
     expect.stringMatching(/^2 separate clusters .*\(a, b; d\)/),
   ]);
+});
+
+test('a backup comes from a held node only on request, even if that has applied most', async () => {
+  const held = { ...HELD, replica: { ...HELD.replica, appliedIndex: 50 } };
+  const save = (reports, from?: string) => {
+    const status = async () => ({ nodes: reports.map((node) => ({ ...node, allowAdmin: true })) });
+    const choose = (members) => {
+      throw new Error(`offered ${members.map(({ id }) => id)}.`);
+    };
+    return new AdminClient('flags', {}, { status }).request({ op: 'snapshot', from, choose, limitMs: 1_000 });
+  };
+  await expect(save([held, report('a', VOTERS)])).rejects.toThrow('offered a.');
+  await expect(save([held])).rejects.toMatchObject({ code: 'NO_LEADER', message: expect.stringMatching(/^c is held/) });
+  await expect(save([held], 'c')).rejects.toThrow('offered c.');
 });

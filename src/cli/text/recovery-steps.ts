@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/names.js';
 import type { Recovery } from '../../replica/index.js';
+import { quoted } from '../../storage/files/denied-access.js';
 
 /**
  * The steps that follow `graft force-new-cluster` and `graft snapshot restore` (docs/operations/recovery.md). The other nodes
@@ -20,7 +21,7 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
     ];
   }
 
-  const urlOf = (node: NodeId): string => shellWord(addresses.get(node) ?? `URL_OF_${node}`);
+  const urlOf = (node: NodeId): string => quoted(addresses.get(node) ?? `URL_OF_${node}`);
   const command = (node: NodeId, flags: string): string => {
     const address = addresses.size > 0 ? ` --address ${urlOf(node)}` : '';
     return `     graft kv --cluster ${name} --id ${node}${address} ${flags}`;
@@ -39,8 +40,8 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
     stop,
     // Its usual flags tell a former member where to look for the old cluster.
     ...(formerMembers.includes(id)
-      ? [`2. Start ${id} with --cluster ${name} --dir ${shellWord(directory)} and its usual flags.`]
-      : [`2. Start ${id}:`, command(id, `--dir ${shellWord(directory)} --voters ${id}`)]),
+      ? [`2. Start ${id} with --cluster ${name} --dir ${quoted(directory)} and its usual flags.`]
+      : [`2. Start ${id}:`, command(id, `--dir ${quoted(directory)} --voters ${id}`)]),
     ...(others.length === 0
       ? ['3. Start any further nodes with empty directories and --join, and without --voters.']
       : [`${moveAway} Start them without --voters or GRAFT_VOTERS:`, ...joins]),
@@ -48,8 +49,4 @@ export function recoverySteps(recovery: Recovery, directory: string): readonly s
     "Fill in the words in capitals, and keep each node's other flags, such as --serve, --server, --peers and credentials.",
     'In a program, the options are cluster.voters and join.',
   ];
-}
-
-function shellWord(text: string): string {
-  return /^[\w./:@=,+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -210,6 +210,8 @@ export class GroupCopy<Group> implements HostTask, RunListener {
 
   onStep(replica: HostedReplica): void {
     const { elector, isRemoved } = replica.group;
+    // The host's next tick is too late for a group of one that is starting, which elects itself at once (rule G19).
+    if (this.#context.catalogue.shell.group.isHeld) replica.eligibility.setAvailable(false);
     if (elector.isResting && this.#catchUpEndsAtMs !== undefined) this.#endCatchUp();
     if (elector.isResting) this.isInsisting = false;
     if (isRemoved && !this.isRemoved) {

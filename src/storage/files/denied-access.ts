@@ -56,7 +56,7 @@ function succeeds(call: Promise<unknown>): Promise<boolean> {
   );
 }
 
-/** Quotes a path for a shell, if that is needed. */
-export function quoted(path: string): string {
-  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+/** Quotes a path or a URL for a shell, if that is needed. */
+export function quoted(word: string): string {
+  return /^[\w./:@=,+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -115,6 +115,8 @@ export interface LogInspection {
   readonly skipped: readonly string[];
   /** The entry at which the replica has disagreed with its cluster, if that verdict is stored. */
   readonly disagreedAtIndex: LogIndex | undefined;
+  /** Whether the replica was recovered beside a working cluster, and must not lead. */
+  readonly isHeld: boolean;
 }
 
 /** A placeholder for the position of the last write, whose records are already in memory. */
@@ -149,7 +151,8 @@ export async function inspectLog(fs: SegmentFileSystem, directory: string): Prom
   const disagreedAtIndex = voters?.roster?.quarantine?.index;
   const isOwn = (seat: ReplicaSeat): boolean => seat.voter === owner.id && seat.storageId === storageId;
   const isSeated = voters?.isInForce === true && voters.seats.some(isOwn);
-  const content = { owner, storageId, hardState, isSeated, snapshots, segments, skipped: texts, disagreedAtIndex };
+  const marks = { disagreedAtIndex, isHeld: voters?.roster?.isHeld === true };
+  const content = { owner, storageId, hardState, isSeated, snapshots, segments, skipped: texts, ...marks };
   const [newest] = places.from(nextIndex - 1, 0);
   if (newest === undefined) return { ...content, entries: undefined };
   const records = newest.place === IN_MEMORY ? lastWrite.records : await readRecords(fs, newest);

@@ -2,6 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { recoverHost } from '../../../src/replica/host/host-recovery.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { Hosts } from './hosts.js';
 
@@ -162,5 +163,38 @@ test.each(['beside it', 'in isolation'])(
     expect(hosts.host('a').status().leading).toBe(0);
     for (const id of ['b', 'c']) await hosts.start(id);
     expect(await hosts.get('b', 'g0', 'name')).toBe('newer');
+  },
+);
+
+test.each(['beside it', 'in isolation'])(
+  'a held host that first started %s acknowledges no write, even while its groups start',
+  async (where) => {
+    const hosts = await Hosts.start();
+    await hosts.create(2);
+    await hosts.untilResting();
+    hosts.kill('a');
+    await recover(hosts, 'a');
+    if (where === 'in isolation') {
+      hosts.network.isolate('a');
+      await hosts.start('a');
+      await hosts.clock.advance(3_000);
+      hosts.network.heal();
+      await hosts.clock.advance(2_000);
+      hosts.kill('a');
+    }
+    const outcomes: string[] = [];
+    const start = async (options) => {
+      const map = await ReplicatedMap.start(options);
+      outcomes.push(
+        await map.set('name', 'lost').then(
+          () => 'acknowledged',
+          ({ code }) => code,
+        ),
+      );
+      return map;
+    };
+    await hosts.start('a', { start });
+    await hosts.until(() => outcomes.length === 2);
+    expect(outcomes).toEqual(['NO_LEADER', 'NO_LEADER']);
   },
 );
