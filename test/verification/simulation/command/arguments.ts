@@ -37,6 +37,7 @@ const FLAGS = {
   ci: { type: 'boolean' },
   pools: { type: 'boolean' },
   replicas: { type: 'boolean' },
+  operator: { type: 'boolean' },
   hosts: { type: 'boolean' },
   jetstream: { type: 'boolean' },
   'election-core': { type: 'boolean' },
@@ -45,7 +46,16 @@ const FLAGS = {
   help: { type: 'boolean' },
 } as const;
 
-const SCENARIO_FLAGS = ['pools', 'replicas', 'hosts', 'jetstream', 'election-core', 'pool-core', 'balance'] as const;
+const SCENARIO_FLAGS = [
+  'pools',
+  'replicas',
+  'operator',
+  'hosts',
+  'jetstream',
+  'election-core',
+  'pool-core',
+  'balance',
+] as const;
 
 /** @throws UsageError which says what is wrong. */
 export function parseCommand(args: readonly string[]): Command {

@@ -16,6 +16,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 
 --pools          simulates pools on voters instead of nodes
 --replicas       simulates the replicas of a map
+--operator       simulates replicas under a careless operator, with failing disks and wrong clocks
 --hosts          simulates hosts with many groups
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
 --election-core  simulates bare electors

@@ -21,6 +21,7 @@ import { HOST_SCENARIO } from '../hosts/scenario.js';
 import { POOL_SCENARIO } from '../pools/scenario.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
+import { OPERATOR_SCENARIO } from '../replicas/operator/scenario.js';
 import { MAP_SCENARIO } from '../replicas/scenario.js';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
@@ -74,6 +75,7 @@ export const SCENARIOS = {
   nodes: entry('', nodeScenario(), 50, BUGS),
   pools: entry('--pools', POOL_SCENARIO, 50, POOL_BUGS),
   replicas: entry('--replicas', MAP_SCENARIO, 10, [...REPLICA_BUGS, ...MAP_BUGS]),
+  operator: { ...entry('--operator', OPERATOR_SCENARIO, 15), ciSeeds: [{ from: 1, count: 600 }], comparedSeeds: 10 },
   hosts: { ...entry('--hosts', HOST_SCENARIO, 15, HOST_BUGS), ciSeeds: [{ from: 1, count: 50 }], comparedSeeds: 4 },
   jetstream: entry('--jetstream', jetStream, 20),
   'election-core': entry('--election-core', electionCore, 20),

@@ -1,0 +1,143 @@
+import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
+import type { SeatList } from '../../../../../src/replica/index.js';
+import type { Excuse, Verdicts } from './invariants.js';
+
+/** Each write sets a key of its own, which nothing overwrites or deletes. */
+export interface Write {
+  readonly key: string;
+  readonly calledAtMs: number;
+  readonly ttlMs?: number | undefined;
+}
+
+/** A cluster id, and what is known about it. Each founding and each recovery makes a new one. */
+export interface Cluster {
+  readonly id: number;
+  /** The writes that it has acknowledged or inherited. */
+  readonly writes: Write[];
+  /** The newest configuration that is known to be committed, and all that were appended after it. */
+  configurations: readonly SeatList[];
+  /** Why it may take the place of another cluster. */
+  excuse?: Excuse;
+  /** Why it may not, despite the excuse. */
+  objection?: string;
+  hasBegun: boolean;
+}
+
+/** A leader cannot tell for about this long that a member is gone or cannot write. */
+const UNNOTICED_MS = 1_000;
+/** A stepless clock ignores adjustments of up to 20 ms, on each of two leaders. */
+const EXPIRY_TOLERANCE_MS = 50;
+
+/** Records which writes each cluster owes its clients, and decides whether a loss is excused. */
+export class Ledger {
+  /** The cluster that clients rely on; undefined before the first election. */
+  current: Cluster | undefined;
+  /** The last time at which a replica led while the wall clock of its machine was wrong. */
+  wrongLeaderAtMs = Number.NEGATIVE_INFINITY;
+  readonly #verdicts: Verdicts;
+  readonly #clusters = new Map<number, Cluster>();
+  readonly #writes: Write[] = [];
+  /** The last time at which each directory was in service and not known to have failed, by storage id. */
+  readonly #usableAtMs = new Map<number, number>();
+
+  constructor(verdicts: Verdicts) {
+    this.#verdicts = verdicts;
+  }
+
+  cluster(id: number): Cluster {
+    const cluster = this.#clusters.get(id) ?? { id, writes: [], configurations: [], hasBegun: false };
+    this.#clusters.set(id, cluster);
+    return cluster;
+  }
+
+  // ---------------------------------------------------------------- writes
+
+  acknowledged(clusterId: number, write: Write): void {
+    this.#writes.push(write);
+    this.cluster(clusterId).writes.push(write);
+    if (clusterId !== this.current?.id) this.#verdicts.excuse('superseded');
+  }
+
+  /** Call before a linearizable read. The returned function checks its result. */
+  beginRead(): (clusterId: number, reader: string, keys: ReadonlySet<string>, kind?: 'backup') => void {
+    const earlier = new Set(this.#writes);
+    return (clusterId, reader, keys, kind) => {
+      for (const write of this.cluster(clusterId).writes) {
+        if (keys.has(write.key) || !earlier.has(write)) continue;
+        const invariant = kind === 'backup' ? 'a backup is complete' : 'no acknowledged write is lost';
+        if (write.ttlMs === undefined) this.#verdicts.violate(invariant, `${reader} lacks ${write.key}`);
+        else this.#checkExpiry(write, reader);
+      }
+    };
+  }
+
+  #checkExpiry({ key, calledAtMs, ttlMs }: Write, reader: string): void {
+    const ageMs = Math.round(this.#verdicts.nowMs - calledAtMs);
+    if (ageMs >= ttlMs - EXPIRY_TOLERANCE_MS) this.#verdicts.note('a key expires');
+    else if (this.wrongLeaderAtMs >= calledAtMs) this.#verdicts.excuse('wrongClock');
+    else this.#verdicts.violate('no key expires early', `${reader} lacks ${key} after ${ageMs} of its ${ttlMs} ms`);
+  }
+
+  // ---------------------------------------------------------------- clusters
+
+  /** A recovery has made a cluster from a directory or a backup with these keys. */
+  recovered(clusterId: number, excuse: Excuse, keys: ReadonlySet<string>): void {
+    const writes = this.#writes.filter(({ key }) => keys.has(key));
+    Object.assign(this.cluster(clusterId), { excuse, writes, objection: undefined });
+  }
+
+  elected(clusterId: number, leader: string): void {
+    const cluster = this.cluster(clusterId);
+    if (cluster.hasBegun) return;
+    cluster.hasBegun = true;
+    const objection = cluster.objection ?? (cluster.excuse === undefined ? 'nobody has asked for one' : undefined);
+    if (this.current === undefined || objection === undefined) this.switchTo(cluster);
+    else
+      this.#verdicts.violate('no cluster is replaced by accident', `${leader} leads a new cluster, but ${objection}`);
+  }
+
+  switchTo(cluster: Cluster): void {
+    const isLost = (write: Write): boolean => write.ttlMs === undefined && !cluster.writes.includes(write);
+    if (this.current?.writes.some(isLost)) this.#verdicts.excuse(cluster.excuse);
+    this.current = cluster;
+  }
+
+  /** The latest recovery that has elected a leader, if it is later than this cluster (rule 43). */
+  successorOf(clusterId: number): Cluster | undefined {
+    const timeOf = ({ configurations }: Cluster): number => configurations[0]?.roster?.recoveredAtMs ?? 0;
+    const own = this.cluster(clusterId);
+    return [...this.#clusters.values()]
+      .filter((each) => each !== own && each.hasBegun && timeOf(each) >= Math.max(1, timeOf(own)))
+      .sort((one, other) => timeOf(other) - timeOf(one))[0];
+  }
+
+  // ---------------------------------------------------------------- configurations
+
+  markUsable(storageId: number): void {
+    this.#usableAtMs.set(storageId, this.#verdicts.nowMs);
+  }
+
+  committed(configuration: SeatList): void {
+    const cluster = this.cluster(clusterIdOf(configuration));
+    if (configuration.version < (cluster.configurations[0]?.version ?? 0)) return;
+    const later = cluster.configurations.filter(({ version }) => version > configuration.version);
+    cluster.configurations = [configuration, ...later];
+  }
+
+  /** A leader appends a configuration. */
+  appended(configuration: SeatList, leader: string): void {
+    const cluster = this.cluster(clusterIdOf(configuration));
+    const before = cluster.configurations.findLast(({ version }) => version < configuration.version);
+    cluster.configurations = [...cluster.configurations, configuration];
+    const text = `${leader} makes ${configuration.seats.map(({ voter }) => voter).join(', ')} the voters`;
+    this.#verdicts.note(text);
+    const seemsUsable = (storageId: number): boolean =>
+      this.#verdicts.nowMs < (this.#usableAtMs.get(storageId) ?? 0) + UNNOTICED_MS;
+    if (before === undefined || !hasQuorum(before, seemsUsable) || hasQuorum(configuration, seemsUsable)) return;
+    this.#verdicts.violate('a change keeps a quorum that can write', `${text}, of which no majority can write`);
+  }
+}
+
+export function hasQuorum({ seats }: SeatList, counts: (storageId: number) => boolean): boolean {
+  return 2 * seats.filter(({ storageId }) => counts(storageId)).length > seats.length;
+}
